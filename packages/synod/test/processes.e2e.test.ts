@@ -1,100 +1,167 @@
 /**
- * Three real processes that are killed and restarted while all of them call commands. In the end one of them loses its
- * disk and is replaced. Each call is executed once, or its caller was told that the outcome is unknown; and each timer
- * fires once. `SYNOD_KILLS` sets the number of kills.
+ * Three real processes call commands and read, while they are killed, paused, partitioned, restarted, replaced and
+ * upgraded. By default each fault happens once. `SYNOD_FAULT_SECONDS=600` adds random faults for that long, and `SEED`
+ * chooses them.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { setTimeout } from 'node:timers/promises';
 import { Random } from '@synod/core';
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { freePorts } from './support/free-ports.js';
+import { checkHistory, History, type Model } from '@synod/linearizability';
+import { expect, it, onTestFinished } from 'vitest';
+import { type Call, ProcessCluster } from './support/process-cluster.js';
 
-const program = fileURLToPath(new URL('./support/counting-node.mjs', import.meta.url));
-const kills = Number(process.env.SYNOD_KILLS ?? (process.env.SYNOD_LONG === undefined ? 2 : 20));
-const ids = ['n1', 'n2', 'n3'];
+/** The replicated state in the end, by call: the result of each execution, and how often its timer fired. */
+interface FinalState {
+  readonly results: readonly (readonly [string, readonly number[]])[];
+  readonly fired: readonly (readonly [string, number])[];
+}
 
-let directory = '';
-const processes = new Map<string, ChildProcess>();
+type Fault = (cluster: ProcessCluster, target: string, random: Random) => Promise<void>;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-processes-'));
-});
+const randomFaultsMs = 1000 * Number(process.env.SYNOD_FAULT_SECONDS ?? 0);
 
-afterEach(async () => {
-  for (const child of processes.values()) child.kill('SIGKILL');
-  processes.clear();
-  await rm(directory, { recursive: true, force: true });
-});
+const faults = {
+  async kill(cluster, target) {
+    await cluster.stop(target, 'kill');
+    await cluster.progress();
+    cluster.start(target);
+  },
+  async pause(cluster, target, random) {
+    cluster.signal(target, 'SIGSTOP');
+    await othersContinue(cluster, target, random);
+    cluster.signal(target, 'SIGCONT');
+  },
+  async partition(cluster, target, random) {
+    const isOneWay = random.integer(0, 3) === 0;
+    cluster.partition((from, to) => to === target || (from === target && !isOneWay));
+    await othersContinue(cluster, target, random);
+    cluster.partition(() => false);
+  },
+  async replace(cluster, target, random) {
+    await cluster.stop(target, 'kill');
+    await cluster.request(await cluster.join(oneOf(cluster.ids, random)), `replace ${target}`);
+  },
+  async killAll(cluster) {
+    const { ids } = cluster;
+    await Promise.all(ids.map((id) => cluster.stop(id, 'kill')));
+    for (const id of ids) cluster.start(id);
+  },
+  async rollingRestart(cluster) {
+    for (const id of cluster.ids) await restart(cluster, id);
+  },
+} satisfies Record<string, Fault>;
 
-it.each(['raft', 'paxos'])('calls are executed once while processes are killed, with %s', async (engine) => {
-  const [first = '', second = '', third = '', address = ''] = (await freePorts(4)).map(
-    (port) => `ws://127.0.0.1:${port}`,
-  );
-  const peers = { n1: first, n2: second, n3: third };
-  const lines: string[] = [];
-  const start = (id: string, options: object = { peers }) => {
-    const json = JSON.stringify({ ...options, engine });
-    const child = spawn(process.execPath, [program, id, join(directory, id), json], {
-      stdio: ['pipe', 'pipe', 'inherit'],
+type FaultName = keyof typeof faults;
+
+const counters: Model<number, Call, number> = {
+  init: () => 0,
+  partitionKey: ({ counter }) => counter,
+  step(before, { kind }, value) {
+    const state = kind === 'increment' ? before + 1 : before;
+    return value === state ? { ok: true, state } : { ok: false };
+  },
+};
+
+it.each(['raft', 'paxos'])(
+  'calls are linearizable and executed once, and timers fire once, under faults with %s',
+  { timeout: 180_000 + 1.5 * randomFaultsMs },
+  async (engine) => {
+    const directory = await mkdtemp(join(tmpdir(), 'synod-processes-'));
+    const cluster = new ProcessCluster(directory, engine);
+    onTestFinished(async () => {
+      cluster.close();
+      await rm(directory, { recursive: true, force: true, maxRetries: 5 });
     });
-    let rest = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      const parts = `${rest}${text}`.split('\n');
-      rest = parts.pop() ?? '';
-      lines.push(...parts);
-    });
-    processes.set(id, child);
-  };
-  const random = new Random(`kills ${engine}`);
-  for (const id of ids) start(id);
-  await until(() => callsThat(lines, 'done').size > 100);
-  for (let kill = 0; kill < kills; kill++) {
-    const id = ids[random.integer(0, ids.length)] ?? '';
-    const child = processes.get(id);
-    child?.kill('SIGKILL');
-    if (child !== undefined) await once(child, 'close');
-    const before = callsThat(lines, 'done').size;
-    await until(() => callsThat(lines, 'done').size > before + 50);
-    start(id);
-    await pause(random.integer(100, 1000));
+    const random = new Random(`${engine} ${process.env.SEED}`);
+    await cluster.found();
+    await cluster.progress();
+    const injected = await inject(cluster, ['kill', 'pause', 'partition'], random);
+    await upgrade(cluster);
+    injected.push(...(await inject(cluster, ['replace', 'killAll'], random)));
+
+    for (const id of cluster.ids) await cluster.request(id, 'stopCalls');
+    const states = await Promise.all(cluster.ids.map((id) => cluster.request(id, 'state')));
+    expect(new Set(states.map((state) => JSON.stringify(state))).size).toBe(1);
+    check(cluster.calls, states[0] as FinalState);
+    const outcomes = [...cluster.calls.values()].map(({ kind, outcome }) =>
+      outcome === undefined ? 'caller killed' : `${kind} ${outcome.code ?? 'answered'}`,
+    );
+    console.log(engine, tally(injected), tally(outcomes));
+  },
+);
+
+/** Injects the given faults, then random ones for half of their time. Two of three hit the leader. */
+async function inject(
+  cluster: ProcessCluster,
+  first: readonly FaultName[],
+  random: Random,
+): Promise<string[]> {
+  const injected: string[] = [];
+  const endMs = performance.now() + randomFaultsMs / 2;
+  while (injected.length < first.length || performance.now() < endMs) {
+    const name = first[injected.length] ?? oneOf(Object.keys(faults) as FaultName[], random);
+    const some = oneOf(cluster.ids, random);
+    const target = random.integer(0, 2) === 0 ? await cluster.request(some, 'leader') : undefined;
+    const beganMs = performance.now();
+    await faults[name](cluster, typeof target === 'string' ? target : some, random);
+    await cluster.progress();
+    if (randomFaultsMs > 0) console.log(`${name}: over after ${Math.round(performance.now() - beganMs)} ms`);
+    injected.push(name);
   }
-  const lost = processes.get('n3');
-  processes.delete('n3');
-  lost?.kill('SIGKILL');
-  start('n4', { address, join: first });
-  processes.get('n4')?.stdin?.write('replace n3\n');
-  await until(() => lines.includes('replaced n4'));
-  await until(() => [...callsThat(lines, 'done')].some((call) => call.startsWith('n4/')));
-  for (const child of processes.values()) child.stdin?.write('stop\n');
-  await until(() => callsThat(lines, 'stopped').size === ids.length);
-  for (const child of processes.values()) child.stdin?.write('state\n');
-  await until(() => lines.filter((line) => line.startsWith('state ')).length === ids.length);
-
-  const states = lines.filter((line) => line.startsWith('state '));
-  expect(new Set(states).size).toBe(1);
-  const { calls, rings } = JSON.parse(states[0]?.slice('state '.length) ?? '');
-  const executed = new Map<string, number>(calls);
-  const began = callsThat(lines, 'begin');
-  expect([...executed].filter(([call, count]) => count !== 1 || !began.has(call))).toEqual([]);
-  expect([...callsThat(lines, 'done')].filter((call) => !executed.has(call))).toEqual([]);
-  expect([...callsThat(lines, 'none')].filter((call) => executed.has(call))).toEqual([]);
-  expect(new Map<string, number>(rings).size).toBe(executed.size);
-  expect(rings.filter(([, count]: [string, number]) => count !== 1)).toEqual([]);
-});
-
-function callsThat(lines: readonly string[], outcome: string): Set<string> {
-  const start = `${outcome} `;
-  return new Set(lines.filter((line) => line.startsWith(start)).map((line) => line.slice(start.length)));
+  return injected;
 }
 
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await pause(20);
+async function upgrade(cluster: ProcessCluster): Promise<void> {
+  const [last = '', ...others] = cluster.ids;
+  cluster.version = 2;
+  for (const id of others) {
+    await restart(cluster, id);
+    expect(await cluster.request(id, 'newCommand')).toBe('UNKNOWN_COMMAND');
+  }
+  await restart(cluster, last);
+  await expect.poll(() => cluster.request(last, 'newCommand'), { timeout: 30_000 }).toBe('executed');
 }
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => void setTimeout(resolve, ms));
+async function restart(cluster: ProcessCluster, id: string): Promise<void> {
+  await cluster.stop(id, 'close');
+  cluster.start(id);
+  await cluster.progress();
+}
+
+/** Waits for progress without a node. In long runs, it sometimes also waits until the calls of that node time out. */
+async function othersContinue(cluster: ProcessCluster, target: string, random: Random): Promise<void> {
+  await cluster.progress(cluster.ids.filter((id) => id !== target));
+  if (randomFaultsMs > 0 && random.integer(0, 5) === 0) await setTimeout(11_000);
+}
+
+function check(calls: ReadonlyMap<string, Call>, state: FinalState): void {
+  const results = new Map(state.results);
+  expect(state.results.filter(([call, values]) => values.length !== 1 || !calls.has(call))).toEqual([]);
+  expect(state.fired.filter(([call, count]) => count !== 1 || !results.has(call))).toEqual([]);
+  expect(state.fired.length).toBe(results.size);
+  const history = History.for(counters);
+  for (const call of calls.values()) {
+    const { outcome } = call;
+    const [result] = results.get(call.call) ?? [];
+    const isKnown = outcome !== undefined && outcome.effect !== 'unknown';
+    if (isKnown && call.kind === 'increment') expect(result, JSON.stringify(call)).toBe(outcome.value);
+    // The final state shows whether a call with an unknown outcome was executed. It can have been at any later time.
+    const value = outcome?.value ?? result;
+    const endMs = isKnown ? outcome.at : Number.MAX_SAFE_INTEGER;
+    if (value !== undefined) history.ok(history.invoke(call.call, call, call.at), value, endMs);
+  }
+  const { verdict, failure } = checkHistory(counters, history.operations());
+  expect(verdict, JSON.stringify(failure?.operation)).toBe('linearizable');
+}
+
+function oneOf<Item>(items: readonly Item[], random: Random): Item {
+  return items[random.integer(0, items.length)] as Item;
+}
+
+function tally(names: readonly string[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const name of names) counts[name] = (counts[name] ?? 0) + 1;
+  return counts;
 }
