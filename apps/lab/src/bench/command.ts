@@ -13,6 +13,7 @@ import { measureFailover } from './failover.js';
 import type { FunctionShare } from './function-shares.js';
 import { type IdleCase, measureIdleGroups } from './idle-groups.js';
 import { measureLifeRaft } from './liferaft-peer.js';
+import { measureCommands, measureSnapshotPauses } from './machine-commands.js';
 import { measuredEngines } from './measured-engines.js';
 import { transportPart } from './transport-part.js';
 import { measureWal } from './wal-throughput.js';
@@ -21,6 +22,8 @@ const parts = [
   'engine',
   'wal',
   'embedded',
+  'commands',
+  'snapshots',
   'transport',
   'cluster',
   'failover',
@@ -63,6 +66,8 @@ export const command = new Command('bench')
   .action(run);
 
 async function run({ seconds, only, data, json, profile }: Flags): Promise<void> {
+  // Otherwise the package synod runs each handler twice, to check that it is deterministic.
+  process.env.NODE_ENV ??= 'production';
   const directory = await mkdtemp(path.join(data, 'synod-bench-'));
   const results: Results = { machine: machine(), seconds };
   print(`${results.machine}\n`);
@@ -144,6 +149,21 @@ const measure: Readonly<
     }));
     print(`${alignedTable(rows)}\n`);
     return { disk, levels };
+  },
+  async commands(directory, durationMs) {
+    print('## Package synod: typed commands and replica.propose, three nodes in one process, 256 B\n');
+    const rows: Row[] = [];
+    for (const engine of measuredEngines)
+      rows.push(...(await measureCommands(directory, engine, clientCounts, durationMs)));
+    print(`${alignedTable(rows)}\n`);
+    return rows;
+  },
+  async snapshots(directory) {
+    print('## Package synod: calls of one client while its node takes a snapshot of 100 MB\n');
+    const rows: Row[] = [];
+    for (const keys of [100_000, 1_000_000]) rows.push(...(await measureSnapshotPauses(directory, keys)));
+    print(`${alignedTable(rows)}\n`);
+    return rows;
   },
   transport: (_directory, durationMs) => transportPart(durationMs, print),
   async cluster(directory, durationMs) {

@@ -146,7 +146,8 @@ function counts({ storage, transport }: Node): { entries: number; syncs: number;
   return { entries, syncs, frames: transport.stats().framesSent };
 }
 
-async function startNodes(folder: string, engine: MeasuredEngine): Promise<readonly Node[]> {
+/** Starts three connected replicas with their logs in a folder. */
+export async function startNodes(folder: string, engine: MeasuredEngine): Promise<readonly Node[]> {
   const ids = ['n1', 'n2', 'n3'];
   const nodes = await Promise.all(
     ids.map(async (id) => {
@@ -168,7 +169,8 @@ async function startNodes(folder: string, engine: MeasuredEngine): Promise<reado
   return nodes;
 }
 
-async function leaderOf(nodes: readonly Node[]): Promise<Node> {
+/** Waits for a leader, and returns its node. */
+export async function leaderOf(nodes: readonly Node[]): Promise<Node> {
   const leader = await nodes[0]?.replica.waitForLeader();
   const node = nodes.find(({ replica }) => replica.id === leader);
   if (node === undefined) throw new Error('the embedded cluster has no leader');

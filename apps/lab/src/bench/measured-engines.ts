@@ -1,5 +1,5 @@
 /** The engines that the benchmarks compare, independent of their message types. */
-import type { EngineMessage } from '@synod/core';
+import type { EngineKind, EngineMessage } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { Replica, ReplicaHost } from '@synod/replica';
@@ -24,6 +24,8 @@ export type DrivenCluster = Pick<
 export interface MeasuredEngine {
   /** Its name in the tables. */
   readonly name: string;
+  /** Its name in options. */
+  readonly kind: EngineKind;
   /** Creates a group whose first node is the leader. */
   newCluster(): DrivenCluster;
   /**
@@ -36,16 +38,18 @@ export interface MeasuredEngine {
 
 /** All measured engines. Raft is first, because the others are compared with it. */
 export const measuredEngines: readonly [MeasuredEngine, ...MeasuredEngine[]] = [
-  measured('Raft', { create: createRaftEngine, codec: raftMessageCodec }),
-  measured('Multi-Paxos', { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec }),
+  measured('Raft', 'raft', { create: createRaftEngine, codec: raftMessageCodec }),
+  measured('Multi-Paxos', 'paxos', { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec }),
 ];
 
 function measured<Message extends EngineMessage>(
   name: string,
+  kind: EngineKind,
   engine: EngineUnderTest<Message>,
 ): MeasuredEngine {
   return {
     name,
+    kind,
     newCluster: () => new InMemoryCluster(engine),
     openGroup: (host) =>
       host.openGroup({

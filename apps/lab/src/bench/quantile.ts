@@ -12,9 +12,9 @@ export function median(values: readonly number[]): number {
  * Returns a quantile of some values; 0 for none.
  *
  * @param values - The values, in any order.
- * @param share - The fraction of values below the quantile, from 0 to below 1.
+ * @param share - The fraction of values below the quantile, from 0 to 1.
  */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((left, right) => left - right);
-  return sorted[Math.floor(sorted.length * share)] ?? 0;
+  return sorted[Math.min(Math.floor(sorted.length * share), sorted.length - 1)] ?? 0;
 }

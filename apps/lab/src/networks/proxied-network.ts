@@ -184,7 +184,7 @@ function keyOf(from: string, to: string): string {
  * Returns a free port below the range of ephemeral ports. An ephemeral port could be taken by an outgoing connection
  * before the node listens on it.
  */
-async function freePort(taken: Set<number>): Promise<number> {
+export async function freePort(taken: Set<number>): Promise<number> {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 10_000);
     if (taken.has(port) || !(await isFree(port))) continue;
