@@ -53,6 +53,8 @@ export default defineConfig({
           testTimeout: 60_000,
           hookTimeout: 60_000,
           maxWorkers: 2,
+          // Files share a process, because loading and optimizing the packages again for each takes longer than its tests.
+          isolate: false,
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
           exclude: [...never, ...wholePrograms],
         },
