@@ -1,6 +1,7 @@
-// Tests every public package as users get it: packs it, checks the tarball with publint and attw, and installs it with
-// npm into an empty folder. There, the first example of its README runs as an ES module, as CommonJS and as TypeScript,
-// and must print the same each time.
+// Tests every public package as users get it: packs it, checks the tarball with publint and attw, publishes it to a
+// temporary registry, and installs it from there into an empty folder. There, the first example of its README runs as an
+// ES module, as CommonJS and as TypeScript, and must print the same each time. The guides to `synod` run there too.
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,6 +9,8 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { promisify } from 'node:util';
 import { cleanEnvironment, root, workspaces } from './pm.mjs';
+import { runGuides } from './release-guides.mjs';
+import { startRegistry } from './release-registry.mjs';
 
 const run = promisify(execFile);
 const { resolve } = createRequire(import.meta.url);
@@ -25,7 +28,12 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 let failures = 0;
 checkLockFile();
 const tarballs = await packAll();
+const registry = await startRegistry(path.join(scratch, 'registry'));
+for (const tarball of tarballs.values())
+  await npm(scratch, ['publish', tarball, '--provenance=false', ...registry.options]);
+const examples = [];
 for (const subject of publicPackages) await checkPackage(subject);
+await attempt('README examples', 'TypeScript', runExamplesAsTypeScript);
 console.log(`release: ${publicPackages.length} packages, ${failures} failures`);
 process.exitCode = failures > 0 ? 1 : 0;
 
@@ -56,6 +64,8 @@ function tarballName({ name, manifest }) {
 async function checkPackage({ name, directory, manifest }) {
   const before = failures;
   const tarball = tarballs.get(name);
+  if (!manifest.scripts?.prepack?.includes('prepack.mjs'))
+    fail(name, 'its script "prepack" must run .config/prepack.mjs, or it can be packed without its types');
   await attempt(name, 'publint', () => tool('publint', ['run', tarball, '--strict']));
   const isLibrary = manifest.exports?.['.'] !== undefined;
   if (isLibrary) {
@@ -63,11 +73,12 @@ async function checkPackage({ name, directory, manifest }) {
     await attempt(name, 'attw', () => tool('@arethetypeswrong/cli', attw));
   }
   const consumer = path.join(scratch, path.basename(directory));
-  const installed = await attempt(name, 'install', () => install(consumer, name));
+  const installed = await attempt(name, 'install', () => install(consumer, name, directory));
   let said = '';
   if (installed && isLibrary) {
     said = (await attempt(name, 'README example', () => runExample(consumer, directory))) ?? '';
   }
+  if (installed && name === 'synod') await attempt(name, 'guides', () => runGuides(consumer, compile));
   for (const command of installed ? Object.keys(manifest.bin ?? {}) : []) {
     const file = path.join(consumer, 'node_modules/.bin', command);
     await attempt(name, `${command} --help`, () => run(file, ['--help'], { cwd: consumer }));
@@ -96,37 +107,23 @@ async function tool(name, args) {
   });
 }
 
-async function install(consumer, name) {
-  const dependencies = Object.fromEntries(
-    [...neededByExample(name)].map((one) => [one, `file:${tarballs.get(one)}`]),
-  );
+/** Installs a package, and the others that its example imports. */
+async function install(consumer, name, directory) {
   fs.mkdirSync(consumer);
-  // The tarballs depend on versions of each other that are not published yet. The overrides replace these by the
-  // tarballs.
-  const manifest = { name: 'consumer', private: true, type: 'module', dependencies, overrides: dependencies };
-  fs.writeFileSync(path.join(consumer, 'package.json'), JSON.stringify(manifest));
-  const args = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
-  await run('npm', args, { cwd: consumer, env: cleanEnvironment(), maxBuffer: 1 << 26 });
+  fs.writeFileSync(path.join(consumer, 'package.json'), JSON.stringify({ private: true, type: 'module' }));
+  const imported = exampleOf(directory)?.match(/(?<=from ')@synod\/[a-z-]+/g) ?? [];
+  // Packages of other projects come from the user's registry. npm chooses a registry only by scope, so a package of
+  // ours without a scope is downloaded first.
+  const own = name.startsWith('@') ? name : `./${await npm(consumer, ['pack', name, ...registry.options])}`;
+  const options = ['--prefer-offline', '--no-audit', '--no-fund', `--@synod:registry=${registry.url}`];
+  await npm(consumer, ['install', own, ...imported, ...options]);
   return true;
 }
 
-/** Returns the package with its dependencies, and the other packages that its example imports. */
-function neededByExample(name) {
-  const { directory } = publicPackages.find((subject) => subject.name === name);
-  const example = exampleOf(directory) ?? '';
-  const found = withDependencies(name);
-  for (const [, imported] of example.matchAll(/from '(@synod\/[a-z-]+)/g)) withDependencies(imported, found);
-  return found;
-}
-
-function withDependencies(name, found = new Set()) {
-  if (found.has(name) || !tarballs.has(name)) return found;
-  found.add(name);
-  const { manifest } = publicPackages.find((subject) => subject.name === name);
-  for (const dependency of Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })) {
-    withDependencies(dependency, found);
-  }
-  return found;
+async function npm(cwd, args) {
+  const options = { cwd, env: cleanEnvironment(), maxBuffer: 1 << 26 };
+  const { stdout } = await run('npm', [...args, '--loglevel=error'], options);
+  return stdout.trim();
 }
 
 /** Returns the first ```js code block of a package's README. */
@@ -139,22 +136,15 @@ function exampleOf(directory) {
 async function runExample(consumer, directory) {
   const example = exampleOf(directory);
   if (example === undefined) throw new Error('there is no README.md with a ```js fence that could be run');
-  const outputs = {
-    'an ES module': await runFile(consumer, 'example.mjs', example),
-    CommonJS: await runFile(consumer, 'example.cjs', asCommonJs(example)),
-    TypeScript: await runTypeScript(consumer, example),
-  };
-  const [expected] = Object.values(outputs);
+  const expected = await runFile(consumer, 'example.mjs', example);
   if (expected.trim() === '') throw new Error('the example prints nothing');
-  for (const [kind, output] of Object.entries(outputs)) {
-    if (output !== expected)
-      throw new Error(`as ${kind} the example prints\n${output}instead of\n${expected}`);
-  }
+  assert.equal(await runFile(consumer, 'example.cjs', asCommonJs(example)), expected);
+  examples.push({ consumer, example, expected });
   return `, its example prints ${JSON.stringify(expected.trim().split('\n')[0].slice(0, 60))}`;
 }
 
 async function runFile(consumer, file, text) {
-  fs.writeFileSync(path.join(consumer, file), text);
+  if (text !== undefined) fs.writeFileSync(path.join(consumer, file), text);
   const args = ['--disable-warning=ExperimentalWarning', file];
   const { stdout } = await run(process.execPath, args, { cwd: consumer, timeout: exampleTimeoutMs });
   return stdout;
@@ -176,8 +166,16 @@ function asCommonJs(example) {
   return `'use strict';\n${imports.join('\n')}\n(async () => {\n${body}\n})();\n`;
 }
 
-async function runTypeScript(consumer, example) {
-  fs.writeFileSync(path.join(consumer, 'example.mts'), example);
+/** Compiles all examples together, because most of the compiler's time is spent on the types of Node.js. */
+async function runExamplesAsTypeScript() {
+  const fileOf = ({ consumer }) => path.join(consumer, 'typed.mts');
+  for (const each of examples) fs.writeFileSync(fileOf(each), each.example);
+  await compile(scratch, examples.map(fileOf));
+  for (const { consumer, expected } of examples) assert.equal(await runFile(consumer, 'typed.mjs'), expected);
+}
+
+/** Compiles files with strict types, and writes the JavaScript beside them. */
+async function compile(consumer, files) {
   const compilerOptions = {
     target: 'ES2022',
     module: 'nodenext',
@@ -186,18 +184,10 @@ async function runTypeScript(consumer, example) {
     noUncheckedIndexedAccess: true,
     exactOptionalPropertyTypes: true,
     skipLibCheck: false,
-    outDir: 'out',
+    rewriteRelativeImportExtensions: true,
     types: ['node'],
     typeRoots: [path.dirname(nodeTypes)],
   };
-  fs.writeFileSync(
-    path.join(consumer, 'tsconfig.json'),
-    JSON.stringify({ compilerOptions, files: ['example.mts'] }),
-  );
+  fs.writeFileSync(path.join(consumer, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   await run(process.execPath, [compiler, '-p', '.'], { cwd: consumer });
-  const { stdout } = await run(process.execPath, ['out/example.mjs'], {
-    cwd: consumer,
-    timeout: exampleTimeoutMs,
-  });
-  return stdout;
 }

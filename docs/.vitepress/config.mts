@@ -35,6 +35,7 @@ export default defineConfig({
         text: 'Build',
         items: [
           page('Build a lock service', '/guide/lock-service'),
+          page('Choose an engine', '/guide/choose-an-engine'),
           page('Testing your state machine', '/guide/testing-your-state-machine'),
           page('Many groups in one process', '/guide/many-groups'),
           page('Load balancing strategies', '/guide/balancing'),
@@ -49,6 +50,7 @@ export default defineConfig({
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
           page('Backup and restore', '/guide/backup'),
+          page('Upgrade', '/guide/upgrade'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
           page('Attacks and limits against them', '/guide/attacks'),
         ],

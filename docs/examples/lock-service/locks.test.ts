@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openCluster, play, simulate } from 'synod/testing';
-import { locks } from './locks.js';
+import { locks } from './locks.ts';
 
 const request = { name: 'printer', owner: 'a', ttlMs: 3000 };
 

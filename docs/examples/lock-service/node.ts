@@ -1,17 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
 import { open } from 'synod';
-import { locks } from './locks.js';
+import { locks } from './locks.ts';
 
 const [id = 'n1'] = process.argv.slice(2);
 const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };
 const node = await open({ machine: locks, id, directory: `data/${id}`, peers });
+const report = (error: Error) => console.error(error.message);
 
 for (;;) {
-  const lock = await node.commands.acquire({ name: 'printer', owner: id, ttlMs: 3000 });
-  if (lock.granted) {
+  const lock = await node.commands.acquire({ name: 'printer', owner: id, ttlMs: 3000 }).catch(report);
+  if (lock?.granted) {
     console.log(`${id} prints with token ${lock.token}`);
     await setTimeout(500);
-    await node.commands.release({ name: 'printer', token: lock.token });
+    await node.commands.release({ name: 'printer', token: lock.token }).catch(report);
   }
   await setTimeout(100);
 }

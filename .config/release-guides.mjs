@@ -1,0 +1,78 @@
+// Runs the example of the main README and the guides "Build a lock service" and "Upgrade", in a folder in which `synod`
+// is installed. Part of release-check.mjs.
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import * as path from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { root } from './pm.mjs';
+
+const waitMsMax = 120_000;
+const env = { ...process.env, FORCE_COLOR: '0' };
+const ids = ['n1', 'n2', 'n3'];
+
+/** Compiles the examples with `compile`, runs their tests, and kills and restarts their nodes. Throws on a failure. */
+export async function runGuides(folder, compile) {
+  const tutorial = filesOf('lock-service');
+  const lineCount = tutorial.flatMap(([, text]) => text.match(/.+/g)).length;
+  assert.ok(lineCount < 80, `the tutorial has ${lineCount} lines: it must have fewer than 80`);
+  const [, readme] = /```js\n([\s\S]*?)```/.exec(fs.readFileSync(path.join(root, 'README.md'), 'utf8'));
+  const files = new Map([...tutorial, ...filesOf('upgrade'), ['tickets.ts', readme]]);
+  for (const [name, text] of files) {
+    assert.doesNotMatch(text, /from '\..*\.js'/, 'Node runs TypeScript only if imports name the .ts files');
+    fs.writeFileSync(path.join(folder, name), text);
+  }
+  await compile(folder, [...files.keys()]);
+  for (const test of ['locks.test.js', 'upgrade.test.js'])
+    await promisify(execFile)(process.execPath, [test], { cwd: folder, timeout: 3 * waitMsMax });
+  const tickets = await restartOneNode(folder, 'tickets.js', []);
+  assert.deepEqual(tickets.sort(), [1, 2, 3, 4]);
+  const tokens = await restartOneNode(folder, 'node.js', ['n2', 'n3']);
+  const ascending = [...new Set(tokens)].sort((left, right) => left - right);
+  assert.deepEqual(tokens, ascending);
+}
+
+function filesOf(example) {
+  const directory = path.join(root, 'docs/examples', example);
+  return fs.readdirSync(directory).map((name) => [name, fs.readFileSync(path.join(directory, name), 'utf8')]);
+}
+
+/**
+ * Starts three nodes and waits until each has printed a line. Then kills n1, waits for lines of the nodes in `meanwhile`,
+ * and restarts n1. Returns the numbers at the ends of all lines.
+ */
+async function restartOneNode(cwd, program, meanwhile) {
+  const lines = [];
+  const nodes = [];
+  const start = (id) => {
+    const child = spawn(process.execPath, [program, id], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+    createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
+    nodes.push({ child, closed: once(child, 'close') });
+  };
+  const kill = ({ child, closed }) => {
+    child.kill('SIGKILL');
+    return closed;
+  };
+  const printed = async (wanted) => {
+    const [from, endMs] = [lines.length, performance.now() + waitMsMax];
+    while (!wanted.every((id) => lines.slice(from).some((line) => line.startsWith(id)))) {
+      assert.ok(performance.now() < endMs, `${program}: not all of ${wanted} printed:\n${lines.join('\n')}`);
+      await setTimeout(50);
+    }
+  };
+  process.prependOnceListener('exit', () => nodes.map(kill));
+  try {
+    for (const id of ids) start(id);
+    await printed(ids);
+    await kill(nodes[0]);
+    await printed(meanwhile);
+    start('n1');
+    await printed(['n1']);
+  } finally {
+    await Promise.all(nodes.map(kill));
+  }
+  return lines.map((line) => Number(line.split(' ').at(-1)));
+}

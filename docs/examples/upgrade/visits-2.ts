@@ -1,0 +1,15 @@
+import { machine } from 'synod';
+import { visits1 } from './visits-1.ts';
+
+export const visits2 = machine({
+  version: 2,
+  previous: visits1,
+  initial: { pages: new Map<string, number>() },
+  migrate: (old) => ({ pages: new Map(Object.entries(old.pages)) }),
+  commands: {
+    visit(state, page: string) {
+      state.pages.set(page, (state.pages.get(page) ?? 0) + 1);
+    },
+    reset: (state, page: string) => state.pages.delete(page),
+  },
+});
