@@ -44,7 +44,7 @@ function effects(change: (effects: Effects<RaftMessage>) => Partial<Effects<Raft
 
 const bugs: readonly Bug[] = [
   [
-    'sends sends promises before they are durable',
+    'sends promises before they are durable',
     effects(({ sendNow, sendAfterSave }) => ({ sendNow: [...sendNow, ...sendAfterSave], sendAfterSave: [] })),
   ],
   [

@@ -74,7 +74,7 @@ describe('§8 and dissertation §6.4: linearizable reads', () => {
     expect(cluster.node('n3').reads.get(9)).toBe(2);
   });
 
-  it('reads of one turn share one round of heartbeats of heartbeats', () => {
+  it('reads of one turn share one round of heartbeats', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');
     const { engine } = cluster.node('n1');

@@ -25,7 +25,7 @@ const etcdInteractions: Suite = {
     [
       'confchange_disable_validation',
       'membership-one-at-a-time',
-      'core/src/engine-parts/memberships.test.ts: each one from its own index on',
+      'core/src/engine-parts/memberships.test.ts: each membership applies from its own index',
     ],
     ['confchange_v1_add_single', 'membership-add-one'],
     ['confchange_v1_remove_leader', 'membership-remove-leader'],

@@ -20,7 +20,7 @@ function three(): Memberships {
 }
 
 describe('memberships of a log', () => {
-  it('the latest one in the log is in effect, and each one from its own index on', () => {
+  it('the latest one in the log is in effect, and each membership applies from its own index', () => {
     const memberships = three();
     expect(memberships.latest).toEqual({ index: 9, membership: third });
     expect(memberships.previous).toEqual(second);
