@@ -53,7 +53,7 @@ async function startMember(id, seeds) {
       step({ type: 'leave', now: now() });
       isOver = true;
       clearTimeout(timer);
-      // Datagrams that were handed over leave before the socket closes.
+      // Queued datagrams are sent before the socket closes.
       await pause(50);
       socket.close();
     },

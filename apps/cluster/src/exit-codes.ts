@@ -59,7 +59,7 @@ export function describeError(error: unknown): string {
   }
   const skip = skipOption(error);
   if (skip !== undefined)
-    return `${parts.join('\n  caused by ')}\n  option of synod to skip the command: ${skip}`;
+    return `${parts.join('\n  caused by ')}\n  to skip the command, start all nodes with: ${skip}`;
   return parts.join('\n  caused by ');
 }
 

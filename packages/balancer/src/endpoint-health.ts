@@ -282,8 +282,8 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Moves all times that are later than `nowMs` back to it. This happens when a mark used the time of another clock, or
-   * of one that was set back since.
+   * Clamps all stored times to `nowMs`. Later times occur if `mark` was called with another clock, or if the clock was
+   * set back.
    */
   #onClockSetBack(nowMs: number): void {
     this.#steppedAtMs = Math.min(this.#steppedAtMs, nowMs);

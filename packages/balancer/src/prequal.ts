@@ -19,7 +19,7 @@ import { isNumber, show } from './value-checks.js';
 export interface PrequalOptions extends FailurePenaltyOptions {
   /** Random source that draws the endpoints to probe. */
   readonly random: Random;
-  /** Number of probes per request, 0.1 to 100. A fraction is reached on average. Default 3. */
+  /** Number of probes per request, 0.1 to 100. A fractional value is the average over many requests. Default 3. */
   readonly probesPerPick?: number;
   /** Maximum number of answers in the pool, 2 to 1000. Default 16. */
   readonly poolSize?: number;

@@ -29,7 +29,7 @@ describe('a retry budget', () => {
   it('limits the load during an outage to 1.2 times the requests plus ten per second', () => {
     const budget = new RetryBudget();
     let sent = 0;
-    // 1,000 requests a second for a minute; each failure is retried up to three times.
+    // 1,000 requests per second for a minute; each failure is retried up to three times.
     for (let request = 0; request < 60_000; request++) {
       budget.request(request);
       sent++;

@@ -116,7 +116,7 @@ function describeOtherFields(message: MultiPaxosMessage): readonly string[] {
 }
 
 function describeTransfer(by: Term): readonly string[] {
-  return by === 0 ? [] : [`handed over by the leader of ${by}`];
+  return by === 0 ? [] : [`transferred by the leader of ${by}`];
 }
 
 function describeVotes(votes: readonly Vote[]): string {

@@ -58,7 +58,7 @@ describe('admission', () => {
     );
   });
 
-  it('tolerates that one more peer loses its record, in a cluster of five or more with an odd number', () => {
+  it('tolerates one more peer losing its record, in an odd-sized cluster of five or more', () => {
     fc.assert(
       fc.property(fc.constantFrom(5, 7, 9), fc.nat(), meetings, meetings, (voters, who, before, after) => {
         const world = new World(voters);

@@ -11,7 +11,7 @@ export interface PendingCall {
   readonly reject: (error: Error) => void;
 }
 
-/** Functions for the end of calls of one kind. */
+/** Callbacks that run when a call ends. */
 export interface CallEnds<Call> {
   /** Returns the error for a call that timed out or was aborted. */
   readonly errorOf: (call: Call, end: CallEnd) => Error;
@@ -51,7 +51,7 @@ export class CallTable<Call extends PendingCall> {
   /**
    * @param tickMs - Length of a tick in milliseconds.
    * @param timeoutMs - Timeout of calls that do not set one, in milliseconds.
-   * @param ends - Functions for the end of calls.
+   * @param ends - Callbacks that run when a call ends.
    */
   constructor(tickMs: number, timeoutMs: number, ends: CallEnds<Call>) {
     this.#tickMs = tickMs;
@@ -177,7 +177,7 @@ export class CallTable<Call extends PendingCall> {
 function optionsProblem(signal: unknown, timeoutMs: unknown): string | undefined {
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
     return `timeoutMs is ${describeValue(timeoutMs)}: it must be a number above 0`;
-  // Signals of another realm are as good, so no instanceof.
+  // Avoids `instanceof`, which would reject signals from another realm.
   const isSignal = typeof signal === 'object' && signal !== null && 'aborted' in signal;
   if (signal === undefined || (isSignal && 'addEventListener' in signal)) return undefined;
   return `signal is ${describeValue(signal)}: it must be an AbortSignal`;

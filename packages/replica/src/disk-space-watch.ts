@@ -11,8 +11,8 @@ const retryMs = 1000;
 /** Interval at which to check whether the disk is full while the node is being closed, in milliseconds. */
 const closeRetryMs = 50;
 /**
- * Number of these checks between two attempts of a leader to transfer its leadership. It starts with the first value
- * and doubles up to the second, because when all disks are full, each transfer only interrupts the clients.
+ * Initial and maximum number of disk space checks between two attempts to transfer the leadership. The number doubles
+ * after each attempt, because when all disks are full, each transfer only interrupts the clients.
  */
 const transferPauseFirst = 10;
 const transferPauseMax = 640;

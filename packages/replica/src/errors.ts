@@ -10,7 +10,7 @@ export class NotLeaderError extends SynodError {
   readonly leader: NodeId | undefined;
 
   /**
-   * @param reason - Reason, in words.
+   * @param reason - Human-readable reason.
    * @param leader - The leader, if known.
    */
   constructor(reason: string, leader: NodeId | undefined) {

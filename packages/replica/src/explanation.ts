@@ -1,4 +1,4 @@
-/** Explains in words what a replica is doing or waiting for. */
+/** Explains what a replica is doing or waiting for. */
 import type { StorageRoom } from '@synod/core';
 import type { ReplicaState } from './replica.js';
 

@@ -44,7 +44,7 @@ export interface GradualChangeOptions extends CallOptions, Pick<ChangeOptions, '
  * added, and as its `cause` an error of `Replica.changeMembership`, {@link AbortedError} or {@link TimedOutError}. To
  * continue, call this function again with the same target on the current leader; completed steps are skipped.
  * @throws InvalidArgumentError for an invalid target, before anything is changed.
- * @remarks Nobody else may change the members at the same time. If this happens, the change stops with the code
+ * @remarks No other caller may change the members at the same time. If this happens, the change stops with the code
  * `CONFLICT`, and the other change stays in effect.
  * @example Replaces n3 by n4.
  * ```ts

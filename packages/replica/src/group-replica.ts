@@ -353,7 +353,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   idlePosition(): IdlePosition | undefined {
     if (this.#state !== 'running' || !this.#driver.isQuiet || !this.#applyLoop.isIdle) return undefined;
     const calls = this.#proposals.pending + this.#reads.pending + this.#leader.pending;
-    // A snapshot that failed is taken again only once it is due: until then nothing waits for it.
+    // A failed snapshot does not count as pending until the next one is due.
     const isRetryDue = this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);
     const isSnapshotOpen = this.#taker.isBusy || isRetryDue;
     const isMoving = isSnapshotOpen || this.#sender.isBusy || !this.#receiver.isIdle;

@@ -137,7 +137,7 @@ export interface ReplicaHost {
   /**
    * Subscribes to the events of the host and all its groups.
    *
-   * @param listener - Is called with each event from now on.
+   * @param listener - Called with each event from now on.
    * @returns A function that ends the subscription.
    */
   onEvent(listener: HostEventListener): () => void;

@@ -52,8 +52,8 @@ const retryMs = 100;
  * @param replica - Replica on the leader's node.
  * @param plan - The change, from `planMember` or `planRemoval`.
  * @param options - Host, time limit and how to reach other nodes.
- * @returns `undefined` when the change is complete. If the time is over between two steps, what it waits for: plan and
- * make the same change again to continue.
+ * @returns `undefined` when the change is complete. If the time limit expires between two steps, a description of what
+ * the change waits for. To continue, plan and make the same change again.
  * @throws {@link NotReadyError} when too few of the new voters are connected, and the errors of
  * `Replica.changeMembership`.
  */

@@ -75,7 +75,7 @@ class PeerProcesses {
   readonly #seen: number[] = [];
   #returns = 0;
 
-  /** Whether two processes certainly run: a single late introduction does not show it. */
+  /** Whether two processes are known to be running. A single late introduction does not prove this. */
   get areTwoConfirmed(): boolean {
     return this.#returns > 1;
   }
@@ -198,7 +198,7 @@ export class PeerIdentities {
     const { process, founders, voters: currentVoters, transport } = this.#parts;
     const { payloadBytesMax } = transport;
     const own = founders() ?? [];
-    // Then no entry can hold the members either, so no group can be opened: that says why.
+    // Such a list does not fit into an entry either, so `openGroup` fails and reports the reason.
     if (!idsFit(own, payloadBytesMax)) return;
     const { ids, index } = currentVoters();
     // Only a node that joins needs them, and it can learn them from another peer or from the log.
@@ -239,7 +239,7 @@ export class PeerIdentities {
     if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ${own.join(', ')}: they belong to ` +
-      'two clusters, even if both have the same name. Start the wrong node on an empty directory, with the members ' +
+      'two clusters, even if both have the same name. Start the misconfigured node on an empty directory, with the members ' +
       'of the other one'
     );
   }
@@ -310,5 +310,5 @@ function settingsProblem(
     );
   if (differences.length === 0)
     return sizeProblem(own, ours, peer, theirs) ?? sizeProblem(peer, theirs, own, ours);
-  return `${differences.join('; ')}: these must be equal on all nodes. Restart the wrong node with the value of the others`;
+  return `${differences.join('; ')}: these must be equal on all nodes. Restart the misconfigured node with the value of the others`;
 }

@@ -63,7 +63,7 @@ export class Reads {
   #lastContext = 0;
   /** The local state contains everything that was committed up to this time. */
   #freshMs = Number.NEGATIVE_INFINITY;
-  /** While leases are not trusted: the last barrier that was requested before that state began. */
+  /** Set while leases are not trusted: the last barrier that was requested while they still were. */
   #distrustedSince: ReadContext | undefined;
   /** Number of reads accepted so far. */
   #count = 0;

@@ -362,7 +362,7 @@ export interface Replica<Result> {
   /**
    * Subscribes to the events of this replica.
    *
-   * @param listener - Is called with each event from now on.
+   * @param listener - Called with each event from now on.
    * @returns A function that ends the subscription.
    */
   onEvent(listener: HostEventListener): () => void;

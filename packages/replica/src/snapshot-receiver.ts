@@ -41,7 +41,7 @@ const silentRetriesMax = 10;
 const keptRetriesMax = 100;
 
 /**
- * Number of offers after which a sender that does not react to the existing part is assumed not to support resuming.
+ * Number of times that a sender may ignore a request to resume before the transfer restarts from the beginning.
  */
 const resumeOffersMax = 3;
 

@@ -13,8 +13,8 @@ import type { RuntimeEvent } from './events.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 /**
- * Time after a failed snapshot before the next one is taken, in milliseconds. It begins with the first value and doubles
- * with each failure up to the second: peers may wait for the snapshot, and the disk may have space again soon.
+ * Initial and maximum delay before a failed snapshot is retried, in milliseconds. The delay doubles with each failure.
+ * It starts short, because peers may wait for the snapshot and the disk may have space again soon.
  */
 const retryDelayMsMin = 100;
 const retryDelayMsMax = 10_000;

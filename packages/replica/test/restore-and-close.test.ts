@@ -2,7 +2,7 @@ import { CheckedStateMachine } from '@synod/core';
 import { expect, it } from 'vitest';
 import { bytesOf, meta, storeWith } from './snapshot-line.js';
 
-it('a replica that is closed while a snapshot is read calls its state machine no more', async () => {
+it('a replica that is closed while a snapshot is read no longer calls its state machine', async () => {
   const { store } = await storeWith(bytesOf(250), 10);
   const calls: string[] = [];
   const machine = new CheckedStateMachine({

@@ -186,7 +186,10 @@ const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
   snapshot: 10 * second,
 };
 
-/** Kinds with their own probability to be absent, because they cost a node, are harmless, or take long. */
+/**
+ * Probability that a run omits a kind of fault, for the kinds that permanently remove a node, are harmless, or take
+ * long.
+ */
 const absence: Partial<Readonly<Record<PlainKind, number>>> = {
   wipe: 0.85,
   changeMembers: 0.55,

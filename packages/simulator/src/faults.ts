@@ -29,7 +29,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
     cluster.requestedMemberships = () => this.#operator.targets();
   }
 
-  /** Whether one of these nodes has not answered a request for a membership change. */
+  /** Whether a membership change is pending on one of these nodes. */
   hasPendingChange(nodes: readonly NodeId[]): boolean {
     return this.#operator.hasPendingChange(nodes);
   }
@@ -67,7 +67,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
       const { when, each, times, afterUs, fault } = armed.fault;
       if (when !== trigger || ++armed.triggered % each !== 0) continue;
       if (++armed.injected >= times) this.#armed.delete(armed);
-      // In a separate event, because a node must not change while it executes its effects.
+      // Deferred to a separate event, because a node must not change while it executes its effects.
       this.#cluster.queue.after(afterUs, () => {
         if (this.#injectAndCount(withTarget(fault, node))) this.#count('ambush');
       });
@@ -208,8 +208,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   }
 
   /**
-   * Fills the disk. A storage that cannot wait for free space stops its node; another one continues when there is
-   * space.
+   * Fills the disk. If the storage can wait for free space, the node continues later; otherwise it stops.
    */
   #fill(node: SimulatedNode<Message, Machine, Input, Output>, forUs: number): true {
     const { starts } = node;

@@ -10,8 +10,8 @@ import { check } from './violation.js';
 export interface LeaseHolder {
   readonly id: NodeId;
   /**
-   * Whether it leads, and in which term, according to its latest events. Later decisions of its engine are reported
-   * after the current input.
+   * Whether it leads, and in which term, according to its latest events. Its engine may be ahead, because events are
+   * reported only after the current input.
    */
   readonly isLeader: boolean;
   readonly term: Term;
@@ -72,8 +72,8 @@ export class LeaseWatch {
   }
 
   /**
-   * Whether a leader cannot commit writes because the current members have not promised it anything: it was elected by
-   * replaced members, and does not know the current membership or has only just adopted it.
+   * Whether a leader cannot commit writes yet: it was elected by members that have since been replaced, and the current
+   * members have not promised its ballot.
    */
   #isPowerless(elected: LeaseHolder | undefined, holder: LeaseHolder): boolean {
     if (!this.#endsMemberships) return false;

@@ -1,7 +1,7 @@
 /**
  * The simulated network: frames that are lost, duplicated, reordered, delayed and damaged. Each link has its own
- * random stream. Whether a link preserves the order of its messages is a setting: a connection does, but not a
- * transport that opens a new connection while the old one still delivers.
+ * random stream. Whether a link preserves the order of its messages is a setting. A single connection preserves it, but
+ * a reconnect can reorder messages while the old connection still delivers.
  */
 import type { Random } from '@synod/core';
 import { openFrame } from '@synod/integrity';

@@ -35,7 +35,7 @@ export class NodeSnapshots<Message extends EngineMessage> {
   readonly #node: SnapshotOwner<Message>;
   readonly #environment: NodeEnvironment<Message>;
   readonly #withSnapshot: (message: Message, meta: SnapshotMeta) => Message;
-  /** Start of the process that is taking a snapshot, if any. */
+  /** While a snapshot is being taken: the node's start count when it began. */
   #takingSince: number | undefined;
 
   /** @param withSnapshot - Returns the same message for another snapshot. */

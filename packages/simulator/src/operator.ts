@@ -34,7 +34,7 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
       .filter(({ members }) => members.some(({ role }) => role === 'voter'));
   }
 
-  /** Whether one of these nodes has not answered a request for a change. */
+  /** Whether a membership change is pending on one of these nodes. */
   hasPendingChange(nodes: readonly NodeId[]): boolean {
     return [...this.#requested].some(({ node }) => nodes.includes(node));
   }
@@ -74,7 +74,7 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
   #afterRemoval(removed: readonly NodeId[], { stopUs, backAfterUs }: MembershipPlan): void {
     if (removed.length === 0 || this.#isOver) return;
     const { queue, coverage } = this.#cluster;
-    // In a separate event, because a node must not change while it executes its effects.
+    // Deferred to a separate event, because a node must not change while it executes its effects.
     if (stopUs !== undefined) queue.after(0, () => this.#stop(removed, stopUs));
     if (backAfterUs === undefined) return;
     const nothing = { voters: [], learners: [], leave: [], admitLagging: false };

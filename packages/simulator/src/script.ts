@@ -252,7 +252,7 @@ export interface Conditions {
   readonly thinkUs: number;
   /** Timeout of a client request. */
   readonly patienceUs: number;
-  /** Probability that a client sends a request to a random node instead of the believed leader. */
+  /** Probability that a client sends a request to a random node instead of the last known leader. */
   readonly strayChance: number;
 }
 

@@ -40,7 +40,7 @@ export interface SimulationOptions<
   readonly storage?: OpenStorage;
   /** First and last seed. Default 1 to 20. */
   readonly seeds?: readonly [first: number, last: number];
-  /** Seconds of virtual time with faults in each run. Default: 5 to 30, by the seed. */
+  /** Seconds of virtual time with faults in each run. Default: 5 to 30, drawn from the seed. */
   readonly seconds?: number;
   /** Faults that may be injected. Default: all. */
   readonly faults?: readonly RuntimeFaultKind[];
@@ -62,17 +62,17 @@ export interface SimulationReport {
   readonly coverage: Readonly<Record<string, number>>;
   /** The smallest run that violates the same rule; `undefined` when there was no violation. */
   readonly failure: RuntimeReport | undefined;
-  /** The failure in words, with its script; empty when there is none. */
+  /** Description of the failure, with its script; empty when there is none. */
   readonly explanation: string;
 }
 
 /**
- * Runs a state machine on the real runtime in virtual time: the code of production with crashes, lost writes, full and
+ * Runs a state machine on the real runtime in virtual time: the production code under crashes, lost writes, full and
  * failing disks, partitions, pauses, restarts and membership changes. Stops at the first run that violates a rule, and
  * reduces it.
  *
  * @param options - Engine, state machine, seeds and faults.
- * @throws InvalidArgumentError when the seeds are not a range, or the script is not one.
+ * @throws InvalidArgumentError when the range of seeds or the script is invalid.
  *
  * @example
  * ```ts

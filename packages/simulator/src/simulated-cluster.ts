@@ -58,9 +58,9 @@ export class SimulatedCluster<
   readonly nodes: readonly SimulatedNode<Message, Machine, Input, Output>[];
   readonly clients: readonly SimulatedClient<Message, Machine, Input, Output>[];
   readonly script: Script;
-  /** Current behaviour of the cluster without faults. */
+  /** Current delays and client load, before any fault is applied. */
   readonly conditions: { -readonly [Name in keyof Conditions]: Conditions[Name] };
-  /** Activity of the storages' promises. */
+  /** Tells the runner when it must wait for promises of the storages. */
   readonly asyncActivity: AsyncActivity = { occurred: false };
   /** Whether clients may send new requests. */
   isOpen = true;
@@ -130,8 +130,8 @@ export class SimulatedCluster<
 
   /**
    * Makes network and disks fast enough for elections: a message and a sync take at most a tenth of a tick on average.
-   * Raft guarantees progress only if a broadcast is much faster than an election timeout (§5.6), and scripts draw both
-   * independently.
+   * Raft guarantees progress only if a broadcast is much faster than an election timeout (§5.6), but the random delays
+   * of a script may be longer.
    */
   limitLatencies(): void {
     const { conditions } = this;
@@ -213,7 +213,7 @@ export class SimulatedCluster<
       onEvent: (node: NodeId, isLeader: boolean, event: EngineEvent) => {
         if (event.type === 'roleChanged' && event.to === 'leader') leases.elected(node, event.term);
         this.onEvent?.(node, isLeader, event);
-        // In a separate event, because the node is still executing its effects.
+        // Deferred to a separate event, because the node is still executing its effects.
         if (event.type === 'snapshotWanted') queue.after(1, () => this.nodeAt(node)?.snapshots.take());
       },
       transferSnapshot: (from: NodeId, to: NodeId, snapshot: StoredSnapshot, message: Message) =>

@@ -323,7 +323,7 @@ export class SimulatedNode<
       this.#environment.onEvent(this.id, this.isLeader, event);
       this.#reported.apply(event);
     }
-    // With more effects to come, an event can concern entries that only the next write contains.
+    // Wait for the remaining effects, because an event may refer to entries that are only in the next write.
     if (effects.hasMore !== true) this.#reported.endTurn();
     this.#executor.execute(effects);
     for (const refusal of effects.refused) this.#applied.refuse(refusal);

@@ -141,7 +141,7 @@ export class WatchedMachine<Machine extends StateMachine<Output>, Output> {
   }
 }
 
-/** Digest of a value, to notice when it changes; empty when it refers to itself. */
+/** Returns a digest of a value, to detect changes; empty if the value has circular references. */
 export function digestOf(value: unknown): string {
   const plain = value instanceof Map || value instanceof Set ? [...value] : value;
   try {
@@ -152,7 +152,7 @@ export function digestOf(value: unknown): string {
   }
 }
 
-/** The chunks of a snapshot as one. */
+/** Concatenates the chunks of a snapshot. */
 export function joined(chunks: Iterable<Uint8Array>): Uint8Array {
   const parts = [...chunks];
   const bytes = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));

@@ -3,7 +3,7 @@
  * exclusively and deleted at the close. After a crash the file remains; the next process takes the lock over if the
  * owner has certainly ended.
  *
- * Limits: it cannot be determined whether an owner is still running if it is on another host, or in another process
+ * Limitation: the lock cannot check an owner that runs on another host, or in another process
  * namespace with the same host name (two containers that share a directory). In the first case the lock is refused. In
  * the second case the owner would be considered dead, so a directory must be used by one container only.
  */
@@ -194,7 +194,7 @@ function startOf(pid: number): string {
 }
 
 /**
- * Returns the fields of a process's state from the third on (proc_pid_stat(5)); empty on other platforms than Linux.
+ * Returns the fields of a process's state from the third on (proc_pid_stat(5)); empty on platforms other than Linux.
  */
 function statOf(pid: number): readonly string[] {
   if (process.platform !== 'linux') return [];

@@ -75,8 +75,8 @@ class DiskFileSystem implements FileSystem {
 /**
  * Creates a directory and its parents.
  *
- * @remarks Not `mkdir` with `recursive`: Node.js repeats the call forever where a file system answers ENOENT although
- * the parent exists, as /proc does.
+ * @remarks Does not use `mkdir` with `recursive`, because Node.js repeats the call forever where a file system answers
+ * ENOENT although the parent exists, as /proc does.
  */
 async function makeDirectories(path: string): Promise<void> {
   try {
@@ -106,8 +106,8 @@ function hasCode(error: unknown, code: string): boolean {
 }
 
 /**
- * Opens a file. If there is no free file descriptor, retries for a while: nothing has happened yet, and closing
- * connections free descriptors. Failing immediately would stop the node.
+ * Opens a file. If there is no free file descriptor, retries for a while: nothing has been written yet, and descriptors
+ * become free as connections close. Failing immediately would stop the node.
  */
 async function openWithRetry(path: string, flags: string): Promise<NodeFile> {
   for (let waitedMs = 0; ; waitedMs += descriptorRetryMs) {

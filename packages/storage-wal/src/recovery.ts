@@ -130,8 +130,8 @@ export async function recoverLog(
 }
 
 /**
- * The segments that form the log: a gapless sequence that ends with the last one. `strays` are older segments before a
- * gap; they must be before the recorded start of the log.
+ * The segments that form the log: a gapless sequence that ends with the last one. `beforeGap` lists older segments
+ * before a gap; they must be before the recorded start of the log.
  */
 interface SegmentRun {
   readonly sequences: readonly number[];

@@ -1,9 +1,9 @@
 /**
  * Simulated hardware for tests. {@link SimulatedDrive} is a drive in memory that behaves like a real one when the power
- * fails: writes that were not synced are lost, kept or torn, and names of files are forgotten. It also fills up, fails
- * and flips bits. Everything is drawn from a seed, so a failing test can be repeated.
+ * fails: writes that were not synced are lost, kept or torn, and unsynced directory entries may be lost. It also fills
+ * up, fails and flips bits. Everything is drawn from a seed, so a failing test can be repeated.
  *
- * @example What was not synced may be gone after a power failure.
+ * @example Unsynced data may be lost in a power failure.
  * ```ts
  * import { Random } from '@synod/core';
  * import { SimulatedDrive } from '@synod/testing';

@@ -89,7 +89,10 @@ export interface Platform {
   afterTurn(callback: () => void): void;
   /** Scheme of all addresses; `undefined` allows both. */
   readonly scheme: 'ws' | 'wss' | undefined;
-  /** Opens a WebSocket to a peer; `onWrong` is called when the certificate of the other end does not name that peer. */
+  /**
+   * Opens a WebSocket to a peer; `onWrongCertificate` is called when the certificate of the other end does not name
+   * that peer.
+   */
   dial(address: string, peer: NodeId, onWrongCertificate: (reason: string) => void): PeerSocket;
   /** Creates the token authentication for one handshake; omitted without a token. */
   readonly authenticate?: () => HandshakeAuthentication;

@@ -6,7 +6,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 
-/** The used part of a node's status. */
+/** The fields of a node's status that are read here. */
 export interface AttackedNodeStatus {
   readonly id: string;
   readonly cluster: string;

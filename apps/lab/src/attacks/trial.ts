@@ -166,7 +166,7 @@ function refusalsOf({ transport, clients }: AttackedNodeStatus): Readonly<Record
   return { ...transport?.refusals, ...clients.refusals, ...both(transport?.refusals, clients.refusals) };
 }
 
-/** Returns the sums for reasons that both ports count. */
+/** Adds up the counts of the refusal reasons that occur on both ports. */
 function both(
   peers: Readonly<Record<string, number>> = {},
   clients: Readonly<Record<string, number>>,

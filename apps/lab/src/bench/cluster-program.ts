@@ -8,7 +8,7 @@ import * as http from 'node:http';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 
-/** The used part of a node's status. */
+/** The fields of a node's status that are read here. */
 export interface NodeStatus {
   readonly engine?: {
     readonly role: string;
@@ -20,7 +20,7 @@ export interface NodeStatus {
   readonly transport?: { readonly framesSent: number };
 }
 
-/** The used part of the gateway's view of a node. */
+/** The fields of the gateway's node status that the benchmarks read. */
 export interface NodeView {
   readonly id: string;
   readonly url: string;

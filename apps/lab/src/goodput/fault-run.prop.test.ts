@@ -4,8 +4,8 @@ import { runWithFaults } from './fault-run.js';
 import { runFaultSeeds } from './fault-runs.js';
 
 /**
- * Schedules that once violated a rule are regression tests of the package, reduced to a few steps, because the
- * schedule of a seed changes with the engine.
+ * Failing seeds are not kept here, because the schedule of a seed changes with the engine. They are reduced to a few
+ * steps and added to the tests of the package.
  */
 describe('fault injection runs of a sender and a receiver', () => {
   it('violate no rule with three hundred seeds, which include every kind of fault', () => {

@@ -8,7 +8,7 @@ import * as path from 'node:path';
 import { HttpClient } from './http-client.js';
 import { type Network, nodeIds } from './network.js';
 
-/** The used part of a node's status. */
+/** The fields of a node's status that are read here. */
 interface NodeStatus {
   readonly state: string;
   readonly engine?: {

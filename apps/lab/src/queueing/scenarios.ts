@@ -25,7 +25,7 @@ export interface Scenario {
   readonly work: 'exponential' | 'lognormal';
   /** Returns the speed of a server by its number. This is also its weight, for strategies that use weights. */
   readonly speed: (server: number) => number;
-  /** Noisy neighbours that temporarily slow down changing servers. The weights do not reflect them. */
+  /** Noisy neighbours, which slow down different servers over time. The weights do not reflect them. */
   readonly antagonists?: Antagonists;
   /** Whether the first server fails every request after a millisecond. */
   readonly blackHole?: boolean;

@@ -60,7 +60,7 @@ export function readFlags(argv: readonly string[]): Flags {
     .option('--bug <name>', 'plants a bug; use it with --seeds or --script')
     .option(
       '--bugs [names]',
-      'searches all planted bugs, or those named, and prints how long each search took',
+      'searches for all planted bugs, or those named, and prints how long each search took',
     )
     .option('--markdown <file>', 'writes the table of --bugs to a Markdown file')
     .option('--runtime', 'simulates the production runtime instead of the engine alone; see --runtime --help')

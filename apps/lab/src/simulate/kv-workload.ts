@@ -105,7 +105,7 @@ class KvClients {
     const call = this.#history.invoke(client.number, { type: 'get', key }, client.nowMs());
     for (let attempt = 0; attempt < 4; attempt++) {
       try {
-        // Sometimes another node than the last one, because an isolated or paused node may not know yet that a new
+        // Sometimes switches to another node, because an isolated or paused node may not know yet that a new
         // leader was elected.
         const target = random.chance(0.3) ? pick(random, client.nodes) : this.#targetOf(client, memory);
         const output = await client.call(target, (replica, machine) =>
@@ -192,7 +192,7 @@ class KvClients {
   async #drawChange(client: Client, memory: Memory): Promise<Change> {
     const { random } = client;
     const key = pick(random, keys);
-    // Some are longer than a payload of a small transport.
+    // Some values are longer than a payload of a small transport.
     const length = random.chance(0.07) ? pick(random, [600, 600, 1500, 3000]) : 1;
     const value = `${++this.#written}`.padEnd(length, '.');
     const type = random.float();

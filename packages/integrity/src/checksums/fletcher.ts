@@ -14,7 +14,7 @@ export class FletcherSums {
   readonly #modulus: number;
   #sum = 0;
   #sumOfSums = 0;
-  /** The bytes so far of an incomplete word at the end of the data. */
+  /** Bytes of an incomplete word at the end of the data. */
   #cutWord = 0;
   #cutBytes = 0;
 

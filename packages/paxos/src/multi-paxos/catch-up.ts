@@ -21,7 +21,7 @@ export function requestDecisions(state: PaxosState, from: NodeId, decided: LogIn
   sendLearn(state, from);
 }
 
-/** Whether a leader replicates to this node. A leader itself has none. */
+/** Whether another node is the leader and replicates to this one. */
 function isReplicatedTo({ leader, id }: PaxosState): boolean {
   return leader !== undefined && leader !== id;
 }

@@ -46,7 +46,10 @@ export interface Nominate extends EngineMessage {
   readonly transfer: boolean;
 }
 
-/** Phase 1a for all slots from one on: asks for a promise not to vote in lower ballots, and for the votes so far. */
+/**
+ * Phase 1a for a given slot and all later ones: asks for a promise not to vote in lower ballots, and for the votes so
+ * far.
+ */
 export interface Prepare extends EngineMessage {
   readonly type: 'prepare';
   /** The proposer's ballot. */

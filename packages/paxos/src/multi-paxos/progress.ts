@@ -29,7 +29,7 @@ export class Progress {
   silentTicks = 0;
   /** Highest ballot above the leader's that the acceptor has promised; 0 for none. */
   promisedAbove: Term = 0;
-  /** A heartbeat round before which everything up to `markedThrough` was sent, to detect lost messages; 0 for none. */
+  /** Heartbeat round used to detect lost messages: all slots up to `markedThrough` were sent before it. 0 for none. */
   markedRound = 0;
   markedThrough: LogIndex = 0;
   /** Slots with a durable vote in the leader's ballot. */

@@ -123,8 +123,8 @@ function advancePromiser(state: PaxosState, message: PromiseGiven, promiser: Pro
   // intervals.
   if (message.first > Math.max(needed, message.slot)) return;
   if (message.next === undefined) {
-    // Decided slots that the acceptor did not report are before its first reported slot. It is complete once this node
-    // knows their decisions too.
+    // Decided slots that the acceptor did not report are before its first reported slot. Its report is complete once
+    // this node knows their decisions too.
     promiser.complete = state.commitIndex >= message.decided;
     if (!promiser.complete) promiser.position = needed;
     return;

@@ -262,10 +262,10 @@ export class Slots {
   }
 
   /**
-   * Returns the votes after a decided slot whose ballot is not the one that first proposed the value, for the save that
-   * was just taken. Slots whose value is part of a later save are left out, because the disk still has another value
-   * there. This loses the ballot of this node's vote for that other value. That is safe: the other value can no longer
-   * be decided, because a later ballot has proposed a different one.
+   * Returns the votes for adopted values in undecided slots, for the save that was just taken. A value is adopted if an
+   * earlier ballot first proposed it. Slots whose value is part of a later save are left out, because the disk still
+   * has another value there. This loses the ballot of this node's vote for that other value. That is safe: the other
+   * value can no longer be decided, because a later ballot has proposed a different one.
    */
   votesAgain(decided: LogIndex): readonly VotesAgain[] {
     const found: VotesAgain[] = [];

@@ -140,8 +140,7 @@ export interface PaxosState {
   probe: number;
   probed: Map<NodeId, ProbedVoter>;
   /**
-   * Whether this node has already given precedence to a more advanced one, or was itself asked to campaign, since a
-   * leader was last known.
+   * Whether this node has asked a more advanced one to campaign, or was asked itself. Reset when a leader is known.
    */
   yielded: boolean;
   /** Slots with votes that are not acknowledged yet. */

@@ -19,8 +19,8 @@ import { namedInOrder } from './named-in-order.js';
 export type ProposerPhase = 'idle' | 'prepare' | 'accept' | 'waiting';
 
 /**
- * Result of a promise: `open` while no quorum has promised, then the vote to request in phase 2, or `nothing` if there
- * is neither a reported vote nor a value of its own.
+ * Result of handling a promise: `open` until a quorum has promised. After that it is the vote to request in phase 2, or
+ * `nothing` if no vote was reported and the proposer has no value.
  */
 export type PhaseOneResult = 'open' | 'nothing' | SynodVote;
 

@@ -140,8 +140,8 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
   }
 
   /**
-   * In an unordered network, any message can be delivered. On an ordered link, the first one can, and later ones if
-   * those before them are lost within the budget.
+   * In an unordered network, any message can be delivered. An ordered link delivers its first message, or a later one
+   * if the budget allows losing all messages before it.
    */
   #deliveries(state: ClusterState): ClusterAction[] {
     const { nodes, network } = this.#budget;
@@ -297,8 +297,7 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
 
   /**
    * Uses the lowest hash over all permutations of the node ids, so that states that differ only in these ids have
-   * equal hashes. Permutations are skipped if the nodes are not sorted by a hash that does not depend on ids, so
-   * usually only one remains.
+   * equal hashes. Only permutations that sort the nodes by an id-independent hash are tried; usually there is just one.
    */
   fold(state: ClusterState, hash: StateHash): void {
     let low = 0;
@@ -342,8 +341,8 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
       const message = this.#parts.message(state[at] ?? 0);
       position = network === 'links' && message.link === link ? position + 1 : 0;
       link = message.link;
-      // The order of messages depends on the permutation, so their hashes are added up. The position on a link is a
-      // factor.
+      // The order of messages depends on the permutation, so their hashes are added up. Each hash is weighted by the
+      // message's position on its link.
       low = (low + Math.imul(message.lows[number] ?? 0, 2 * position + 1)) | 0;
       high = (high + Math.imul(message.highs[number] ?? 0, 2 * position + 1)) | 0;
     }

@@ -112,6 +112,6 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
 
   #called(method: string): void {
     const { node, isClosed, fail } = this.#watch;
-    if (isClosed) fail('closed replicas rest', `${node} calls ${method} of its state machine after close()`);
+    if (isClosed) fail('no calls after close', `${node} calls ${method} of its state machine after close()`);
   }
 }

@@ -14,7 +14,7 @@ import {
 import { digestOf, joined } from '../watched-machine.js';
 import type { ReportFailure } from './runtime-subject.js';
 
-/** Returns whether the whole state is compared at an index. The state grows, so the distance grows too. */
+/** Returns whether the whole state is compared at an index. Comparisons become less frequent as the state grows. */
 function isCompared(index: LogIndex): boolean {
   const distance = 2 ** Math.max(2, Math.floor(Math.log2(index / 32)));
   return index % distance === 0;

@@ -135,7 +135,7 @@ export async function checkSleep<Message extends EngineMessage, State extends St
     for (let group = 0; group < groups; group++) {
       const leader = cluster.leaderOf(group)?.replica;
       if (leader === undefined) return `group ${group} has no leader`;
-      if (!leader.status().asleep) return `group ${group} is awake on its leader ${leader.id}`;
+      if (!leader.status().asleep) return `group ${group} is not quiescent on its leader ${leader.id}`;
     }
     return undefined;
   };
@@ -144,10 +144,10 @@ export async function checkSleep<Message extends EngineMessage, State extends St
   for (let waitedMs = 0; awake() !== undefined; waitedMs += lookMs) {
     if (waitedMs > patienceMs)
       return world.fail(
-        'idle groups sleep',
+        'idle groups quiesce',
         `${patienceMs} ms after the last command, ${awake()}: ${describeMembers(cluster)}`,
       );
     await world.pause(lookMs);
   }
-  world.reach('all groups asleep');
+  world.reach('all groups quiescent');
 }

@@ -36,7 +36,7 @@ export interface RuntimeReport {
   readonly coverage: Readonly<Record<string, number>>;
 }
 
-/** Virtual milliseconds after the end of the faults in which the functions that injected them restore the nodes. */
+/** Time allowed for undoing the injected faults after the fault injection phase, in virtual milliseconds. */
 const repairMs = 500;
 
 /**

@@ -50,7 +50,7 @@ export interface OpenReplica<Machine, Result> {
   calls: number;
 }
 
-/** Wrong options with which a node is started. Omitted options are right. */
+/** Wrong options with which a node is started. Omitted options keep their correct values. */
 export interface WrongStart {
   /** Founding members. */
   readonly membershipIds?: readonly NodeId[];
@@ -80,7 +80,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   mayFail = false;
   /** Whether it was started with wrong options, which it or its peers should refuse. */
   isMisconfigured = false;
-  /** Command that it must skip by mistake of an operator. */
+  /** Command that an operator has mistakenly told this node to skip. */
   #wrongSkip: { readonly group: GroupId; readonly at: LogPosition } | undefined;
   #timing: ClusterTiming | undefined;
   /** Whether its disk is briefly full when it receives the next snapshot. */
@@ -276,7 +276,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       if (calls > 0)
         world.fail(
           'calls settle',
-          `close() left ${calls} calls open of group ${replica.group} on ${this.id}`,
+          `close() left ${calls} calls pending in group ${replica.group} on ${this.id}`,
         );
     }
   }

@@ -48,7 +48,7 @@ export const runtimeFaultKinds = [
   'timing',
 ] as const;
 
-/** Starts with wrong options, which the nodes must refuse. Drawn only on request. */
+/** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */
 export const misconfigurationKinds = [
   /** A node is started with other `membershipIds`. */
   'wrongMembers',

@@ -98,7 +98,9 @@ export interface RuntimeWorkload<Machine extends StateMachine<Result>, Result> {
 export interface RuntimeSubject<Message extends EngineMessage, Machine extends StateMachine<Result>, Result> {
   /** The engine of all groups. */
   readonly engine: RuntimeEngine<Message>;
-  /** The wrong engine, for nodes that are started with another engine than the recorded one. Default: no node is. */
+  /**
+   * A second engine, for the fault that starts a node with the wrong engine. Default: none.
+   */
   readonly otherEngine?: AnyRuntimeEngine;
   /** Opens a node's storage. Default: the write-ahead log of `@synod/storage-wal`, with small limits. */
   readonly storage?: OpenStorage;

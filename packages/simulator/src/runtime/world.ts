@@ -34,7 +34,7 @@ export type RuntimeRule =
   /** All replicas apply the same command at an index, or all skip it. */
   | 'equal commands'
   /** The runtime does not change a state machine after `close()`. */
-  | 'closed replicas rest'
+  | 'no calls after close'
   /** The state machine follows its contract: it does not throw, and returns only valid values. */
   | 'state machine contract'
   /** The user's invariant holds. */
@@ -44,7 +44,7 @@ export type RuntimeRule =
   /** Every `close()` resolves. */
   | 'closes end'
   /** Idle groups become quiescent, if quiescence is enabled. */
-  | 'idle groups sleep';
+  | 'idle groups quiesce';
 
 /** Receives one line of the log of a run. */
 export type LogListener = (line: string) => void;

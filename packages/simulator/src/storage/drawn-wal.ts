@@ -4,7 +4,7 @@ import { pick } from '../drawing.js';
 import type { OpenStorage } from './open-storage.js';
 
 /**
- * Returns the write-ahead log of production with small segments and snapshots, so that new ones are made often.
+ * Returns the real write-ahead log with small segments and snapshots, so that new ones are made often.
  *
  * @param open - Opens the log. Default: `openWal` of `@synod/storage-wal`.
  */

@@ -5,8 +5,7 @@
 import { InvalidArgumentError } from '@synod/core';
 
 /**
- * Number of times that `process.nextTick` is used before one turn of the event loop, in which Node.js reports
- * rejections.
+ * Number of `process.nextTick` calls after which the event loop gets a turn, so that Node.js can report rejections.
  */
 const settlesPerTurn = 1000;
 

@@ -138,7 +138,7 @@ class FaultRun<Message extends EngineMessage> {
     return this.#nodes[this.#random.integer(0, this.#nodes.length)] ?? 'n1';
   }
 
-  /** Returns the next node to tick: each gets one tick a round, in a random order. */
+  /** Returns the next node to tick: each gets one tick per round, in a random order. */
   #nextDue(): NodeId {
     if (this.#due.length === 0) this.#due = [...this.#nodes];
     return this.#due.splice(this.#random.integer(0, this.#due.length), 1)[0] ?? '';

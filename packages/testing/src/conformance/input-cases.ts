@@ -71,7 +71,7 @@ function digests<Message extends EngineMessage>(engine: EngineUnderTest<Message>
   follower.step({ type: 'tick' });
   assert(
     follower.fingerprint({ untimed: true }) === untimed,
-    'a tick without other effects does not change the fingerprint without time',
+    'a tick without other effects does not change the untimed fingerprint',
   );
   follower.fingerprint({ rename: (id) => `other ${id}` });
 }

@@ -68,7 +68,7 @@ export class DriveContents {
     return file;
   }
 
-  /** Returns a copy, with the same changes durable and not durable. */
+  /** Returns a copy in which unsynced changes are still unsynced. */
   copy(): DriveContents {
     const contents = new DriveContents();
     const copies = new Map<DriveFile, DriveFile>();

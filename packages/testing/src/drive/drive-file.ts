@@ -1,7 +1,7 @@
 /**
  * One file on a simulated drive. It is stored twice: as processes see it, and as it would be after a power loss. The
- * difference between both are changes that were not synced yet. In a crash, each of them may be kept, lost, or kept
- * partly: in blocks and in any order, like on a disk with a write cache.
+ * two differ by the changes that were not synced yet. In a crash, each of them may be kept, lost, or kept partly: in
+ * blocks and in any order, like on a disk with a write cache.
  */
 import type { Random } from '@synod/core';
 
@@ -116,8 +116,9 @@ export class DriveFile {
   }
 
   /**
-   * Flips one durable bit and returns its offset, or `undefined` if no byte qualifies. The range of the last of several
-   * syncs is excluded, because at the end of a log, corruption cannot be distinguished from an incomplete write.
+   * Flips one durable bit and returns its offset, or `undefined` if no byte qualifies. If the file was synced more than
+   * once, the bytes of the last sync are excluded, because at the end of a log, corruption cannot be distinguished from
+   * an incomplete write.
    */
   corruptBit(random: Random): number | undefined {
     const [from, to] = this.#syncs > 1 ? this.#lastSynced : [0, 0];

@@ -108,7 +108,7 @@ export class SimulatedDrive {
   }
 
   /**
-   * Makes all operations fail after some more of them, as if the power was lost. Then call {@link
+   * Makes all operations fail after a given number of further operations, as if the power was lost. Then call {@link
    * SimulatedDrive.crash}.
    *
    * @param operations - Number of further operations to start; the last one has no effect. `Infinity` cancels it.
@@ -208,7 +208,7 @@ export class SimulatedDrive {
     return drive;
   }
 
-  /** Returns a copy of the drive with the same data durable and not durable. */
+  /** Returns a copy of the drive on which unsynced data is still unsynced. */
   copyAsIs(): SimulatedDrive {
     const drive = new SimulatedDrive({ random: this.#random.clone(), blockBytes: this.#blockBytes });
     drive.#contents = this.#contents.copy();

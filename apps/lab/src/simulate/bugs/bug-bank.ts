@@ -150,7 +150,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
       from: 'commitThrough(state, Math.min(message.commitIndex, lastNew));',
       to: 'commitThrough(state, Math.min(message.commitIndex, state.log.lastIndex));',
     },
-    // The shipped leader computes its hints so exactly that the first accepted append reaches the first difference,
+    // The shipped leader backtracks so precisely that its first accepted append covers the first conflicting entry,
     // which hides this bug. A leader that goes back to the match index is also correct, and exposes the bug.
     {
       file: 'raft/leading.ts',

@@ -1,4 +1,4 @@
-/** Planted bugs in leases and leadership transfers. Both depend on what other nodes may do, and until when. */
+/** Planted bugs in leases and leadership transfers. */
 import type { PlantedRaftBug } from './planted-bug.js';
 import { inRaft } from './raft-bug.js';
 

@@ -31,7 +31,7 @@ export function exploredRaft(engine: EngineUnderTest<RaftMessage>): ExploredEngi
   };
 }
 
-/** Renames the node ids in a hard state. The vote is the only one. */
+/** Renames the only node id in a hard state: the candidate that the node voted for. */
 function renameHardState(bytes: Uint8Array, rename: (id: NodeId) => string): Uint8Array {
   const state = decodeHardState(bytes);
   const { votedFor } = state;

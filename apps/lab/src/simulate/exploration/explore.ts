@@ -59,7 +59,7 @@ export async function exploreCommand(argv: readonly string[]): Promise<number> {
     .option('--commands <count>', 'number of commands that clients propose', parseCount)
     .option('--campaigns <count>', 'number of election timeouts that expire', parseCount)
     .option('--crashes <count>', 'number of crashes with restart', parseCount)
-    .option('--drops <count>', 'number of lost messages before others on their link', parseCount)
+    .option('--drops <count>', 'number of messages that ordered links may lose', parseCount)
     .option('--duplicates <count>', 'number of duplicate messages', parseCount)
     .option('--heartbeats <count>', 'number of heartbeat rounds', parseCount)
     .addOption(new Option('--network <kind>', 'order of messages').choices(['links', 'unordered']))

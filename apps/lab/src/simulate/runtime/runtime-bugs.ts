@@ -248,7 +248,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'const root = this.#root;\n    this.#owner = {};',
     to: 'const root = this.#root;',
   }),
-  inStore('snapshot-forgets-sessions', 'leaves the sessions out of what it restores', {
+  inStore('snapshot-forgets-sessions', 'omits the sessions when it restores a snapshot', {
     file: 'kv/kv-state-machine.ts',
     from: 'const { store, sessions } = reader.finish();',
     to: 'const { store } = reader.finish(); const sessions = new SessionTable(this.#limits.sessionsMax);',
@@ -264,7 +264,7 @@ function inRuntime(name: string, about: string, ...changes: readonly SourceChang
   return { name, about, load };
 }
 
-/** Hunts a bug with nodes that are started with wrong options. */
+/** Marks a bug that shows only when nodes are started with wrong options. */
 function atWrongStarts(bug: RuntimeBug): RuntimeBug {
   return { ...bug, needsWrongStarts: true };
 }
@@ -296,7 +296,7 @@ function isStore(loaded: unknown): loaded is { readonly KvStateMachine: new () =
   return typeof loaded === 'object' && loaded !== null && 'KvStateMachine' in loaded;
 }
 
-/** Few other faults, so that wrong starts are frequent. */
+/** Few other faults, so that starts with wrong options are frequent. */
 const faultsWithWrongStarts: readonly RuntimeFaultKind[] = [
   ...misconfigurationKinds,
   'kill',
@@ -328,7 +328,7 @@ export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promi
 
 /** Header of the table of bugs, in Markdown. */
 export const runtimeKillHead: readonly string[] = [
-  '| bug | what it does | rule that it breaks | seeds | time on one core |',
+  '| bug | behaviour | violated rule | seeds | CPU time |',
   '|---|---|---|---|---|',
 ];
 

@@ -66,19 +66,19 @@ function readFlags(argv: readonly string[]): Flags {
     .option('--runtime', 'this command')
     .option('--engine <name>', 'engine to run: raft or paxos', parseEngine, 'raft')
     .option('--seeds <first..last>', 'seeds to run', parseSeeds, [1, 100] as const)
-    .option('--virtual-seconds <count>', 'runs seeds from the first until they add up to this', parseCount)
+    .option('--virtual-seconds <count>', 'runs seeds until their virtual time adds up to this', parseCount)
     .option(
       '--duration <seconds>',
-      'virtual seconds with faults; without it 5 to 30, by the seed',
+      'virtual seconds with faults; default: 5 to 30, drawn from the seed',
       parseCount,
     )
-    .option('--faults <list>', `some of: ${runtimeFaultKinds.join(',')}; none for no faults`, parseFaults)
+    .option('--faults <list>', `a comma-separated list of: ${runtimeFaultKinds.join(',')}; none for no faults`, parseFaults)
     .option('--misconfigured', `also starts nodes with wrong options: ${misconfigurationKinds.join(', ')}`)
-    .option('--workers <count>', 'seeds that run at once', parseCount, os.availableParallelism())
-    .option('--script <json>', 'runs one script: its JSON, or a file that holds it')
-    .option('--log <file>', 'runs --script or the first seed, and writes everything that happens')
+    .option('--workers <count>', 'number of seeds that run concurrently', parseCount, os.availableParallelism())
+    .option('--script <json>', 'runs one script, given as JSON or as a file')
+    .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
     .option('--json <file>', 'writes the summary to a file')
-    .option('--bugs [names]', 'looks for every planted bug, or for those named, and tells how long each took')
+    .option('--bugs [names]', 'searches for all planted bugs, or those named, and prints how long each search took')
     .parse(argv, { from: 'user' })
     .opts<Flags>();
 }
@@ -135,10 +135,10 @@ async function explain(script: RuntimeScript, flags: Flags): Promise<void> {
   const report = await run(script);
   console.log(outcomeOf(report));
   if (report.finding === undefined) return;
-  console.log('making it smaller');
+  console.log('reducing its script');
   const smallest = await shrinkRuntime(report, run, scriptOptions(flags));
   console.log(outcomeOf(smallest));
-  console.log('run it again, with a log of everything that happens:');
+  console.log('repeat the reduced script and log all events:');
   const engine = flags.engine === 'raft' ? '' : ` --engine ${flags.engine}`;
   console.log(
     `  npm run sim -- --runtime${engine} --log run.log --script '${JSON.stringify(smallest.script)}'`,
@@ -212,6 +212,6 @@ function parseFaults(text: string): readonly RuntimeFaultKind[] {
   return text.split(',').map((name) => {
     const kind = [...runtimeFaultKinds, ...misconfigurationKinds].find((known) => known === name);
     if (kind !== undefined) return kind;
-    throw new InvalidArgumentError(`${name} is none of: ${runtimeFaultKinds.join(', ')}`);
+    throw new InvalidArgumentError(`${name} is not a kind of fault; use one of: ${runtimeFaultKinds.join(', ')}`);
   });
 }

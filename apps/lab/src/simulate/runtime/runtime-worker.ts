@@ -15,7 +15,8 @@ export interface RuntimeResult extends Omit<RuntimeReport, 'script'> {
   readonly seed: number;
 }
 
-// Errors are frequent under faults, and a stack costs more than the rest of an error. A violation is run again with stacks.
+// Errors are frequent under faults, and capturing their stack traces is slow. A seed that fails is run again with stack
+// traces.
 Error.stackTraceLimit = 0;
 
 parentPort?.on('message', (order: RuntimeOrder) => {

@@ -15,7 +15,7 @@ function bugNamed(name: string) {
 
 describe('the real runtime in virtual time', () => {
   it.each(['raft', 'paxos'] as const)(
-    'keeps every rule under faults with %s',
+    'violates no rule under faults with %s',
     async (engine) => {
       for (let seed = 1001; seed <= 1006; seed++) {
         const report = await runRuntimeOn(drawRuntimeScript(seed, { durationMs: 8000 }), engine);
@@ -41,7 +41,7 @@ describe('the real runtime in virtual time', () => {
     120_000,
   );
 
-  it('is the same run for the same seed, whatever ran before it', async () => {
+  it('gives the same run for the same seed, whatever ran before it', async () => {
     const script = drawRuntimeScript(7, { durationMs: 3000 });
     const first = await runRuntimeOn(script, 'raft');
     await runRuntimeOn(drawRuntimeScript(8, { durationMs: 1000 }), 'paxos');
@@ -65,12 +65,12 @@ describe('bugs planted into the runtime', () => {
     120_000,
   );
 
-  it('every change still fits the source that it changes', async () => {
+  it('all apply to the current source', async () => {
     for (const bug of runtimeBugs) await expect(bug.load()).resolves.toBeDefined();
     expect(new Set(runtimeBugs.map(({ name }) => name)).size).toBe(runtimeBugs.length);
   }, 60_000);
 
-  it('a finding is made smaller as long as the same rule does not hold', async () => {
+  it('a failing script is reduced while it violates the same rule', async () => {
     const bug = bugNamed('close-called-definite');
     const { run } = await huntRuntimeBug(bug);
     if (run === undefined) return expect.unreachable('the bug is found');

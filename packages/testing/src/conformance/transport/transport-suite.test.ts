@@ -186,7 +186,7 @@ const bugs: readonly [string, TransportUnderTest][] = [
     ),
   ],
   [
-    'delivers from within send()()',
+    'delivers from within send()',
     memory((inner) => {
       let handler: TransportHandler | undefined;
       return {
