@@ -72,13 +72,25 @@ function readFlags(argv: readonly string[]): Flags {
       'virtual seconds with faults; default: 5 to 30, drawn from the seed',
       parseCount,
     )
-    .option('--faults <list>', `a comma-separated list of: ${runtimeFaultKinds.join(',')}; none for no faults`, parseFaults)
+    .option(
+      '--faults <list>',
+      `a comma-separated list of: ${runtimeFaultKinds.join(',')}; none for no faults`,
+      parseFaults,
+    )
     .option('--misconfigured', `also starts nodes with wrong options: ${misconfigurationKinds.join(', ')}`)
-    .option('--workers <count>', 'number of seeds that run concurrently', parseCount, os.availableParallelism())
+    .option(
+      '--workers <count>',
+      'number of seeds that run concurrently',
+      parseCount,
+      os.availableParallelism(),
+    )
     .option('--script <json>', 'runs one script, given as JSON or as a file')
     .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
     .option('--json <file>', 'writes the summary to a file')
-    .option('--bugs [names]', 'searches for all planted bugs, or those named, and prints how long each search took')
+    .option(
+      '--bugs [names]',
+      'searches for all planted bugs, or those named, and prints how long each search took',
+    )
     .parse(argv, { from: 'user' })
     .opts<Flags>();
 }
@@ -212,6 +224,8 @@ function parseFaults(text: string): readonly RuntimeFaultKind[] {
   return text.split(',').map((name) => {
     const kind = [...runtimeFaultKinds, ...misconfigurationKinds].find((known) => known === name);
     if (kind !== undefined) return kind;
-    throw new InvalidArgumentError(`${name} is not a kind of fault; use one of: ${runtimeFaultKinds.join(', ')}`);
+    throw new InvalidArgumentError(
+      `${name} is not a kind of fault; use one of: ${runtimeFaultKinds.join(', ')}`,
+    );
   });
 }
