@@ -144,7 +144,9 @@ class MemberChange {
         if (isComplete && recorded.size >= majority(voters.length)) return undefined;
       }
       if (this.#leftMs <= 0) {
-        const absent = voters.filter((id) => !recorded.has(id)).join(', ');
+        // The other voters are asked only after the new one has connected.
+        const absent =
+          peers.length < voters.length ? newVoter : voters.filter((id) => !recorded.has(id)).join(', ');
         return `not connected yet: ${absent}. Start it, and check its address`;
       }
       await new Promise<void>((resolve) => {
