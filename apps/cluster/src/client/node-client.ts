@@ -185,6 +185,12 @@ export class NodeClient {
     }
   }
 
+  /** Closes each connection as soon as it has no request in flight. */
+  closeWhenIdle(): void {
+    this.#agent.maxFreeSockets = 0;
+    this.closeUnused();
+  }
+
   /** Closes all connections. Requests in flight fail. */
   close(): void {
     for (const agent of [...this.#previousAgents, this.#agent]) agent.destroy();

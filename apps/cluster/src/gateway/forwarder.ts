@@ -129,7 +129,8 @@ export class Forwarder {
    * it may have taken effect.
    */
   async write(request: ForwardedRequest): Promise<ForwardedResponse> {
-    this.counters.writes += 1;
+    // The members are read from the leader in the same way.
+    this.counters[request.method === 'GET' ? 'reads' : 'writes'] += 1;
     const deadline = performance.now() + request.timeoutMs;
     let last: RestError | NodeUnreachableError | undefined;
     let unknown = false;

@@ -7,7 +7,7 @@ import type { FaultControl, GatewayOptions } from './gateway-options.js';
 
 /** A fake node with configurable responses. */
 class FakeNode {
-  readonly id: string;
+  id: string;
   readonly requests: {
     readonly method: string;
     readonly target: string;
@@ -220,8 +220,8 @@ describe('reads through the gateway', () => {
     const gateway = await startGatewayOver(nodes);
     for (const node of nodes) node.members = ['n1', 'n3'];
     await expect
-      .poll(async () => (await send(gateway, '/v1/cluster')).body.nodes[1].balance, pollTimeout)
-      .toBeUndefined();
+      .poll(async () => (await send(gateway, '/v1/cluster')).body.nodes, pollTimeout)
+      .toMatchObject([{ id: 'n1' }, { id: 'n3' }]);
     for (let count = 0; count < 10; count++) await send(gateway, '/v1/kv/a');
     expect(nodes.map((node) => node.requests.length)).toEqual([5, 0, 5]);
   });
@@ -418,6 +418,47 @@ describe('the state of the cluster', () => {
     const response = await fetch(`${gateway.url}/`);
     expect(response.headers.get('content-type')).toMatch(/^text\/html/);
     expect(await response.text()).toContain('/v1/cluster');
+  });
+});
+
+describe('changed members', () => {
+  it('a removed leader completes its requests in flight, and is used again when it is added again', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    let open = (): void => {};
+    nodes[0].responseGate = new Promise<void>((resolve) => (open = resolve));
+    const response = send(gateway, '/v1/kv/a', put('1'));
+    await expect.poll(() => nodes[0].requests.length, pollTimeout).toBe(1);
+    for (const node of nodes) node.members = ['n2', 'n3'];
+    elect(nodes, nodes[1]);
+    await expect.poll(() => gateway.directory.node('n1')?.id, pollTimeout).toBeUndefined();
+    open();
+    expect((await response).status).toBe(200);
+    for (const node of nodes) node.members = ['n1', 'n2', 'n3'];
+    await expect.poll(() => gateway.directory.node('n1')?.healthy, pollTimeout).toBe(true);
+  });
+
+  it('a node is unreachable when another one responds at its address', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    nodes[2].id = 'n4';
+    await expect
+      .poll(() => gateway.directory.node('n3')?.reason, pollTimeout)
+      .toBe('n4 responds at its address');
+    expect(gateway.directory.node('n3')?.reachable).toBe(false);
+  });
+
+  it.each([
+    ['PUT', 'members/n4'],
+    ['DELETE', 'members/n1'],
+    ['POST', 'transfer-leadership'],
+  ])('%s %s is refused for other origins', async (method, path) => {
+    const gateway = await startGatewayOver(await startNodes());
+    const { body } = await send(gateway, `/v1/${path}`, {
+      method,
+      headers: { origin: 'http://evil.example' },
+    });
+    expect(body.error.code).toBe('ORIGIN_REFUSED');
   });
 });
 

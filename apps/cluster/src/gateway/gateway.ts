@@ -72,6 +72,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       followers.get(node.id)?.close();
       followers.delete(node.id);
       if (change === 'added') follow(node);
+      else balancer.mark(node.id, false);
     },
     onLeader: (leader, term) => publish({ type: 'gatewayLeaderChanged', leader, term }),
   });

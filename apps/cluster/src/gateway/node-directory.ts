@@ -49,7 +49,7 @@ export interface DirectoryOptions {
   readonly onLeader?: (leader: NodeId | undefined, term: number) => void;
   /** Called with all members, including learners, whenever a leader has reported them. */
   readonly onMembers?: (members: readonly NodeId[]) => void;
-  /** Called when a node was found in the membership, or when such a node was removed from it. */
+  /** Called when a node was found in the membership, or was removed from it. */
   readonly onNode?: (node: KnownNode, change: 'added' | 'removed') => void;
 }
 
@@ -60,8 +60,8 @@ const detectorMs = 50;
 /** State of all nodes of a cluster as seen by the gateway. */
 export class NodeDirectory {
   readonly #nodes: Map<NodeId, KnownNode>;
-  /** Nodes from the configuration. Others are removed when they are no longer members. */
-  readonly #configured: ReadonlySet<NodeId>;
+  /** Addresses from the configuration. They have precedence over those in the log. */
+  readonly #configured: ReadonlyMap<NodeId, string>;
   #options: DirectoryOptions;
   readonly #timers = new Map<NodeId, NodeJS.Timeout>();
   readonly #waiting = new Set<() => void>();
@@ -85,7 +85,7 @@ export class NodeDirectory {
       minUpTimeMs: 0,
       verdictsEveryMs: 2 * detectorMs,
     });
-    this.#configured = new Set(addresses.map(({ id }) => id));
+    this.#configured = new Map(addresses.map(({ id, url }) => [id, url]));
     this.#nodes = new Map(addresses.map(({ id, url }) => [id, unknownNode(id, url, options)]));
   }
 
@@ -202,9 +202,13 @@ export class NodeDirectory {
 
   #handleStatus(node: KnownNode, status: NodeStatusDocument | undefined): void {
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
-    if (status === undefined) {
-      node.reachable = false;
-      this.#setHealth(node, false, 'its response is not the status of a node');
+    if (status?.id !== node.id) {
+      this.#markUnreachable(
+        node,
+        status === undefined
+          ? 'its response is not the status of a node'
+          : `${status.id} responds at its address`,
+      );
       return;
     }
     node.reachable = true;
@@ -254,33 +258,48 @@ export class NodeDirectory {
         best = { leader, term, own };
     }
     this.#setLeader(best?.leader);
-    const members = best?.own === true ? membersIn(this.#nodes.get(best.leader)?.status?.engine) : [];
+    if (best?.own === true) this.#updateMembers(best.leader);
+    else this.#findMembers();
+  }
+
+  /** Follows the membership of the leader. New nodes are found by their addresses in the log. */
+  #updateMembers(leader: NodeId): void {
+    const members = membersIn(this.#nodes.get(leader)?.status?.engine);
     if (members.length === 0) return;
-    this.#updateMembers(members);
+    for (const member of members) this.#add(member);
+    // A leader that removes itself still leads until the change is committed.
+    for (const node of this.nodes()) {
+      if (node.id !== leader && !members.some(({ id }) => id === node.id)) this.#remove(node);
+    }
     this.#options.onMembers?.(members.map(({ id }) => id));
   }
 
-  /** Nodes that were added or replaced while the gateway runs are found by the addresses in the log. */
-  #updateMembers(members: readonly NodeAddress[]): void {
-    for (const { id, url } of members) {
-      const known = this.#nodes.get(id);
-      if (url === '' || this.#configured.has(id) || known?.client.url === url) continue;
-      if (known !== undefined) this.#remove(known);
-      const node = unknownNode(id, url, this.#options);
-      this.#nodes.set(id, node);
-      this.#options.onNode?.(node, 'added');
-      void this.#poll(node);
-    }
-    for (const node of [...this.#nodes.values()]) {
-      if (!this.#configured.has(node.id) && !members.some(({ id }) => id === node.id)) this.#remove(node);
-    }
+  /** Adds the nodes of the newest membership that a follower reports, because the leader may be one of them. */
+  #findMembers(): void {
+    const [newest] = this.nodes()
+      .flatMap(({ reachable, status }) => (reachable ? (status?.engine ?? []) : []))
+      .sort((left, right) => (right.membershipIndex ?? 0) - (left.membershipIndex ?? 0));
+    for (const member of membersIn(newest))
+      if (this.#nodes.get(member.id)?.reachable !== true) this.#add(member);
+  }
+
+  /** Adds a member, or changes its address. */
+  #add({ id, url: logged }: NodeAddress): void {
+    const url = this.#configured.get(id) ?? logged;
+    const known = this.#nodes.get(id);
+    if (url === '' || known?.client.url === url) return;
+    if (known !== undefined) this.#remove(known);
+    const node = unknownNode(id, url, this.#options);
+    this.#nodes.set(id, node);
+    this.#options.onNode?.(node, 'added');
+    void this.#poll(node);
   }
 
   #remove(node: KnownNode): void {
     this.#nodes.delete(node.id);
     clearTimeout(this.#timers.get(node.id));
     this.#timers.delete(node.id);
-    node.client.close();
+    node.client.closeWhenIdle();
     this.#detector.forget(node.id);
     this.#options.onNode?.(node, 'removed');
   }

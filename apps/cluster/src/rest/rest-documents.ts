@@ -288,7 +288,7 @@ export interface ClusterDocument {
   readonly leader?: NodeId;
   /** The highest known term. */
   readonly term: number;
-  /** All nodes, in the order of the gateway's configuration. */
+  /** The members whose addresses are known; until a leader has reported them, the configured nodes. */
   readonly nodes: readonly NodeViewDocument[];
   /** The gateway itself. */
   readonly gateway: {
