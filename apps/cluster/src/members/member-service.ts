@@ -95,7 +95,8 @@ export class MemberService {
   async #executeOnLeader(request: MemberRequest, timeoutMs: number): Promise<MembersDocument> {
     const leader = await this.#replica().waitForLeader({ timeoutMs });
     if (leader === this.#parts.id) return await this.#executeLocally(request, timeoutMs);
-    const payload = encode({ request, timeoutMs });
+    // The leader's deadline is earlier, so that its response arrives in time and can say what the change waits for.
+    const payload = encode({ request, timeoutMs: Math.ceil(timeoutMs * 0.75) });
     const response = decode(await this.#parts.transport.call(leader, calls.request, payload, { timeoutMs }));
     if (isMembers(response)) return response;
     const message = `${leader} sent an unknown response to a request about members: run the same release on all nodes`;
