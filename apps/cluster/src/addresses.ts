@@ -101,3 +101,12 @@ export function parseUrl(text: string, option: string, ...schemes: readonly Sche
   }
   return `${scheme}://${url.host}`;
 }
+
+/**
+ * Returns whether a host stands for all interfaces.
+ *
+ * @param host - Host to listen on.
+ */
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}

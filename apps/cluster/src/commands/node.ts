@@ -1,11 +1,13 @@
 /** `synod node`: runs one node in this process, in the foreground. */
 
 import { InvalidArgumentError, isSynodError } from '@synod/core';
+import { IncarnationLostError } from '@synod/replica';
 import type { Command } from 'commander';
+import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeReport } from '../local/node-process.js';
-import { lostDiskError } from '../node/directory-owner.js';
 import { type JoinFlags, joinCluster } from '../node/join-cluster.js';
+import { lostDiskError } from '../node/lost-disk.js';
 import { startNode } from '../node/node-host.js';
 import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-options.js';
 import { addEngineFlags } from './engine-flags.js';
@@ -121,8 +123,8 @@ async function runNode(flags: Flags): Promise<void> {
     }
   } catch (cause) {
     const error =
-      options !== undefined && isSynodError(cause) && cause.code === 'INCARNATION_LOST'
-        ? lostDiskError(options, cause)
+      options !== undefined && cause instanceof IncarnationLostError
+        ? lostDiskError({ ...joinFlagsOf(options, cause.peer), ...flags }, cause)
         : cause;
     report({
       type: 'failed',
@@ -131,6 +133,17 @@ async function runNode(flags: Flags): Promise<void> {
     });
     throw error;
   }
+}
+
+/** Returns the options that an initial member would need to join at the running node `peer`. */
+function joinFlagsOf({ id, peers, clientUrls, ...listeners }: NodeOptions, peer: string) {
+  const { hostname } = new URL(peers.find((each) => each.id === id)?.url ?? '');
+  const isAdvertised = isWildcard(listeners.peer.host) || isWildcard(listeners.client.host);
+  return {
+    join: clientUrls.get(peer),
+    listen: `${hostname}:${listeners.peer.port}`,
+    advertise: isAdvertised ? hostname.replace(/^\[|\]$/g, '') : undefined,
+  };
 }
 
 function report(message: NodeReport): void {

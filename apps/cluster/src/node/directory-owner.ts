@@ -95,37 +95,6 @@ export function wrongEngine(recorded: string, engine: EngineKind, data: string):
   );
 }
 
-/**
- * Returns the error for a node whose disk was lost, with the commands to replace the node.
- *
- * @param options - Options from the command line.
- * @param cause - The error with which a peer refused the node.
- */
-export function lostDiskError(
-  {
-    id,
-    data,
-    clientUrls,
-    addressesAtJoin,
-  }: Pick<NodeOptions, 'id' | 'data' | 'clientUrls' | 'addressesAtJoin'>,
-  cause: unknown,
-): SynodError {
-  const known = [
-    ...clientUrls,
-    ...[...(addressesAtJoin?.urls ?? [])].map(([peer, { client }]) => [peer, client] as const),
-  ];
-  const url = known.find(([peer, client]) => peer !== id && client !== undefined)?.[1] ?? 'URL';
-  return new SynodError({
-    code: 'INCARNATION_LOST',
-    message:
-      `${data} is not the directory with which ${id} joined the cluster: its disk was replaced or wiped, and its votes are ` +
-      'lost. Restore the original directory, but never an older copy. If it is lost, start a node with a new id with "synod node ' +
-      `--id NEW --join ${url} --data DIR --listen HOST:PORT --client-listen HOST:PORT", and then run "synod member replace ` +
-      `${id} NEW --endpoint ${url}"`,
-    cause,
-  });
-}
-
 /** System errors for paths that cannot be used as a data directory. */
 const unusableCodes: readonly unknown[] = ['EEXIST', 'ENOTDIR', 'ENOENT', 'EACCES', 'EPERM', 'EROFS'];
 

@@ -6,7 +6,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, type NodeId, parseNodeId } from '@synod/core';
 import { createDirectory } from '@synod/storage-wal';
-import { parseHostPort, parseUrl, urlOf } from '../addresses.js';
+import { isWildcard, parseHostPort, parseUrl, urlOf } from '../addresses.js';
 import { RestClient } from '../client/rest-client.js';
 import type { NodeUrls } from '../members/node-addresses.js';
 import type { MembersDocument } from '../rest/rest-documents.js';
@@ -21,6 +21,7 @@ import {
 } from '../security/security-options.js';
 import { version } from '../version.js';
 import { parseEngineKind } from './engine-choice.js';
+import { describeReplacement } from './lost-disk.js';
 import { type EngineFlags, type NodeOptions, readEngineFlags } from './node-options.js';
 
 /** Options of `synod node --join`, as parsed from the command line. */
@@ -110,7 +111,7 @@ async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<Jo
   try {
     const before = await client.members({ type: 'list' });
     if (stored === undefined && before.members.some((member) => member.id === id && member.role === 'voter'))
-      throw voterWithoutDisk(id, flags.data, endpoint);
+      throw voterWithoutDisk(flags);
     const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index });
     const record = { members, own };
     await createDirectory(flags.data);
@@ -122,10 +123,11 @@ async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<Jo
   }
 }
 
-function voterWithoutDisk(id: NodeId, data: string, endpoint: string): InvalidArgumentError {
+function voterWithoutDisk(flags: JoinFlags): InvalidArgumentError {
+  const { id, data } = flags;
   return new InvalidArgumentError(
     `--id is ${id}, which is already a voter of the cluster, but ${data} has no join record. If this is the directory of ` +
-      `${id}, start it without --join. If its disk was lost, start this node with a new id, such as --id NEW, and then run "synod member replace ${id} NEW --endpoint ${endpoint}"`,
+      `${id}, start it without --join. If its disk was lost, ${describeReplacement(flags)}`,
   );
 }
 
@@ -138,7 +140,7 @@ function addressOf(
 ): string {
   if (port === 0)
     throw new InvalidArgumentError(`${option} has port 0: with --join, a fixed port is required`);
-  if (advertised === undefined && (host === '0.0.0.0' || host === '::')) {
+  if (advertised === undefined && isWildcard(host)) {
     throw new InvalidArgumentError(
       `${option} is ${host}, which others cannot reach: add --advertise with the name or address of this machine`,
     );

@@ -14,7 +14,7 @@ import {
 } from '@synod/replica';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
-import { reachableHost, urlOf } from '../addresses.js';
+import { isWildcard, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { EventFeed } from '../http/event-feed.js';
 import { type NodeConnections, nodeConnections } from '../http/file-descriptors.js';
@@ -450,10 +450,6 @@ function configuredAddresses({ peers, clientUrls }: NodeOptions): ReadonlyMap<No
   const urls = new Map<NodeId, NodeUrls>(peers.map(({ id, url }) => [id, { peer: url }]));
   for (const [id, client] of clientUrls) urls.set(id, { ...urls.get(id), client });
   return urls;
-}
-
-function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }
 
 /** Converts an event to plain data: errors are not JSON-serializable, and cause chains can be cyclic. */

@@ -76,13 +76,13 @@ export function describeWaiting(
   const remedy =
     replica?.engine.kind === 'raft'
       ? '. Use "synod resync --endpoint URL-OF-THIS-NODE"'
-      : `. Use "synod member replace ${host.id} NEW=URL" to replace it`;
+      : `. To replace it, start a node NEW with --join and run "synod member replace ${host.id} NEW"`;
   if (replica?.diverged === true) return `${replica.explanation}${remedy}`;
   const { membership, membershipIndex = 0 } = replica?.engine ?? {};
   if (membershipIndex > 0 && membership?.members.some(({ id }) => id === host.id) === false) {
     return (
       `${host.id} is not a member of the cluster, because it was removed. Stop it, or add it again with "synod member add ` +
-      `${host.id}"`
+      `${host.id}=URL", where URL is its address for peers`
     );
   }
   const hasLeader = replica?.state === 'running' && replica.engine.leader !== undefined;
