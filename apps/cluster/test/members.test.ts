@@ -7,7 +7,9 @@ import type { ClusterDocument, MembersDocument } from '../src/rest/rest-document
 import { Program, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
 
 const founders = ['n1', 'n2', 'n3'];
-const ids = [...founders, 'n4', 'n5'];
+/** How often each of the three nodes is replaced. */
+const rounds = Number(process.env.SYNOD_REPLACE_ROUNDS ?? 1);
+const ids = Array.from({ length: 3 + 3 * rounds }, (_, at) => `n${at + 1}`);
 
 let data: string;
 let peerPorts: readonly number[];
@@ -40,19 +42,28 @@ function run(id: string, args: readonly string[]): Program {
 }
 
 /** Starts a node, always with the options of its first start: initial members with --peers, others with --join. */
-async function start(id: string, engine: string): Promise<void> {
+async function start(id: string, engine: string, ...more: readonly string[]): Promise<void> {
   const own = ['--id', id, '--data', path.join(data, id)];
   const listen = ['--client-listen', `127.0.0.1:${portOf(clientPorts, id)}`];
   const peers = founders.map((peer) => `${peer}=ws://127.0.0.1:${portOf(peerPorts, peer)}`).join(',');
   const cluster = founders.includes(id)
     ? ['--cluster', 'orders', '--engine', engine, '--peers', peers]
     : ['--join', `http://127.0.0.1:${gatewayPort}`, '--listen', `127.0.0.1:${portOf(peerPorts, id)}`];
-  await run(id, ['node', ...own, ...listen, ...cluster]).printed(/clients at/);
+  await run(id, ['node', ...own, ...listen, ...cluster, ...more]).printed(/clients at/);
 }
 
-async function startGateway(): Promise<void> {
-  const nodes = founders.map((id) => `${id}=http://127.0.0.1:${portOf(clientPorts, id)}`).join(',');
-  const program = run('gateway', ['gateway', '--nodes', nodes, '--listen', `127.0.0.1:${gatewayPort}`]);
+function clientUrls(nodes: readonly string[]): string {
+  return nodes.map((id) => `${id}=http://127.0.0.1:${portOf(clientPorts, id)}`).join(',');
+}
+
+async function startGateway(nodes: readonly string[] = founders): Promise<void> {
+  const program = run('gateway', [
+    'gateway',
+    '--nodes',
+    clientUrls(nodes),
+    '--listen',
+    `127.0.0.1:${gatewayPort}`,
+  ]);
   await program.printed(/gateway at/);
 }
 
@@ -72,73 +83,160 @@ async function member(...args: readonly string[]): Promise<readonly string[]> {
   return document.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
-/** Writes keys one after the other until it is stopped, and records the acknowledged ones. */
-class Writer {
-  readonly acknowledged: string[] = [];
-  #isWriting = true;
-  readonly #done = this.#write();
+async function request<Document>(target: string, init: RequestInit = {}): Promise<Document> {
+  const headers = { 'synod-timeout-ms': '20000', ...init.headers };
+  return await readJson<Document>(
+    await fetch(`http://127.0.0.1:${gatewayPort}/v1/${target}`, { ...init, headers }),
+  );
+}
 
-  async stop(): Promise<void> {
-    this.#isWriting = false;
-    await this.#done;
+/** Waits until the gateway lists exactly these nodes, all of them healthy, and returns the leader. */
+async function gatewayFollows(members: readonly string[]): Promise<string> {
+  return await waitFor(`the gateway to list ${members}`, async () => {
+    const { nodes, leader } = await request<ClusterDocument>('cluster');
+    const areMembers = nodes.every(({ id, healthy }) => healthy && members.includes(id));
+    return areMembers && nodes.length === members.length ? leader : undefined;
+  });
+}
+
+/** Clients that write new keys in sessions and read them back. They never retry; only the gateway does. */
+class Load {
+  writes = 0;
+  longestMs = 0;
+  readonly #errors: unknown[] = [];
+  readonly #clients: readonly Promise<unknown>[];
+  #isRunning = true;
+
+  constructor(clients: number) {
+    this.#clients = Array.from({ length: clients }, () =>
+      this.#run().catch((error: unknown) => this.#errors.push(error)),
+    );
   }
 
-  async #write(): Promise<void> {
-    for (let number = 0; this.#isWriting; number++) {
-      const key = `key-${number}`;
-      const response = await fetch(`http://127.0.0.1:${gatewayPort}/v1/kv/${key}`, {
-        method: 'PUT',
-        body: key,
-      }).catch(() => undefined);
-      if (response?.ok === true) this.acknowledged.push(key);
+  /** Waits for more writes. */
+  async continues(): Promise<void> {
+    const target = this.writes + 10 * this.#clients.length;
+    await waitFor('more writes', () => {
+      expect(this.#errors).toEqual([]);
+      return this.writes >= target ? true : undefined;
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#clients);
+    expect(this.#errors).toEqual([]);
+  }
+
+  /** Every write was acknowledged and has its own key, so the number of keys shows whether one was lost. */
+  async expectAllWrites(): Promise<void> {
+    expect(await request('kv?prefix=key-&limit=1')).toMatchObject({ count: this.writes });
+  }
+
+  async #run(): Promise<void> {
+    const { session } = await request<{ readonly session: number }>('sessions', { method: 'POST' });
+    for (let sequence = 1; this.#isRunning; sequence++) {
+      const key = `key-${session}-${sequence}`;
+      const headers = { 'synod-session': String(session), 'synod-sequence': String(sequence) };
+      const startMs = performance.now();
+      await request(`kv/${key}`, { method: 'PUT', body: key, headers });
+      this.writes += 1;
+      expect(await request(`kv/${key}`)).toMatchObject({ value: key, version: 1 });
+      this.longestMs = Math.max(this.longestMs, performance.now() - startMs);
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }
 }
 
-async function expectKeys(keys: readonly string[]): Promise<void> {
-  const found = await waitFor('the keys to be read', async () => {
-    const response = await fetch(
-      `http://127.0.0.1:${gatewayPort}/v1/kv?prefix=key-&limit=10000&keysOnly=true`,
-    );
-    return response.ok
-      ? await readJson<{ readonly keys: readonly { readonly key: string }[] }>(response)
-      : undefined;
-  });
-  const present = new Set(found.keys.map(({ key }) => key));
-  expect(keys.filter((key) => !present.has(key))).toEqual([]);
+/** Wipes the disk of a node, starts it again, and runs the two commands of its error as they are printed. */
+async function wipeAndFollowError(id: string, code: number): Promise<void> {
+  const args = running.get(id)?.child.spawnargs.slice(2) ?? [];
+  await stop(id, 'SIGKILL');
+  await fs.rm(path.join(data, id), { recursive: true });
+  const exited = await run(id, args).ended;
+  expect(exited.code, exited.stderr).toBe(code);
+  const [node = [], replace = []] =
+    exited.stderr.match(/(?<="synod )[^"]+/g)?.map((line) => line.split(' ')) ?? [];
+  await run(`${id}-r1`, node).printed(/clients at/);
+  const replaced = await runSynod(replace);
+  expect(replaced.code, replaced.stderr).toBe(0);
+}
+
+/** Kills nodes, and then starts them with the same options. */
+async function restart(nodes: readonly string[]): Promise<void> {
+  const args = nodes.map((id) => running.get(id)?.child.spawnargs.slice(2) ?? []);
+  for (const id of nodes) await stop(id, 'SIGKILL');
+  await Promise.all(nodes.map((id, at) => run(id, args[at] ?? []).printed(/clients at/)));
 }
 
 describe.each(['raft', 'paxos'])('members of a cluster of %s', (engine) => {
   it('can be added, replaced and removed during writes, and find each other after a restart with the original options', async () => {
-    await Promise.all(founders.map((id) => start(id, engine)));
+    await Promise.all(founders.map((id) => start(id, engine, '--client-urls', clientUrls(founders))));
     await startGateway();
-    const writer = new Writer();
-    await waitFor('a first write', () => (writer.acknowledged.length > 0 ? true : undefined));
+    const load = new Load(1);
+    await load.continues();
     await start('n4', engine);
     expect(await member('add', 'n4')).toEqual(['n1', 'n2', 'n3', 'n4']);
 
-    await stop('n3', 'SIGKILL');
-    await fs.rm(path.join(data, 'n3'), { recursive: true });
-    await start('n3', engine);
-    const exited = await running.get('n3')?.ended;
-    expect(exited).toMatchObject({ code: 11, stderr: expect.stringMatching(/synod member replace n3 NEW/) });
-    running.delete('n3');
-    await start('n5', engine);
-    expect(await member('replace', 'n3', 'n5')).toEqual(['n1', 'n2', 'n4', 'n5']);
-    expect(await member('remove', 'n1')).toEqual(['n2', 'n4', 'n5']);
+    await wipeAndFollowError('n3', 11);
+    expect(await member('list')).toEqual(['n1', 'n2', 'n4', 'n3-r1']);
+    expect(await member('remove', 'n1')).toEqual(['n2', 'n4', 'n3-r1']);
     await stop('n1', 'SIGTERM');
-    const before = writer.acknowledged.length;
-    await waitFor('writes by the new members', () =>
-      writer.acknowledged.length > before ? true : undefined,
-    );
-    await writer.stop();
+    await wipeAndFollowError('n4', 2);
+    await load.continues();
+    await load.stop();
 
-    for (const id of ['n2', 'n4', 'n5']) await stop(id, 'SIGKILL');
-    await Promise.all(['n2', 'n4', 'n5'].map((id) => start(id, engine)));
-    await expectKeys(writer.acknowledged);
-    expect(await member('list')).toEqual(['n2', 'n4', 'n5']);
-    const state = await readJson<ClusterDocument>(await fetch(`http://127.0.0.1:${gatewayPort}/v1/cluster`));
-    expect(state.nodes.filter(({ healthy }) => healthy).map(({ id }) => id)).toEqual(['n2', 'n4', 'n5']);
+    const members = ['n2', 'n3-r1', 'n4-r1'];
+    await restart(members);
+    await load.expectAllWrites();
+    expect(await member('list')).toEqual(members);
+    const leader = await gatewayFollows(members);
+
+    // A follower also reports what a change waits for.
+    const endpoint = `http://127.0.0.1:${portOf(clientPorts, leader === 'n2' ? 'n3' : 'n2')}`;
+    const limits = ['--timeout-ms', '2000', '--wait-s', '0', '--endpoint', endpoint];
+    const { stderr } = await runSynod(['member', 'add', 'n9=ws://127.0.0.1:1', ...limits]);
+    expect(stderr).toContain('not connected yet: n9');
   }, 180_000);
+
+  it(
+    'can be replaced in turn under load, without a lost write or a client error',
+    async () => {
+      const snapshots = ['--snapshot-entries', '500', '--retained-entries', '100'];
+      await Promise.all(founders.map((id) => start(id, engine, ...snapshots)));
+      await startGateway();
+      const load = new Load(rounds > 1 ? 16 : 2);
+      await load.continues();
+      let leader = '';
+      for (const [step, old] of ids.slice(0, -3).entries()) {
+        const [, other = '', added = ''] = ids.slice(step + 1);
+        // In turn: a running leader, a dead follower, a dead leader, a running follower.
+        await request(`transfer-leadership?to=${step % 2 === 0 ? old : other}`, { method: 'POST' });
+        if (step % 4 === 1 || step % 4 === 2) await stop(old, 'SIGKILL');
+        await start(added, engine, ...snapshots);
+        const members = ids.slice(step + 1, step + 4);
+        expect(await member('replace', old, added)).toEqual(members);
+        await stop(old, 'SIGTERM');
+        await load.continues();
+        leader = await gatewayFollows(members);
+      }
+      await load.stop();
+
+      // A new gateway needs only one member, even a follower.
+      await stop('gateway', 'SIGKILL');
+      await startGateway(
+        ids
+          .slice(-3)
+          .filter((id) => id !== leader)
+          .slice(1),
+      );
+      await gatewayFollows(ids.slice(-3));
+      await load.expectAllWrites();
+      if (rounds > 1)
+        process.stdout.write(
+          `${engine}: ${3 * rounds} replacements, ${load.writes} writes, slowest write and read ${Math.round(load.longestMs)} ms\n`,
+        );
+    },
+    rounds * 120_000,
+  );
 });
