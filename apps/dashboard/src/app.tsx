@@ -7,6 +7,7 @@ import { EventTimeline } from './event-timeline.js';
 import { requestFault } from './gateway-requests.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
+import { MembersButton } from './members-dialog.js';
 import { NodeCard } from './node-card.js';
 import { pageTimeMs } from './page-time.js';
 import { StrategyChoice } from './strategy-choice.js';
@@ -65,6 +66,7 @@ function Nodes({ state, inject }: NodesProperties) {
     <section aria-labelledby="nodes-title">
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
+        <MembersButton nodes={cluster.nodes} />
         <StrategyChoice cluster={cluster} />
         <LogLegend />
       </div>

@@ -120,7 +120,8 @@ interface SuccessfulResponse {
   readonly latencyMs: number;
 }
 
-async function send(
+/** Sends a request, and returns the JSON response or the problem. */
+export async function send(
   url: string,
   init: RequestInit,
 ): Promise<SuccessfulResponse | (RequestProblem & { node?: string })> {

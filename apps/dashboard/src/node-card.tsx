@@ -68,7 +68,9 @@ export function NodeCard({
       )}
       <div class="node-foot">
         <span class="process">{describeProcess(node)}</span>
-        {cluster.faultsEnabled && <FaultButtons node={node} pendingFault={pendingFault} onFault={onFault} />}
+        {cluster.faultsEnabled && node.process !== undefined && (
+          <FaultButtons node={node} pendingFault={pendingFault} onFault={onFault} />
+        )}
       </div>
       {faultError !== undefined && (
         <p class="refusal" role="alert">
@@ -240,7 +242,7 @@ interface FaultButtonsProperties {
 
 // A kill needs no confirmation, because the node can be restarted and no committed entry is lost.
 function FaultButtons({ node, pendingFault, onFault }: FaultButtonsProperties) {
-  const isUp = node.process === undefined ? node.reachable : node.process.state !== 'stopped';
+  const isUp = node.process?.state !== 'stopped';
   return (
     <span class="switch">
       <button

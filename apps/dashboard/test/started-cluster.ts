@@ -1,6 +1,8 @@
 // Starts a cluster of three nodes and a gateway in a temporary directory, with fault injection enabled.
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
+import * as net from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +14,8 @@ const startTimeoutMs = 60_000;
 export interface StartedCluster {
   /** Address of the gateway, which serves the page. */
   readonly url: string;
+  /** Starts another node with `--join`. Does not wait until it has joined. */
+  join(id: string): Promise<void>;
   /** Stops all its processes and removes its data. */
   stop(): Promise<void>;
 }
@@ -29,10 +33,11 @@ export async function startCluster(...more: readonly string[]): Promise<StartedC
     env: { ...process.env, NO_COLOR: '1' },
   });
   let printed = '';
-  const ended = new Promise<void>((resolve) => up.on('close', () => resolve()));
+  const children: ChildProcess[] = [up];
+  const ended = [once(up, 'close')];
   const stop = async (): Promise<void> => {
-    up.kill('SIGTERM');
-    await ended;
+    for (const child of children) child.kill('SIGTERM');
+    await Promise.all(ended);
     fs.rmSync(data, { recursive: true, force: true });
   };
   const url = await new Promise<string>((resolve, reject) => {
@@ -52,5 +57,34 @@ export async function startCluster(...more: readonly string[]): Promise<StartedC
     await stop();
     throw error;
   });
-  return { url, stop };
+  const join = async (id: string): Promise<void> => {
+    const own = [
+      '--id',
+      id,
+      '--data',
+      path.join(data, id),
+      '--listen',
+      await freeAddress(),
+      '--client-listen',
+      await freeAddress(),
+    ];
+    const node = spawn(process.execPath, [program, 'node', '--join', url, ...own], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
+    children.push(node);
+    ended.push(once(node, 'close'));
+  };
+  return { url, join, stop };
+}
+
+let nextPort = 7200;
+
+/** Returns an unused address. Its port is below the range that the system uses for outgoing connections. */
+async function freeAddress(): Promise<string> {
+  const port = nextPort++;
+  const isFree = await new Promise((resolve) => {
+    const probe = net.createServer().on('error', () => resolve(false));
+    probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
+  });
+  return isFree ? `127.0.0.1:${port}` : await freeAddress();
 }

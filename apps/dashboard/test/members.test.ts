@@ -1,0 +1,109 @@
+// Changes the members of a real cluster from the page, with the keyboard.
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { launchBrowser } from './browser.js';
+import { type StartedCluster, startCluster } from './started-cluster.js';
+
+let browser: Browser;
+let cluster: StartedCluster;
+let page: Page;
+
+beforeAll(async () => {
+  cluster = await startCluster();
+  browser = await launchBrowser();
+  page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  page.setDefaultTimeout(30_000);
+  await page.goto(cluster.url);
+});
+
+afterAll(async () => {
+  await browser?.close();
+  await cluster?.stop();
+});
+
+const row = (id: string, role: string) => page.locator(`[data-member="${id}"][data-role="${role}"]`);
+const focused = () => page.locator(':focus').textContent();
+
+async function press(name: string, ...keys: readonly string[]): Promise<void> {
+  await page.getByRole('button', { name, exact: true, disabled: false }).press('Enter');
+  for (const key of keys) await page.keyboard.press(key);
+}
+
+async function add(id: string, address: string): Promise<void> {
+  await page.getByLabel('Node id').fill(id);
+  await page.getByLabel('Address for peers').fill(address);
+  await page.keyboard.press('Enter');
+}
+
+describe('the members dialog', () => {
+  it('lists roles and addresses, and transfers the leadership', async () => {
+    await press('Members…');
+    const id = (await page.locator('[data-role="voter"]').first().getAttribute('data-member')) ?? '';
+    expect(await row(id, 'voter').textContent()).toMatch(/voter.*ws:\/\/127\S+http:\/\/127/s);
+    await press(`Make leader ${id}`);
+    await row(id, 'leader').waitFor();
+    await page.locator(`[data-node="${id}"][data-state="leader"]`).waitFor();
+  });
+
+  it('adds a learner, but not with the id of a member or an invalid address', async () => {
+    await add('n1', 'ws://127.0.0.1:1');
+    expect(await page.locator('input:invalid').count()).toBe(1);
+    await add('absent', 'nonsense');
+    await page.getByText(/INVALID_ARGUMENT: .*nonsense/).waitFor();
+    await add('absent', 'ws://127.0.0.1:1');
+    await row('absent', 'learner').waitFor();
+  });
+
+  it('shows what a promotion waits for, and stops waiting', async () => {
+    await page.setExtraHTTPHeaders({ 'synod-timeout-ms': '1000' });
+    await press('Promote absent');
+    await page.getByText('Waiting: not connected yet: absent').waitFor();
+    await press('Stop waiting');
+    await page.getByText('Stopped. The voters have not changed.').waitFor();
+    await page.setExtraHTTPHeaders({});
+  });
+
+  it('removes a member only after a confirmation for the current members', async () => {
+    await press('Remove n1');
+    await page.getByText('will have 2 voters and tolerate 0 failures').waitFor();
+    expect(await focused()).toBe('Cancel');
+    await page.keyboard.press('Escape');
+    await page.getByText('Remove n1?').waitFor({ state: 'detached' });
+    expect(await focused()).toBe('Remove');
+
+    await press('Remove absent', 'Tab');
+    await cluster.join('n4');
+    await row('n4', 'learner').waitFor();
+    await page.keyboard.press('Enter');
+    await page.getByText('CONFLICT: the members have changed').waitFor();
+    await page.getByText('Remove absent?').waitFor({ state: 'detached' });
+
+    await press('Remove absent', 'Tab', 'Enter');
+    await expect.poll(focused, { timeout: 30_000 }).toContain('absent was removed.');
+    expect(await page.locator('[data-member] th').allInnerTexts()).toEqual(['n1', 'n2', 'n3', 'n4']);
+  });
+
+  it('replaces the leader, and the cards follow', async () => {
+    const id = await page.locator('[data-role="leader"]').getAttribute('data-member');
+    await press(`Replace ${id}`, 'Tab', 'Tab', 'Enter');
+    await page.getByText(`n4 has replaced ${id}.`).waitFor();
+    await page.locator(`[data-node="${id}"]`).waitFor({ state: 'detached' });
+    await page.getByText(/Leader .* 3 of 3 nodes up/).waitFor();
+    // The gateway has not started n4, so it cannot kill it.
+    expect(await page.locator('[data-node="n4"] button').count()).toBe(0);
+  });
+
+  it('promotes a node that has joined', async () => {
+    await cluster.join('n5');
+    await press('Promote n5');
+    await page.getByText('n5 is now a voter.').waitFor();
+    await page.locator('[data-node="n5"][data-state="follower"]').waitFor();
+  });
+
+  it('fits a width of 360 pixels, and closes on Escape', async () => {
+    await page.setViewportSize({ width: 360, height: 800 });
+    expect(await page.getByRole('dialog').evaluate((box) => box.scrollWidth - box.clientWidth)).toBe(0);
+    await page.keyboard.press('Escape');
+    expect(await focused()).toBe('Members…');
+  });
+});
