@@ -48,6 +48,7 @@ export default defineConfig({
         text: 'Operate',
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
+          page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
           page('Attacks and limits against them', '/guide/attacks'),
