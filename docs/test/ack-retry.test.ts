@@ -1,6 +1,6 @@
 /**
  * The guide "Reliable delivery": its table and chart are the output of `npm run lab -- goodput`, and its examples run as they
- * are. Short runs stand for the long ones that it quotes. `vitest --update` writes the files again.
+ * are. The long runs that it quotes are checked with short ones. `vitest -u` updates the files.
  */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -12,7 +12,7 @@ import { runProgram } from './run-program.js';
 
 const example = (name: string) => new URL(`../examples/${name}`, import.meta.url);
 
-it('the table and the graph are what the command gives', async () => {
+it('the table and the chart match the output of the command', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-goodput-'));
   try {
     await expect(await goodput('--out', folder)).toMatchFileSnapshot('../generated/goodput.md');
@@ -23,7 +23,7 @@ it('the table and the graph are what the command gives', async () => {
   }
 });
 
-it('the tables of the long runs have the columns of the command, nothing wrong in them, and short runs agree', async () => {
+it('the tables of the long runs show no wrong deliveries and agree with short runs', async () => {
   for (const [flag, file] of [
     ['--proof', 'delivery-proof.md'],
     ['--restarts', 'delivery-restarts.md'],
@@ -38,7 +38,7 @@ it('the tables of the long runs have the columns of the command, nothing wrong i
       for (const [, , wrong, , , ofBound, sent] of rows.slice(1)) {
         expect(wrong).toBe('0');
         expect(Number.parseFloat(sent ?? '')).toBeLessThan(1.1);
-        // The time that a restart takes weighs on a short run.
+        // Restarts take a larger share of a short run, so its goodput is lower.
         expect(Number.parseFloat(ofBound ?? '')).toBeGreaterThan(
           rows === kept || flag === '--proof' ? 0.9 : 0.5,
         );
@@ -47,13 +47,13 @@ it('the tables of the long runs have the columns of the command, nothing wrong i
   }
 });
 
-it('the example over UDP delivers everything, though a fifth is thrown away', async () => {
+it('the example over UDP delivers all blocks despite 20 % loss', async () => {
   const { code, output } = await runProgram(example('delivery-udp.js'));
   expect(code).toBe(0);
   expect(output).toBe('500 blocks, each once and in order: true\nsome were sent again: true\n');
 });
 
-it('the example over WebSocket outlives three broken connections', async () => {
+it('the example over WebSocket survives three broken connections', async () => {
   const { code, output } = await runProgram(example('delivery-websocket.js'));
   expect(code).toBe(0);
   expect(output).toMatch(/^300 messages over [4-9] connections, each once and in order: true\n$/);

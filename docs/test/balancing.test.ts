@@ -1,6 +1,6 @@
 /**
- * The guide "Load balancing" says what the simulation says: a small run of each situation comes out the
- * same as when it was written, and what the text claims holds of the tables that it shows.
+ * Checks the guide "Load balancing strategies": a small run of each situation matches its stored result, and
+ * the tables support the claims of the text.
  */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -8,14 +8,14 @@ import { runProgram } from './run-program.js';
 
 const program = new URL('../../apps/lab/dist/main.js', import.meta.url);
 
-it('a small run gives the figures that are kept', async () => {
+it('a small run matches the stored figures', async () => {
   const only = ['queueing', '--only', 'equal,unequal,antagonists,black-hole', '--requests', '1000'];
   const { code, output } = await runProgram(program, only);
   expect(code).toBe(0);
   await expect(output).toMatchFileSnapshot('../generated/balancing-small.md');
 });
 
-it('the table of hashing is made as it is shown', async () => {
+it('the hashing table matches the output of the command', async () => {
   const { code, output } = await runProgram(program, ['queueing', '--only', 'hashing']);
   expect(code).toBe(0);
   expect(output).toContain(`\n${shown('hashing')}`);
@@ -28,7 +28,7 @@ it('the table of hashing is made as it is shown', async () => {
   }
 });
 
-it('what the text claims holds of the tables', () => {
+it('the tables support the claims of the text', () => {
   const p99 = (situation: string) => (name: string) =>
     Number(rows(situation).find(([first]) => first === name)?.[3] ?? Number.NaN);
   const equal = p99('equal');
@@ -53,7 +53,7 @@ function shown(part: string): string {
   return readFileSync(new URL(`../generated/balancing-${part}.md`, import.meta.url), 'utf8');
 }
 
-/** Cells of a table, without its head. */
+/** Cells of a table, without the header row. */
 function rows(part: string): readonly (readonly string[])[] {
   const lines = shown(part)
     .split('\n')

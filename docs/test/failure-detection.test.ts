@@ -1,11 +1,11 @@
 /**
- * The guide "Failure detection": a small run of the command behind its tables says the same, byte for byte, and its example
- * over sockets runs as it stands. Written anew with `vitest -u` when detectors or draws change.
+ * Checks the guide "Failure detection": a small run matches its stored output, and the UDP example works.
+ * Update the output with `vitest -u` after a change of the detectors or their use of random numbers.
  */
 import { expect, it } from 'vitest';
 import { runProgram } from './run-program.js';
 
-it('the command says the same again, in small', async () => {
+it('a small run matches the stored output', async () => {
   const command = new URL('../../apps/lab/dist/main.js', import.meta.url);
   const { code, output } = await runProgram(command, ['detection', '--small']);
   expect(code).toBe(0);

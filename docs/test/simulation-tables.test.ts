@@ -1,6 +1,6 @@
 /**
- * The tables of the guide "The simulator" are generated from the comments of the source. After changes of the source,
- * update them with `vitest -u`.
+ * The tables of the guide "Simulator" are generated from the comments of the source. After changes of the
+ * source, update them with `vitest -u`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expectedSituations, faultKinds } from '@synod/simulator';

@@ -1,6 +1,6 @@
 /**
- * The examples of the guide "Testing your state machine", run as they stand there, against the built packages. What
- * they print stands in the guide too; when engine or draws change, it is written anew with `vitest -u`.
+ * Runs the examples of the guide "Testing your state machine" against the built packages. The guide includes
+ * their output; update it with `vitest -u` after a change of the engine or the simulator.
  */
 import { expect, it } from 'vitest';
 import { runProgram } from './run-program.js';

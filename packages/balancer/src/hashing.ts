@@ -73,7 +73,7 @@ export abstract class Hashing implements Strategy {
    */
   protected abstract arrange(view: EndpointView): void;
 
-  /** Returns the first endpoint in the order of the key that the load bound accepts. */
+  /** Returns the first endpoint below the load bound, in the key's order of preference. */
   protected abstract find(view: EndpointView, hash: number, explanation: PickExplanation | undefined): Slot;
 
   /**

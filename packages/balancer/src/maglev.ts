@@ -1,8 +1,8 @@
 /**
  * Maglev hashing (Eisenbud and others, "Maglev: A Fast and Reliable Software Network Load Balancer", NSDI 2016, §3.4):
  * the endpoints take turns to fill the rows of a table, each in its own pseudorandom order. The table is nearly even, a
- * lookup takes one step, and a change of the set moves few keys more than necessary. Weights work as in Envoy: an
- * endpoint with half of the greatest weight takes every second turn.
+ * lookup takes one step, and a change of the set moves only slightly more keys than necessary. Weights work
+ * as in Envoy: an endpoint with half of the greatest weight takes every second turn.
  */
 import { InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';

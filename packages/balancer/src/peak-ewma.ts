@@ -103,7 +103,8 @@ export class PeakEwma implements Strategy {
   }
 
   #load(view: EndpointView, slot: Slot, nowMs: number): number {
-    // As in Finagle, each look at the cost adds a sample of 0, so that the cost of an endpoint without requests decays.
+    // As in Finagle, each read of the cost adds a sample of 0, so that the cost of an endpoint without
+    // requests decays.
     this.#observe(slot, 0, nowMs);
     const cost = this.#costsMs[slot] ?? 0;
     const inFlight = view.inFlight(slot);

@@ -21,8 +21,8 @@ export interface SaveReceipt {
 }
 
 /**
- * Records the engine and the promise that a group's log depends on. Written with the first save of a group, and again
- * when `promisedMs` changes, so that a later start can compare it with its configuration.
+ * Records which engine wrote a group's log, and the duration of its leases. Written with the first save of a
+ * group, and again when `promisedMs` changes, so that a later start can compare it with its configuration.
  */
 export interface GroupIdentity {
   /** Protocol that wrote the log. Never changes. */

@@ -26,7 +26,7 @@ export interface PendingSave<Message extends EngineMessage> {
 export interface EffectHandlers<Message extends EngineMessage> {
   /**
    * Passes the receipt of a durable save to the engine. The messages that wait for the save are sent after this call,
-   * so effects that are executed during this call send theirs earlier.
+   * so messages of effects that are executed during the call overtake them.
    *
    * @param input - An input of type `saved`.
    */
@@ -71,8 +71,8 @@ export interface EffectHandlers<Message extends EngineMessage> {
 }
 
 /**
- * Executes the effects of one engine. A restarted engine needs a new executor. Refusals and events have no place in the
- * order, so the caller processes them itself.
+ * Executes the effects of one engine. A restarted engine needs a new executor. Refusals and events need no
+ * particular order, so the caller processes them itself.
  *
  * @example
  * ```ts
@@ -88,7 +88,7 @@ export interface EffectHandlers<Message extends EngineMessage> {
 export class EffectExecutor<Message extends EngineMessage> {
   readonly #handlers: EffectHandlers<Message>;
   #pending: PendingSave<Message>[];
-  /** Pending saves that are durable before an earlier one. */
+  /** Saves that became durable out of order and wait for an earlier one. */
   readonly #early = new Set<PendingSave<Message>>();
   #isStopped = false;
 

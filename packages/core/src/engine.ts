@@ -148,7 +148,7 @@ export type RefusalCode =
   | 'TOO_LARGE'
   /** Not possible now, but possible later: `reason` says what to wait for. */
   | 'NOT_READY'
-  /** Never possible in this form: `reason` says what would be. */
+  /** The request is invalid: `reason` says what is allowed. */
   | 'INVALID'
   /** The condition of the request does not hold: `reason` gives the current state. */
   | 'CONFLICT'
@@ -223,8 +223,7 @@ export interface Effects<Message extends EngineMessage> {
   readonly save?: DurableWrite | undefined;
   /**
    * Whether more must become durable than fits into one save. The next effects contain the next part and can be taken
-   * immediately. Messages that depend on the last part are in `sendAfterSave` only of the effects that contain this
-   * part.
+   * immediately. Messages that wait for the save appear in `sendAfterSave` only with the last part.
    */
   readonly hasMore?: boolean | undefined;
   /** Messages that may be sent in parallel with the save, such as a leader's appends (Raft dissertation §10.2.1). */

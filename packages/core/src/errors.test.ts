@@ -48,7 +48,7 @@ describe('invariant', () => {
 
 describe('unreachable', () => {
   it('throws an error that contains the unexpected value', () => {
-    // @ts-expect-error a value of no type that was left over
+    // @ts-expect-error the parameter has the type `never`
     expect(() => unreachable({ type: 'novel' })).toThrow('{"type":"novel"}');
   });
 });

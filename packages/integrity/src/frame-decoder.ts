@@ -1,8 +1,8 @@
 /**
  * Decodes frames from a stream whose chunks have arbitrary boundaries. A frame that lies completely in one chunk is
  * delivered as a view of it. Only a frame that spans chunks is copied, into a buffer that grows with the received bytes
- * and not with the announced length. So a peer must send one byte for at most two bytes of memory, up to
- * `frameBytesMax`.
+ * and not with the announced length. So the buffer is at most twice as large as the data that the peer has
+ * sent, up to `frameBytesMax`.
  */
 import { describeThrown, InvalidArgumentError, parseBytes, parseFunction, SynodError } from '@synod/core';
 import {

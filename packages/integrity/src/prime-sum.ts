@@ -7,7 +7,7 @@ import { InvalidArgumentError, parseBytes } from '@synod/core';
 
 const primeMax = 4_294_967_291; // the greatest prime below 2^32
 
-/** The sum of this many bytes of 255 is below 2^31, so that the engine uses machine integers for the additions. */
+/** The sum of this many bytes of 255 is below 2^31, so that V8 uses machine integers for the additions. */
 const blockBytes = 0x80_0000;
 
 /**

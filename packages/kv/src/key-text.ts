@@ -7,7 +7,8 @@
 /** A key as a string in which each character code is a byte, 0 to 255. */
 export type KeyText = string;
 
-// Maximum number of bytes that are passed as arguments of one call, because engines limit the number of arguments.
+// Maximum number of bytes that are passed as arguments of one call, because JavaScript engines limit the
+// number of arguments.
 const pieceBytes = 4096;
 
 /** Converts a key to a string. */

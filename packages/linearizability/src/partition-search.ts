@@ -12,12 +12,12 @@
  * 4. Therefore a change that was chosen must be observed before another operation overwrites it.
  * 5. An operation with unknown outcome takes effect only if that makes a difference for the next operations.
  *
- * These rules lose no linearization. Proof: take all visited configurations that can be completed, of these one whose
- * completion needs the fewest chosen steps, and of these one that needs the fewest other steps. Suppose that a rule
- * forbids the next step. Then the change of order that justifies the rule (swapping two operations of one kind, placing
- * an unobserved change before an overwriting operation, omitting an operation that makes no difference) gives a
- * completion with fewer steps, from this configuration or from one on its path. The same holds for a configuration that
- * was visited in place of a pruned one. So the search reaches the end.
+ * These rules lose no linearization. Proof: among the visited configurations that can be completed, take one
+ * whose completion needs the fewest chosen steps; break ties by the fewest other steps. Suppose that a rule
+ * forbids the next step. Then the change of order that justifies the rule (swapping two operations of one
+ * kind, placing an unobserved change before an overwriting operation, omitting an operation that makes no
+ * difference) gives a completion with fewer steps, from this configuration or from one on its path. The same
+ * holds for a configuration that was visited in place of a pruned one. So the search reaches the end.
  */
 import {
   beforeLastOverwrite,

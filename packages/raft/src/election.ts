@@ -210,7 +210,8 @@ export function refuseForActiveLeader(state: RaftState, message: RequestVote): v
 }
 
 /**
- * Returns the index of the committed membership if the candidate is not in it, or `undefined` if this can still change.
+ * Returns the index of the latest membership entry if it is committed and excludes the candidate, otherwise
+ * `undefined`.
  */
 function notMemberAt(state: RaftState, candidate: NodeId): LogIndex | undefined {
   const { index } = state.memberships.latest;

@@ -329,8 +329,8 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 }
 
 /**
- * Answers a message of an earlier term. Its sender must learn of the higher term and step down, even if other voters
- * refuse the vote requests that would depose it because they still hear from it.
+ * Answers a message of an earlier term, so that its sender learns the higher term and steps down. Vote
+ * requests might not depose a stale leader, because voters that still hear from it refuse them.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

@@ -177,7 +177,7 @@ export function advanceChange(state: RaftState): void {
   if (state.memberships.latest.index > state.commitIndex) return;
   if (state.membership.outgoingVoters.length > 0) {
     if (state.log.termAt(state.commitIndex) !== state.term) return;
-    // Another entry would leave the transfer target behind again. The next leader also leaves the joint configuration.
+    // Append nothing during a transfer: the target would fall behind. The next leader completes the change.
     if (state.transfer !== undefined) return;
     const proposal = state.changeProposal;
     state.changeProposal = undefined;

@@ -278,8 +278,8 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 }
 
 /**
- * Returns whether this node was removed without knowing it. Either it lacks the entry that removed it: then it lacks a
- * committed entry and cannot be elected. Or it does not know that this entry is committed: then it is not needed for a quorum any more.
+ * Returns whether a voter has reported a committed membership without this node. Such a node need not
+ * campaign: if it lacks that entry, it cannot be elected, and if it has the entry, no quorum needs it.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;

@@ -145,8 +145,8 @@ function ownName(id: NodeId): string {
 }
 
 /**
- * Returns the values under their renamed node ids, sorted by these, because the order in which votes arrived does not
- * matter.
+ * Renames the node ids and returns the values sorted by the new ids, because the order in which votes arrived
+ * does not matter.
  */
 function named<Value>(
   values: Iterable<readonly [NodeId, Value]>,

@@ -1,6 +1,7 @@
 /**
  * The file `identity`: incarnation of the storage, whether the node was admitted to vote, incarnations of its peers,
- * and identity of the node. It is always replaced atomically, so it was once complete. Format: one sealed header:
+ * and identity of the node. It is always replaced atomically, so a crash cannot leave it incomplete. Format:
+ * one sealed header:
  *
  * ```text
  * bytes    content

@@ -109,7 +109,7 @@ export class IncarnationFile implements IncarnationRegister {
     try {
       await this.#replace(encodeIdentity(next));
     } catch (error) {
-      // The file that did not fit on the disk is discarded, and its content was not reported to anyone.
+      // A full disk is not fatal: the incomplete file is discarded, and the change was never acknowledged.
       if (isNoRoom(error)) throw new StorageFullError('the register of incarnations', error);
       const failure = new StorageFailedError('writing the register of incarnations', error);
       this.#storage.fail(failure);

@@ -56,7 +56,7 @@ describe.skipIf(disk === undefined)('a disk of 12 MiB', () => {
       const waited = new Promise<'waits'>((resolve) => setTimeout(resolve, 300, 'waits'));
       if ((await Promise.race([save, waited])) === 'waits') held = save;
     }
-    // Preallocation and the reserve use some of them.
+    // Preallocation and the reserve use part of the disk.
     expect(last).toBeGreaterThan(12);
     expect(storage.room.isFull).toBe(true);
     await rm(file);

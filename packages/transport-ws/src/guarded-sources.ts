@@ -1,6 +1,6 @@
 /**
- * Guards the user's clock and random source: exceptions and invalid return values of theirs cannot stop or speed up the
- * transport.
+ * Guards the user's clock and random source: their exceptions and invalid return values cannot stop or speed
+ * up the transport.
  */
 import {
   type Clock,

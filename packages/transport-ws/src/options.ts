@@ -127,9 +127,9 @@ export interface WebSocketTransportOptions {
   /**
    * The cluster's shared secret. Both ends of a connection prove that they hold it before either admits the other; it
    * is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without TLS an eavesdropper can
-   * guess tokens offline. Of a list, the first token is used for proofs and all are accepted. To change the token,
-   * configure all nodes with `[old, new]`, then all with `[new, old]`, then all with `[new]`. Default: none; then nodes
-   * that have a token are refused.
+   * guess tokens offline. If a list is given, the first token is used for proofs and all are accepted. To
+   * change the token, configure all nodes with `[old, new]`, then all with `[new, old]`, then all with
+   * `[new]`. Default: none; then nodes that have a token are refused.
    */
   readonly token?: string | readonly string[];
   /** Keys and certificates, for TLS between nodes. Default: none, and connections are not encrypted. */
@@ -152,9 +152,9 @@ export interface WebSocketTransportOptions {
   readonly reconnect?: ReconnectOptions;
   /**
    * Whether frames on connections that this node opened are masked with a random key, as RFC 6455 §5.3 requires of
-   * clients. Masking prevents that a proxy between the nodes mistakes data chosen by an attacker for HTTP. It costs
-   * about a third of the processor time of large messages, at both ends. `false` uses the key 0, which every server
-   * accepts; use it only in networks without such proxies. Default `true`.
+   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP.
+   * It costs about a third of the processor time of large messages, at both ends. `false` uses the key 0,
+   * which every server accepts; use it only in networks without such proxies. Default `true`.
    */
   readonly maskFrames?: boolean;
   /** Answers HTTP requests. Default: they get status 426. */

@@ -1,6 +1,6 @@
 /**
- * The memberships of a log, each in effect from its entry on. The engine decides when it adds one: in Raft a membership
- * is in effect as soon as its entry is in the log (§6), and no more if the entry is truncated; in Multi-Paxos once its
+ * The memberships of a log, each in effect from its entry on. The engine decides when to add one. Raft adds
+ * it when its entry is appended (§6), and removes it if the entry is truncated. Multi-Paxos adds it when its
  * slot is decided.
  */
 import { ByteReader, ByteWriter } from '../bytes.js';

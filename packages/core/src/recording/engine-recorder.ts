@@ -37,8 +37,8 @@ export interface RecorderOptions<Message extends EngineMessage> {
   /** Maximum size of the recording in bytes; it ends before it would exceed this. Default: unlimited. */
   readonly bytesMax?: number;
   /**
-   * Minimum time between two fingerprints, in microseconds. They also take at most one percent of the running time.
-   * Default 1 s.
+   * Minimum time between two fingerprints, in microseconds. Computing them is also limited to one percent of
+   * the running time. Default 1 s.
    */
   readonly checkEveryUs?: number;
   /**

@@ -30,8 +30,8 @@ export interface PhiOptions {
    */
   readonly minUpTimeMs?: number;
   /**
-   * Interval at which the caller calls `verdicts`. If set, a longer gap between two calls is treated as a pause of this
-   * process, by the excess time, as Cassandra does. Then {@link PhiAccrualDetector.localPause} need not be called.
+   * Interval at which the caller calls `verdicts`. If set, any additional time between two calls counts as a
+   * pause of this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called.
    * Default: not set.
    */
   readonly verdictsEveryMs?: number;

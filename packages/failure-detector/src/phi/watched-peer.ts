@@ -4,7 +4,10 @@ import type { PhiEvent, PhiPeerStatus } from './phi-events.js';
 import type { PhiSettings } from './phi-options.js';
 import { type IntervalStatistics, suspicionLevel } from './suspicion-level.js';
 
-/** After this many consecutive gaps, they are taken as the peer's new heartbeat interval. */
+/**
+ * Number of consecutive gaps (unusually long intervals) after which the peer is assumed to have changed its
+ * heartbeat interval.
+ */
 const gapsOfNewInterval = 5;
 
 /** A watched peer. */
@@ -21,7 +24,7 @@ export class WatchedPeer {
   #gaps: number[] = [];
   /** When it became suspected; `undefined` while it is trusted. */
   #suspectedAtMs: number | undefined;
-  /** Since when it has sent heartbeats without a gap, while it is suspected. */
+  /** For a suspected peer: the time at which its heartbeats became regular again. */
   #upSinceMs: number | undefined;
   #suspicions = 0;
 

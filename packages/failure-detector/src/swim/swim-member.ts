@@ -170,8 +170,8 @@ export class SwimMember {
   }
 
   /**
-   * Exchanges all known members with a random one that has not left. Dead members are included, because the other side
-   * of a partition is considered dead here.
+   * Exchanges member lists with a random member that has not left. A dead member may be chosen, because the
+   * other side of a partition is considered dead here.
    */
   #syncWithOne(nowMs: number): void {
     this.#syncAtMs = nowMs + this.#syncEveryMs();

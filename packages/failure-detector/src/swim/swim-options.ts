@@ -51,8 +51,9 @@ export interface SwimOptions {
   /** Number of members that are asked to ping: k of SWIM §3.1. 0 to 100. Default 3. */
   readonly indirectPeers?: number;
   /**
-   * Minimum time for refuting a suspicion, in periods times max(1, log10 of the number of members): α of Lifeguard
-   * §IV-B. With 0, members are declared dead immediately, as in SWIM without suspicion. 0 to 100. Default 4.
+   * The factor α of Lifeguard §IV-B: a suspected member has at least α · max(1, log10(members)) periods to
+   * refute the suspicion. With 0, members are declared dead immediately, as in SWIM without suspicion. 0 to
+   * 100. Default 4.
    */
   readonly suspicionMultiplier?: number;
   /**
@@ -73,7 +74,7 @@ export interface SwimOptions {
    */
   readonly buddySystem?: boolean;
   /**
-   * Each member sends an update this value times log10(members + 1), rounded up, times: λ of SWIM §4.1. 1 to 100.
+   * The factor λ of SWIM §4.1: each member sends an update λ · ⌈log10(members + 1)⌉ times. 1 to 100.
    * Default 4.
    */
   readonly retransmitMultiplier?: number;
@@ -82,8 +83,8 @@ export interface SwimOptions {
    */
   readonly messageBytesMax?: number;
   /**
-   * Interval at which the member exchanges all known members with another one, possibly a dead one, so that the two
-   * sides of a partition find each other again. 0 turns it off. Default 30 times the period.
+   * Interval at which the member exchanges member lists with another member, possibly a dead one, so that the
+   * two sides of a partition find each other again. 0 turns it off. Default 30 times the period.
    */
   readonly syncEveryMs?: number;
   /** Time for which members that died or left are remembered. Default: one day. */

@@ -78,7 +78,7 @@ export interface SenderOptions extends DeliveryLimits {
   readonly reorderBlocks?: number;
   /**
    * Maximum to which that number grows when retransmissions turn out to be unnecessary; at least `reorderBlocks`.
-   * Default 128, at least that.
+   * Default: 128 or `reorderBlocks`, whichever is greater.
    */
   readonly reorderBlocksMax?: number;
   /** Retransmission timeout before the first round-trip measurement, in ms (RFC 6298 2.1). From 1. Default 1000. */

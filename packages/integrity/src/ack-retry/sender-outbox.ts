@@ -5,8 +5,8 @@ import type { OfferRefusal, SenderEffects, SenderEvent } from './sender-values.j
 const nothing: readonly never[] = Object.freeze([]);
 
 /**
- * Maximum number of events that a peer can cause at will each time effects are taken, so that a faulty peer cannot
- * cause a flood of them.
+ * Maximum number of peer-triggered events in one set of effects, so that a faulty peer cannot flood the
+ * caller.
  */
 const eventsMax = 64;
 

@@ -63,7 +63,7 @@ export class DeliverySender {
   };
   #state: SenderState = 'disconnected';
   #nowMs = 0;
-  /** Since when an answer of the peer is due and nothing has arrived. */
+  /** Start of the current wait for an answer from the peer. */
   #silentSinceMs = 0;
   #receiverEpoch: number;
   #connection: number;
@@ -368,7 +368,7 @@ export class DeliverySender {
     if (sending.inFlight === 0) {
       this.#timer.stop();
     } else if (this.#timer.atMs === undefined) {
-      // No answer was due before.
+      // The peer's silence counts from now, because nothing was in flight before.
       this.#silentSinceMs = this.#nowMs;
       this.#setTimer();
     }

@@ -194,7 +194,7 @@ export class Sending {
       if (outstanding.state(sequence) === 'received') continue;
       const tries = outstanding.tries(sequence);
       const transmission = outstanding.transmission(sequence);
-      // The retransmission has not arrived, so the first transmission had: it was late, not lost.
+      // Acknowledged before its retransmission arrived: an earlier transmission was late, not lost.
       if (tries > 1 && transmission > arrived) this.#onNeedlessRetransmission(sequence);
       acknowledged.add(tries, transmission, outstanding.sentAtMs(sequence));
       outstanding.markReceived(sequence);
@@ -331,7 +331,7 @@ export class Sending {
   }
 }
 
-/** What was new in an acknowledgement: whether anything was, and data for the round-trip measurement. */
+/** Whether an acknowledgement covered new blocks, and data for the round-trip measurement. */
 class Acknowledged {
   isNew = false;
   /**

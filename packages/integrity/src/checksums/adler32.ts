@@ -8,7 +8,7 @@ import { checkContinuation, checkLengthOfB, checkWord } from './crc-combination.
 const modulus = 65_521;
 
 /**
- * After this many bytes of 255 both sums are still below 2^31, so that the engine uses machine integers for the
+ * After this many bytes of 255 both sums are still below 2^31, so that V8 uses machine integers for the
  * additions.
  */
 const blockBytes = 3800;

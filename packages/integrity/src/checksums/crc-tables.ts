@@ -3,7 +3,7 @@
  * Algorithms for High-Performance CRC Generation", IEEE Transactions on Computers 57 (11), 2008). This works on every
  * platform and is the fastest method for short inputs.
  *
- * The loop exists once for each polynomial, in `crc32.ts` and `crc32c.ts`. The engine omits bounds
+ * The loop exists once for each polynomial, in `crc32.ts` and `crc32c.ts`. V8 omits bounds
  * checks only if the tables are constants of the function; a shared function would reach two thirds of the speed.
  */
 
@@ -39,7 +39,7 @@ export function signedWordAt(data: Uint8Array, position: number): number {
  * Creates the tables of one polynomial, 16 KiB.
  *
  * @remarks There are 16 tables of 256 words. Word `table * 256 + byte` is the contribution of `byte` to the remainder
- * when `table` more bytes follow it. The words are signed, because the engine stores those as machine integers.
+ * when `table` more bytes follow it. The words are signed, because V8 stores those as machine integers.
  *
  * @param reversedPolynomial - The generator without its highest term and with its bits reversed, for a register that
  * shifts right.

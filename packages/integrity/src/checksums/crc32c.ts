@@ -11,7 +11,7 @@ import { type ContinuedCheck, nativeCheck } from './platform.js';
 /** The generator polynomial 0x1EDC6F41 with its bits reversed, for a register that shifts right. */
 const crc32cPolynomial = 0x82f63b78;
 
-/** Continues the remainder over some bytes. */
+/** Updates the CRC remainder with more bytes. */
 export const divideByCrc32c: CarryRemainder = createDivision();
 
 const crc = createCrc({
@@ -29,7 +29,7 @@ const crc = createCrc({
   ],
 });
 
-/** Wraps the native function. The wrapper calls only one function, which the engine executes 20 ns faster. */
+/** Wraps the native function. Each CRC has its own wrapper, because a monomorphic call is 20 ns faster. */
 function nativeOffer(): ContinuedCheck | undefined {
   const check = nativeCheck('crc32c');
   if (check === undefined) return undefined;
@@ -97,8 +97,8 @@ export function crc32cBackends(): BackendReport {
 }
 
 /**
- * Creates the division. The tables are local to this function, because bundlers turn constants of a module into
- * variables, which are slower.
+ * Creates the function for table-driven polynomial division. The tables are local to this function, because
+ * bundlers turn constants of a module into variables, which are slower.
  */
 function createDivision(): CarryRemainder {
   const tables = createTables(crc32cPolynomial);

@@ -37,8 +37,8 @@ function sendLearn(state: PaxosState, to: NodeId): void {
 }
 
 /**
- * Answers with decisions from a slot on, as many as fit into one message, or offers a snapshot if the slot is
- * discarded.
+ * Answers with the decisions that start at the requested slot, as many as fit into one message, or offers a
+ * snapshot if the slot is discarded.
  */
 export function receiveLearn(state: PaxosState, message: Learn): void {
   const { slots, commitIndex, settings } = state;

@@ -82,8 +82,8 @@ export class Slots {
       );
       while ((votesAgain[at]?.through ?? Number.POSITIVE_INFINITY) < entry.index) at++;
       const range = votesAgain[at];
-      // The recorded ballot may be older than the entry's, because the ballots of a slot only grow. The higher one is
-      // the ballot of the vote.
+      // The ballot in the hard state may be older than the entry's. The ballots of a slot only grow, so the
+      // higher one belongs to the latest vote.
       const again = range !== undefined && range.from <= entry.index ? range.ballot : 0;
       this.#put(entry, Math.max(again, entry.term), 0);
       if (again > entry.term) this.#votedAgainThrough = entry.index;
@@ -167,8 +167,7 @@ export class Slots {
     } else {
       if (known.ballot >= ballot) return undefined;
       known.ballot = ballot;
-      // If the entry itself is not saved yet, nothing changes for it. Otherwise only its recorded ballot must be saved
-      // again.
+      // An entry that is already saved is not written again: only the new ballot must be saved.
       if (known.save !== notTaken) known.save = notTaken;
     }
     if (ballot !== entry.term) {
@@ -275,8 +274,7 @@ export class Slots {
       const slot = this.#at(index);
       if (slot === undefined || this.#unsaved[waiting] === index) continue;
       const last = found[found.length - 1];
-      // The range may include values that were first proposed in its ballot, because their votes are in this ballot
-      // anyway.
+      // Extend the range even if this slot's value was not adopted: its vote has the same ballot.
       if (last !== undefined && last.through === index - 1 && last.ballot === slot.ballot)
         found[found.length - 1] = { ...last, through: index };
       else if (slot.ballot !== slot.entry.term)
@@ -327,7 +325,7 @@ export class Slots {
     return { receipt: { sequence, last }, discardThrough, entries, savedThrough };
   }
 
-  /** Assigns to a save the votes that its hard state contains: those for values that are already on disk. */
+  /** Marks repeated votes for already saved values as part of this save, whose hard state contains them. */
   #takeVotesAgain(sequence: number): void {
     let waiting = 0;
     for (let index = this.firstIndex; index <= this.#votedAgainThrough; index++) {

@@ -167,8 +167,8 @@ function ownName(id: NodeId): string {
 }
 
 /**
- * Returns the values under their renamed node ids, sorted by these, because the order in which answers arrived does not
- * matter.
+ * Renames the node ids and returns the values sorted by the new ids, because the order in which answers
+ * arrived does not matter.
  */
 function named<Value>(
   values: ReadonlyMap<NodeId, Value>,
