@@ -22,6 +22,11 @@ export function isContainer(value: unknown): value is Container {
   );
 }
 
+/** Returns whether a value of the state is a date or byte array, of which a handler gets a copy. */
+export function isCopied(value: unknown): boolean {
+  return value instanceof Date || value instanceof Uint8Array;
+}
+
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */
 export function keysOf(container: Keyed): Iterable<Key> {
   return container instanceof Map || container instanceof Set ? container.keys() : Object.keys(container);

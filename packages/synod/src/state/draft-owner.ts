@@ -3,8 +3,10 @@ import type { StateTree } from './state-tree.js';
 
 /** Functions that drafts need from their transaction. */
 export interface DraftOwner {
-  /** Returns what the handler sees of a value of the state. */
-  view(value: unknown): unknown;
+  /** Returns what the handler sees of a value of the state that is within `depth` containers. */
+  view(value: unknown, depth: number): unknown;
+  /** Returns the handler's copy of a date or byte array of the state, if it has changed that copy in place. */
+  changedCopy(value: unknown): object | undefined;
   /** Throws if the state cannot be read any more. */
   checkReadable(): void;
   /** Throws if the state cannot be changed. */

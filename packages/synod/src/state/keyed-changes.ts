@@ -1,7 +1,7 @@
 /** Changes of one object, map or set that are not applied yet. */
-import { hasKey, type Key, type Keyed, keysOf, valueAt } from './container.js';
+import { hasKey, isCopied, type Key, type Keyed, keysOf, valueAt } from './container.js';
 import type { DraftOwner, Edit } from './draft-owner.js';
-import { copyPlain } from './plain-data.js';
+import { copyPlain, copyScalar } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
 const deleted: unique symbol = Symbol('deleted');
@@ -10,16 +10,21 @@ const deleted: unique symbol = Symbol('deleted');
 export class KeyedChanges implements Edit {
   readonly #base: Keyed;
   readonly #owner: DraftOwner;
+  /** Number of containers that its values are within. */
+  readonly #depth: number;
   /** New values by key, in the order in which new keys were added. */
   #values: Map<Key, unknown> | undefined;
   /** Keys that were deleted and then set again, which moves them to the end. */
   #moved: Set<Key> | undefined;
+  /** Keys of the dates and byte arrays that were read. */
+  #copied: Set<Key> | undefined;
   /** Number of keys that were added, less those that were deleted. */
   #growth = 0;
 
-  constructor(base: Keyed, owner: DraftOwner) {
+  constructor(base: Keyed, owner: DraftOwner, depth: number) {
     this.#base = base;
     this.#owner = owner;
+    this.#depth = depth;
   }
 
   /** Number of keys of a map or set. */
@@ -31,22 +36,18 @@ export class KeyedChanges implements Edit {
 
   has(key: Key): boolean {
     this.#owner.checkReadable();
-    const value = this.#values?.get(key);
-    if (value === undefined && this.#values?.has(key) !== true) return hasKey(this.#base, key);
-    return value !== deleted;
+    return this.#has(copyScalar(key));
   }
 
   get(key: Key): unknown {
     this.#owner.checkReadable();
-    const value = this.#values?.get(key);
-    if (value === undefined && this.#values?.has(key) !== true)
-      return this.#owner.view(valueAt(this.#base, key));
-    return value === deleted ? undefined : value;
+    const value = this.#get(key);
+    return value === undefined ? this.#get(copyScalar(key)) : value;
   }
 
   set(key: Key, value: unknown): void {
     this.#owner.checkWritable();
-    if (!this.has(key)) this.#growth++;
+    if (!this.#has(key)) this.#growth++;
     this.#values ??= new Map();
     if (this.#values.get(key) === deleted) {
       this.#moved ??= new Set();
@@ -56,9 +57,10 @@ export class KeyedChanges implements Edit {
     this.#values.set(key, value);
   }
 
-  delete(key: Key): boolean {
+  delete(given: Key): boolean {
+    const key = copyScalar(given);
     this.#owner.checkWritable();
-    if (!this.has(key)) return false;
+    if (!this.#has(key)) return false;
     this.#growth--;
     this.#values ??= new Map();
     if (hasKey(this.#base, key)) this.#values.set(key, deleted);
@@ -79,11 +81,15 @@ export class KeyedChanges implements Edit {
   }
 
   settle(): boolean {
+    this.#copied?.forEach((key) => {
+      const copy = this.#owner.changedCopy(valueAt(this.#base, key));
+      if (copy !== undefined && this.#values?.has(key) !== true) this.set(key, copy);
+    });
     const values = this.#values;
     if (values === undefined) return false;
     // Faster than a loop over the entries, which creates an array for each.
     values.forEach((value, key) => {
-      if (value !== deleted) values.set(key, copyPlain(value, 'the state'));
+      if (value !== deleted) values.set(key, copyPlain(value, 'the state', this.#depth));
     });
     return values.size > 0;
   }
@@ -97,5 +103,19 @@ export class KeyedChanges implements Edit {
       if (value === deleted || this.#moved?.has(key) === true) tree.delete(this.#base, key);
       if (value !== deleted) tree.set(this.#base, key, value);
     });
+  }
+
+  #has(key: Key): boolean {
+    const value = this.#values?.get(key);
+    if (value === undefined && this.#values?.has(key) !== true) return hasKey(this.#base, key);
+    return value !== deleted;
+  }
+
+  #get(key: Key): unknown {
+    const value = this.#values?.get(key);
+    if (value !== undefined || this.#values?.has(key) === true) return value === deleted ? undefined : value;
+    const stored = valueAt(this.#base, key);
+    if (isCopied(stored)) this.#copied = (this.#copied ?? new Set<Key>()).add(key);
+    return this.#owner.view(stored, this.#depth);
   }
 }

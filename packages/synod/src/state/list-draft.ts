@@ -1,9 +1,13 @@
 /** What a handler sees of an array of the state. The array is copied at the first change. */
+import { isCopied } from './container.js';
 import type { DraftOwner, Edit } from './draft-owner.js';
 import { PlainTraps } from './keyed-draft.js';
 import { copyPlain } from './plain-data.js';
 import { StateAccessError } from './state-access-error.js';
 import type { StateTree } from './state-tree.js';
+
+/** Maximum number of elements that one assignment adds. An index from an input could otherwise use up the memory of all nodes. */
+const growthMax = 100_000;
 
 /** An object that the handler has put into the array, as opposed to one of the state. */
 class Inserted {
@@ -18,12 +22,17 @@ class Inserted {
 export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Edit {
   readonly #base: unknown[];
   readonly #owner: DraftOwner;
+  /** Number of containers that its values are within. */
+  readonly #depth: number;
   #changed: unknown[] | undefined;
+  /** Whether a date or byte array was read. */
+  #hasCopies = false;
 
-  constructor(base: unknown[], owner: DraftOwner) {
+  constructor(base: unknown[], owner: DraftOwner, depth: number) {
     super();
     this.#base = base;
     this.#owner = owner;
+    this.#depth = depth;
   }
 
   get(_target: unknown[], name: string | symbol, proxy: unknown): unknown {
@@ -33,6 +42,8 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     if (position !== undefined) return this.#view(this.#list[position]);
     const method = fastMethods.get(name);
     if (method !== undefined) return (...args: unknown[]) => method(this, args, proxy);
+    // With an index from an input, a handler could otherwise change the prototype of all objects.
+    if (name === '__proto__') return undefined;
     // The other methods of arrays read and write through this proxy.
     return Reflect.get(Array.prototype, name);
   }
@@ -40,13 +51,16 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   set(_target: unknown[], name: string | symbol, value: unknown): boolean {
     const list = this.#writable();
     const position = positionOf(name);
-    if (name === 'length') list.length = Number(value);
-    else if (position === undefined) return false;
-    else {
-      // There are no holes, because they would not survive a snapshot.
-      while (list.length < position) list.push(undefined);
-      list[position] = insert(value);
-    }
+    const length = name === 'length' ? Number(value) : position;
+    if (length === undefined) return false;
+    if (length > list.length + growthMax)
+      throw new StateAccessError(
+        `an array of ${list.length} elements was extended to ${length}: at most ${growthMax} can be added at once, so use a Map`,
+      );
+    // There are no holes, because they would not survive a snapshot.
+    while (list.length < length) list.push(undefined);
+    if (position === undefined) list.length = length;
+    else list[position] = insert(value);
     return true;
   }
 
@@ -100,10 +114,15 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   }
 
   settle(): boolean {
+    if (this.#hasCopies)
+      for (const [position, element] of this.#list.entries()) {
+        const copy = this.#owner.changedCopy(element);
+        if (copy !== undefined) this.#writable()[position] = new Inserted(copy);
+      }
     const list = this.#changed;
     if (list === undefined) return false;
     for (const [position, element] of list.entries())
-      if (element instanceof Inserted) list[position] = copyPlain(element.value, 'the state');
+      if (element instanceof Inserted) list[position] = copyPlain(element.value, 'the state', this.#depth);
     return true;
   }
 
@@ -120,7 +139,8 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   }
 
   #view(element: unknown): unknown {
-    return element instanceof Inserted ? element.value : this.#owner.view(element);
+    this.#hasCopies ||= isCopied(element);
+    return element instanceof Inserted ? element.value : this.#owner.view(element, this.#depth);
   }
 
   #writable(): unknown[] {

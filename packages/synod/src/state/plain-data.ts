@@ -3,7 +3,7 @@
  * two places becomes two objects. Values that the encoding would change are normalized here, so a copy equals its own
  * encoding and decoding: `-0` becomes `0`, and halves of surrogate pairs become U+FFFD.
  */
-import { SynodError } from '@synod/core';
+import { isBytes, SynodError } from '@synod/core';
 import type { Key } from './container.js';
 
 /** A value is not plain data. Definite error: nothing was changed. Code `NOT_PLAIN_DATA`. */
@@ -25,20 +25,37 @@ const allowed =
  *
  * @param value - Any value. Proxies of a transaction are copied as they look.
  * @param subject - Name of the value, for the error message.
+ * @param depth - Number of containers that the copy is put into.
  * @throws {@link PlainDataError} when it contains anything but plain data.
  */
-export function copyPlain(value: unknown, subject: string): unknown {
-  return isScalar(value) ? copyScalar(value) : new Copier(subject).copy(value);
+export function copyPlain(value: unknown, subject: string, depth = 0): unknown {
+  return isScalar(value) ? copyScalar(value) : new Copier(subject, depth).copy(value);
+}
+
+/**
+ * Estimates the size of plain data in bytes, with the same result on every node. Its encoding is at most three times
+ * as large.
+ */
+export function plainSize(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return 8 + value.length;
+  if (typeof value === 'bigint') return 8 + value.toString(16).length;
+  if (typeof value !== 'object' || value === null) return 8;
+  let size = 16;
+  if (value instanceof Map) for (const [key, part] of value) size += plainSize(key) + plainSize(part);
+  else if (Array.isArray(value) || value instanceof Set) for (const part of value) size += plainSize(part);
+  else for (const name in value) size += name.length + plainSize((value as Readonly<Record<string, unknown>>)[name]);
+  return size;
 }
 
 /**
  * Checks a key of an object.
  *
- * @throws {@link PlainDataError} for `__proto__`, which JavaScript treats specially.
+ * @throws {@link PlainDataError} for `__proto__`, which JavaScript treats specially, and for `__keys__`, which damages the
+ * table of object shapes in msgpackr.
  */
 export function checkName(name: string): string {
-  if (name !== '__proto__') return name;
-  throw new PlainDataError('"__proto__" cannot be a key of an object: use a Map for keys that users choose');
+  if (name !== '__proto__' && name !== '__keys__') return copyText(name);
+  throw new PlainDataError(`"${name}" cannot be a key of an object: use a Map for keys that users choose`);
 }
 
 /**
@@ -61,34 +78,42 @@ function isScalar(value: unknown): value is Key {
 
 const halfPair = /\p{Surrogate}/u;
 
-function copyScalar(value: Key): Key {
+/** Returns a key or another primitive value as it is stored. */
+export function copyScalar(value: Key): Key {
   if (typeof value === 'number') return value + 0;
-  if (typeof value === 'string' && halfPair.test(value)) return value.replace(/\p{Surrogate}/gu, '\uFFFD');
-  return value;
+  return typeof value === 'string' ? copyText(value) : value;
+}
+
+function copyText(text: string): string {
+  return halfPair.test(text) ? text.replace(/\p{Surrogate}/gu, '\uFFFD') : text;
 }
 
 class Copier {
   /** Keys that lead to the value that is copied now. */
   readonly #path: Key[] = [];
   readonly #subject: string;
+  readonly #depth: number;
 
-  constructor(subject: string) {
+  constructor(subject: string, depth: number) {
+    this.#depth = depth;
     this.#subject = subject;
   }
 
   copy(value: unknown): unknown {
     if (isScalar(value)) return copyScalar(value);
     if (typeof value !== 'object' || value === null) throw this.#error(`is ${describe(value)}`);
-    if (this.#path.length > depthMax) throw this.#error(`contains itself, or more than ${depthMax} levels`);
+    if (this.#depth + this.#path.length > depthMax) throw this.#error(`contains itself, or more than ${depthMax} levels`);
     if (Array.isArray(value))
       return Array.from(value, (element, position) => this.#inside(position, element));
-    if (value instanceof Map) return this.#copyMap(value);
-    if (value instanceof Set) return new Set([...value].map(checkKey));
-    if (value instanceof Date) return new Date(value.getTime());
-    if (value instanceof Uint8Array) return new Uint8Array(value);
     const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype !== Object.prototype && prototype !== null) throw this.#error(`is ${describe(value)}`);
-    return this.#copyObject(value);
+    // No instanceof, because values can be of another realm, as in tests with Jest.
+    if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null) return this.#copyObject(value);
+    if (isBytes(value)) return new Uint8Array(value);
+    const tag = Object.prototype.toString.call(value);
+    if (tag === '[object Map]') return this.#copyMap(value as Map<unknown, unknown>);
+    if (tag === '[object Set]') return new Set([...(value as Set<unknown>)].map(checkKey));
+    if (tag === '[object Date]') return new Date((value as Date).getTime());
+    throw this.#error(`is ${describe(value)}`);
   }
 
   #copyObject(value: object): Record<string, unknown> {

@@ -7,7 +7,7 @@
  *
  * Each piece is the length of its tokens in MessagePack (four bytes, little-endian) and the tokens.
  */
-import { DecodeError } from '@synod/core';
+import { ByteWriter, DecodeError } from '@synod/core';
 import type { Capture } from './capture.js';
 import { decode, encode } from './codec.js';
 import { type Container, isContainer, type Key, type Keyed, setKey } from './container.js';
@@ -124,7 +124,7 @@ function sizeOf(value: unknown): number {
 /** Reads the pieces of {@link writeState}, which may be cut at any byte. */
 export class StateReader {
   /** Bytes of the incomplete piece. */
-  #rest = new Uint8Array();
+  readonly #rest = new ByteWriter();
   readonly #builder = new TreeBuilder();
 
   /**
@@ -133,10 +133,9 @@ export class StateReader {
    * @throws DecodeError when they are damaged.
    */
   write(chunk: Uint8Array): void {
-    const bytes = new Uint8Array(this.#rest.length + chunk.length);
-    bytes.set(this.#rest);
-    bytes.set(chunk, this.#rest.length);
-    const view = new DataView(bytes.buffer);
+    this.#rest.raw(chunk);
+    const bytes = this.#rest.view();
+    const view = new DataView(bytes.buffer, bytes.byteOffset);
     let start = 0;
     while (start + 4 <= bytes.length) {
       const end = start + 4 + view.getUint32(start, true);
@@ -146,7 +145,10 @@ export class StateReader {
       for (const token of tokens) this.#builder.add(token);
       start = end;
     }
-    this.#rest = bytes.slice(start);
+    if (start === 0) return;
+    const rest = bytes.slice(start);
+    this.#rest.clear();
+    this.#rest.raw(rest);
   }
 
   /**

@@ -22,6 +22,8 @@ export class Transaction implements DraftOwner {
   readonly #drafts: Draft[] = [];
   /** The same by container, once there are many. */
   #draftsByBase: Map<Container, Draft> | undefined;
+  /** The handler's copies of dates and byte arrays, which cannot have proxies. */
+  #copies: Map<unknown, Date | Uint8Array> | undefined;
   readonly #isReadOnly: boolean;
   #isOpen = true;
 
@@ -30,11 +32,20 @@ export class Transaction implements DraftOwner {
     this.#isReadOnly = isReadOnly;
   }
 
-  view(value: unknown): unknown {
+  view(value: unknown, depth = 0): unknown {
     if (typeof value !== 'object' || value === null) return value;
-    if (!isContainer(value))
-      return value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array);
-    return (this.#find(value) ?? this.#draft(value)).proxy;
+    if (isContainer(value)) return (this.#find(value) ?? this.#draft(value, depth)).proxy;
+    this.#copies ??= new Map();
+    if (!this.#copies.has(value))
+      this.#copies.set(value, value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array));
+    return this.#copies.get(value);
+  }
+
+  changedCopy(value: unknown): object | undefined {
+    const copy = this.#copies?.get(value);
+    if (copy === undefined) return undefined;
+    const isSame = copy instanceof Date ? Object.is(Number(copy), Number(value)) : Buffer.compare(copy, value as Uint8Array) === 0;
+    return isSame ? undefined : copy;
   }
 
   checkReadable(): void {
@@ -73,8 +84,8 @@ export class Transaction implements DraftOwner {
     return undefined;
   }
 
-  #draft(base: Container): Draft {
-    const draft = draftOf(base, this);
+  #draft(base: Container, depth: number): Draft {
+    const draft = draftOf(base, this, depth + 1);
     this.#drafts.push(draft);
     if (this.#drafts.length === draftsListMax)
       this.#draftsByBase = new Map(this.#drafts.map((each) => [each.base, each]));
@@ -86,12 +97,12 @@ export class Transaction implements DraftOwner {
 /** Number of drafts up to which a list is faster than a map. */
 const draftsListMax = 8;
 
-function draftOf(base: Container, owner: DraftOwner): Draft {
+function draftOf(base: Container, owner: DraftOwner, depth: number): Draft {
   if (Array.isArray(base)) {
-    const changes = new ListDraft(base, owner);
+    const changes = new ListDraft(base, owner, depth);
     return { base, proxy: new Proxy(base, changes), changes };
   }
-  const changes = new KeyedChanges(base, owner);
+  const changes = new KeyedChanges(base, owner, depth);
   return { base, proxy: proxyOf(base, changes), changes };
 }
 
