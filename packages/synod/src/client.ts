@@ -14,9 +14,11 @@
  *
  * @packageDocumentation
  */
+
 import { InvalidArgumentError } from '@synod/core';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { CallOptions, Calls, Machine } from './machine/machine.js';
+import { parseKnown, parseSignal } from './options.js';
 
 export type { ClientSocket } from './clients/connection.js';
 export type { CallOptions, Calls } from './machine/machine.js';
@@ -58,7 +60,8 @@ export type ClientOf<M> =
 /**
  * Connects to a node that offers commands and views. Connects again after an interruption, until it is closed.
  *
- * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes.
+ * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes. The next one is used when
+ * a node is lost, or has been silent or without a leader for six seconds.
  * @param options - WebSocket class.
  * @throws InvalidArgumentError when there is no address or the platform has no WebSocket.
  *
@@ -70,7 +73,11 @@ export type ClientOf<M> =
  * ```
  */
 export function connect<M>(url: string | readonly string[], options: ConnectOptions = {}): ClientOf<M> {
-  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'] } = options;
+  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'] } = parseKnown(
+    options,
+    'the options',
+    ['WebSocket'],
+  );
   if (WebSocket === undefined)
     throw new InvalidArgumentError(
       'this platform has no WebSocket: install the package ws, and give its WebSocket in the options',
@@ -80,15 +87,15 @@ export function connect<M>(url: string | readonly string[], options: ConnectOpti
     {},
     {
       get: (_, name) =>
-        // A promise that resolves to this object would otherwise call the command "then".
-        typeof name === 'symbol' || name === 'then'
+        // A promise that resolves to this object would otherwise call the command "then", and a logger "toJSON".
+        typeof name === 'symbol' || name === 'then' || name === 'toJSON'
           ? undefined
           : (input: unknown, callOptions?: CallOptions) => connection.call(name, input, callOptions),
     },
   );
   const client: Client<unknown, Readonly<Record<string, unknown>>> = {
     commands,
-    watch: (view, { signal } = {}) => connection.watch(view, signal),
+    watch: (view, { signal } = {}) => connection.watch(view, parseSignal(signal)),
     close: () => connection.close(),
   };
   return client as ClientOf<M>;

@@ -1,4 +1,5 @@
 /** Opens a node on the disk and the network of this machine. */
+
 import { randomUUID } from 'node:crypto';
 import {
   type EngineKind,
@@ -7,6 +8,7 @@ import {
   type NodeId,
   type NodeIdentity,
   type PeerAddress,
+  parseFunction,
   parseNodeId,
   parseObject,
   SynodError,
@@ -20,12 +22,14 @@ import {
   type WebSocketTransport,
 } from '@synod/transport-ws';
 import type { ServeOptions } from './clients/client-server.js';
-import type { Machine } from './machine/machine.js';
+import { type Machine, parseMachine } from './machine/machine.js';
 import { AddressFile } from './node/address-file.js';
 import { JoinRequests, joinCluster } from './node/join-request.js';
 import { MachineNode } from './node/machine-node.js';
 import type { Node } from './node/node.js';
+import { NodeWarnings } from './node/node-warnings.js';
 import { type JoinedMembers, type KnownMembers, PeerAddresses } from './node/peer-addresses.js';
+import { parseAddress, parseEngine, parseKnown } from './options.js';
 
 /** Options of {@link open}. */
 export interface OpenOptions<State, Commands, Views = unknown> {
@@ -45,7 +49,7 @@ export interface OpenOptions<State, Commands, Views = unknown> {
    * the other members, and is added as a learner. Later starts need no other node for that.
    */
   readonly join?: string;
-  /** Address under which the other nodes reach this one. Required with `join`. Default: that in `peers`. */
+  /** Address under which the other nodes reach this one. Required with `join`. Default: that in `peers`, or of the last start. */
   readonly address?: string;
   /** Address to listen on. Default: the host and port of `address`. */
   readonly listen?: { readonly host: string; readonly port: number };
@@ -62,6 +66,22 @@ export interface OpenOptions<State, Commands, Views = unknown> {
   /** Receives the events of the node, for logs and metrics. */
   readonly onEvent?: HostEventListener;
 }
+
+const optionNames: readonly (keyof OpenOptions<unknown, unknown>)[] = [
+  'machine',
+  'id',
+  'directory',
+  'peers',
+  'join',
+  'address',
+  'listen',
+  'cluster',
+  'engine',
+  'token',
+  'tls',
+  'serve',
+  'onEvent',
+];
 
 /** Time for which a node tries to reach the member that it joins at, in milliseconds. */
 const joinMs = 15_000;
@@ -97,27 +117,32 @@ const addMs = 3000;
 export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
 ): Promise<Node<State, Commands>> {
-  const { machine, onEvent } = options;
-  const settings = parseOptions(options);
-  const { id, engine, directory } = settings;
+  const { machine, directory, onEvent } = parseKnown(options, 'the options', optionNames);
+  parseMachine(machine);
+  if (typeof directory !== 'string' || directory === '')
+    throw new InvalidArgumentError('directory is missing: give a directory for the data of this node');
+  const file = new AddressFile(directory);
+  const known = await file.read();
+  const settings = parseOptions(options, known);
+  const { id, engine } = settings;
+  const warnings = new NodeWarnings(id);
   let requests: JoinRequests | undefined;
-  const transport = createTransport(options, settings, (request, response, certificateNames) => {
+  const transport = createTransport(options, settings, warnings, (request, response, certificateNames) => {
     if (requests === undefined) response.writeHead(503, { Connection: 'close' }).end();
     else void requests.answer(request, response, certificateNames);
   });
-  const file = new AddressFile(directory);
   const users = {
     connect: (peers: readonly PeerAddress[]) => transport.updatePeers(peers),
-    save: (known: KnownMembers) => file.save(known),
+    save: (members: KnownMembers) => file.save(members),
   };
   const addresses = new PeerAddresses(id, settings.addresses, users, systemClock);
   const storage = await openWalDirectory(directory);
   let node: MachineNode<State, Commands> | undefined;
   try {
     const { identity } = storage.incarnations;
-    const known = await file.read();
     if (known !== undefined) addresses.receive(known);
     const founders = identity?.founders ?? (await foundersOf(settings, storage, addresses));
+    if (identity === undefined) await file.enable();
     node = new MachineNode({
       id,
       machine,
@@ -131,10 +156,15 @@ export async function open<State, Commands, Views>(
       token: randomUUID(),
       isChecked: process.env.NODE_ENV !== 'production',
       addresses,
-      onEvent,
+      onEvent: (event) => {
+        warnings.hostEvent(event);
+        return onEvent?.(event);
+      },
     });
     await node.open();
+    warnings.follow(node);
     checkPeers(options.peers, identity, node.membership, directory);
+    if (identity !== undefined) await file.enable();
     const { members } = node;
     requests = new JoinRequests({
       cluster: settings.cluster,
@@ -159,7 +189,6 @@ interface Settings {
   readonly id: NodeId;
   readonly engine: EngineKind;
   readonly cluster: string;
-  readonly directory: string;
   /** Known addresses, with that of this node. */
   readonly addresses: Readonly<Record<NodeId, string>>;
   /** Address of a member of the cluster. */
@@ -170,15 +199,13 @@ interface Settings {
 /** The options that do not depend on the machine. */
 type NodeOptions = Omit<OpenOptions<unknown, unknown>, 'machine' | 'serve'>;
 
-function parseOptions(options: NodeOptions): Settings {
-  const { directory, engine = 'raft', cluster = 'synod' } = parseObject(options, 'options');
-  const { peers, join, token, tls } = options;
+function parseOptions(options: NodeOptions, known: KnownMembers | undefined): Settings {
+  const { cluster = 'synod', peers, join, token, tls, onEvent } = options;
   const id = parseNodeId(options.id, 'id');
-  if (typeof directory !== 'string' || directory === '')
-    throw new InvalidArgumentError('directory is missing: give a directory for the data of this node');
-  if (engine !== 'raft' && engine !== 'paxos')
-    throw new InvalidArgumentError(`engine is ${JSON.stringify(engine)}: it must be "raft" or "paxos"`);
-  const given = options.address ?? peers?.[id];
+  const engine = parseEngine(options.engine);
+  if (peers !== undefined) parseObject(peers, 'peers');
+  if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
+  const given = options.address ?? peers?.[id] ?? known?.members.find((member) => member.id === id)?.address;
   if (given === undefined && join !== undefined)
     throw new InvalidArgumentError(
       'address is missing: with join, give the address under which the other nodes reach this one, such as ws://10.0.0.4:7000',
@@ -188,13 +215,12 @@ function parseOptions(options: NodeOptions): Settings {
       `peers has no address for ${id}: it must contain all nodes, and this one too. It has ${Object.keys(peers).join(', ')}`,
     );
   const address = given ?? 'ws://127.0.0.1:0';
-  hostAndPort(`the address of ${id}`, address);
-  if (join !== undefined) hostAndPort('join', join);
+  parseAddress(address, `the address of ${id}`);
+  if (join !== undefined) parseAddress(join, 'join');
   return {
     id,
     engine,
     cluster,
-    directory,
     addresses: { ...peers, [id]: address },
     join,
     security: { token, tls },
@@ -204,15 +230,17 @@ function parseOptions(options: NodeOptions): Settings {
 function createTransport(
   options: NodeOptions,
   { id, cluster, addresses }: Settings,
+  warnings: NodeWarnings,
   onRequest: HttpHandler,
 ): WebSocketTransport {
   const { token, tls } = options;
   return createWebSocketTransport({
     clusterId: cluster,
     id,
-    listen: options.listen ?? hostAndPort(`the address of ${id}`, addresses[id] ?? ''),
+    listen: options.listen ?? parseAddress(addresses[id], `the address of ${id}`),
     peers: Object.entries(addresses).map(([peer, address]) => ({ id: peer, address })),
     onRequest,
+    onEvent: (event) => warnings.transportEvent(event),
     ...(token === undefined ? {} : { token }),
     ...(tls === undefined ? {} : { tls }),
   });
@@ -261,15 +289,4 @@ function checkPeers(
       `peers has the nodes ${given}, but the cluster of ${directory} was founded with ${founders}${now}: give these again, ` +
       'and change members with node.members. To found another cluster, use an empty directory on each node',
   });
-}
-
-function hostAndPort(name: string, address: string): { readonly host: string; readonly port: number } {
-  if (!URL.canParse(address) || !/^wss?:/.test(address))
-    throw new InvalidArgumentError(
-      `${name} is ${JSON.stringify(address)}: it must have the form ws://host:port`,
-    );
-  const { hostname, port, protocol } = new URL(address);
-  // IPv6 addresses are in brackets in a URL.
-  const host = hostname.replace(/^\[|\]$/g, '');
-  return { host, port: port === '' ? (protocol === 'wss:' ? 443 : 80) : Number(port) };
 }

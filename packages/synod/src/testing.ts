@@ -8,7 +8,7 @@
  * await using cluster = await openCluster(locks);
  * const [first] = cluster.nodes;
  * await first?.commands.acquire({ name: 'db', owner: 'a' });
- * await cluster.restart(cluster.leader);
+ * await cluster.stop(cluster.leader ?? 'n1');
  * ```
  *
  * @packageDocumentation

@@ -1,11 +1,15 @@
 /** Clients that are not nodes: commands and views over WebSocket, also after interruptions. */
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
+import { Packr } from 'msgpackr';
+import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { connect } from '../src/client.js';
 import { machine, open } from '../src/index.js';
+import { encode } from '../src/state/codec.js';
 import { freePorts } from './support/free-ports.js';
 
 const config = machine({
@@ -100,6 +104,100 @@ it('only what is offered can be used, and only by listed pages', async () => {
     });
   expect(await answerTo('https://example.com')).toMatch(/403/);
   expect(await answerTo('https://example.org')).toBe('open');
+});
+
+const flag = { name: 'a', on: true };
+
+function connectTo(...ports: readonly number[]) {
+  const client = connect<typeof config>(
+    ports.map((each) => `ws://127.0.0.1:${each}`),
+    { WebSocket },
+  );
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function rawSocket(): Promise<WebSocket> {
+  const socket = new WebSocket(`ws://127.0.0.1:${port}`).on('error', () => undefined);
+  await once(socket, 'open');
+  return socket;
+}
+
+it('a call that is aborted, too large or not plain data is not sent', async () => {
+  await using _node = await openNode();
+  const { set } = connectTo(port).commands;
+  await set(flag);
+  await expect(set(flag, { signal: AbortSignal.abort() })).rejects.toMatchObject({ effect: 'none' });
+  await expect(set({ ...flag, name: 'x'.repeat(3e6) })).rejects.toMatchObject({ code: 'TOO_LARGE' });
+  await expect(set({ ...flag, on: (() => true) as never })).rejects.toMatchObject({ code: 'NOT_PLAIN_DATA' });
+  expect(await set({ ...flag, constructor: 1, toJSON: 1 } as typeof flag)).toBe(2);
+});
+
+it('a client cannot use the idempotency keys of the application', async () => {
+  await using node = await openNode();
+  expect(await connectTo(port).commands.set(flag, { key: 'order' })).toBe(1);
+  expect(await connectTo(port).commands.set(flag, { key: 'order' })).toBe(1);
+  expect(await node.commands.set(flag, { key: 'order' })).toBe(2);
+});
+
+it('a client leaves a node without a leader for the next address', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await using _node = await openNode();
+  const [other = 0] = await freePorts(1);
+  const peers = { n1: 'ws://127.0.0.1:0', n2: 'ws://127.0.0.1:1' };
+  await using _cutOff = await open({
+    machine: config,
+    id: 'n1',
+    directory: join(directory, 'other'),
+    peers,
+    serve: { port: other, commands: ['set'] },
+  });
+  const { set, reset } = connectTo(other, port).commands;
+  const call = set(flag);
+  for (let ping = 0; ping < 3; ping++) {
+    // When this is answered, the last ping was too.
+    await expect(reset()).rejects.toMatchObject({ code: 'NOT_OFFERED' });
+    vi.advanceTimersByTime(2000);
+  }
+  expect(await call).toBe(1);
+});
+
+it('messages that expand when they are decoded, or reuse a number, close the connection', async () => {
+  await using _node = await openNode();
+  let doubled: unknown[] = [];
+  for (let level = 0; level < 20; level++) doubled = [doubled, doubled];
+  for (const messages of [
+    [new Packr({ structuredClone: true }).pack([1, 'call', 'set', doubled, 'key', 1000])],
+    [new Packr({ bundleStrings: true }).pack([1, 'call', 'set', flag, 'key', 1000])],
+    [encode([1, 'watch', 'flags']), encode([1, 'watch', 'flags'])],
+  ]) {
+    const socket = await rawSocket();
+    for (const message of messages) socket.send(message);
+    expect((await once(socket, 'close'))[0]).toBe(1007);
+  }
+  const socket = await rawSocket();
+  socket.send(encode([1, 'call', 'set', new Array(1000).fill({ ['k'.repeat(100_000)]: 0 }), 'key', 1000]));
+  expect(String(await once(socket, 'message'))).toContain('TOO_LARGE');
+});
+
+it('a client that does not read its answers is disconnected', async () => {
+  await using node = await openNode();
+  await node.commands.set({ name: 'x'.repeat(1e6), on: true });
+  const socket = await rawSocket();
+  socket.pause();
+  for (let number = 1; number <= 200; number++) socket.send(encode([number, 'watch', 'flags']));
+  expect(await connectTo(port).commands.set(flag)).toBe(2);
+  socket.resume();
+  await new Promise((resolve) => socket.on('close', resolve));
+});
+
+it('idle connections are limited, and do not keep the node from closing', async () => {
+  const node = await open({ machine: config, id: 'n1', directory, serve: { port, connectionsMax: 1 } });
+  const idle = createConnection(port, '127.0.0.1');
+  await once(idle, 'connect');
+  await expect(rawSocket()).rejects.toThrow();
+  await Promise.all([node.close(), once(idle, 'close')]);
 });
 
 /** Loses the connection once, after a call was sent and before its answer arrives. */

@@ -48,7 +48,8 @@ describe.each<EngineKind>(['raft', 'paxos'])('a cluster with %s', (engine) => {
       }
     };
     const clients = Promise.all(['a', 'b', 'c', 'd'].map(client));
-    for (let round = 0; round < 3; round++) {
+    // A busy machine needs more rounds for enough answers.
+    for (let round = 0; round < 3 || (answered.length <= 20 && round < 10); round++) {
       const leader = await untilLeader(cluster);
       await cluster.stop(leader);
       await cluster.node(await untilLeader(cluster)).commands.add(`check ${round}`);

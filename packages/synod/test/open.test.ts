@@ -1,9 +1,11 @@
 /** Nodes on the real disk and network, in one process. */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { open } from '../src/index.js';
+import { freePorts } from './support/free-ports.js';
 import { locks } from './support/locks.js';
 
 let directory = '';
@@ -52,4 +54,51 @@ it('wrong options are refused with an error that names them', async () => {
   await expect(opened({ directory: '' })).rejects.toThrow(/directory is missing/);
   // The directory is free again after each failure.
   await opened({});
+});
+
+it('nodes restart without any address, also after wrong addresses were refused', async () => {
+  const [n1 = '', n2 = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
+  const openNode = (id: string, options = {}) =>
+    open({ machine: locks, id, directory: join(directory, id), ...options });
+  {
+    await using first = await openNode('n1', { peers: { n1, n2 } });
+    await using second = await openNode('n2', { peers: { n1, n2 } });
+    await second.commands.acquire(request);
+    for (const address of ['ws://host:70000', 'ws://host/path'])
+      await expect(first.members.add('n3', address)).rejects.toThrow(/must have the form/);
+  }
+  await expect(
+    openNode('n1', { peers: { n1, n2: 'ws://127.0.0.1:1' }, cluster: 'other' }),
+  ).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
+  await using _first = await openNode('n1');
+  await using second = await openNode('n2');
+  expect(await second.commands.acquire({ ...request, owner: 'b' })).toMatchObject({ granted: false });
+});
+
+it('a node that is refused, waits or has failed emits a warning', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    warnings.mockRestore();
+  });
+  const warned = (text: RegExp) =>
+    vi.waitFor(() => expect(warnings.mock.calls.join('\n')).toMatch(text), 10_000);
+  const [n1 = '', n2 = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
+  const options = (id: string) => ({
+    machine: locks,
+    id,
+    directory: join(directory, id),
+    token: id.repeat(8),
+  });
+  await using _second = await open({ ...options('n2'), peers: { n1, n2 } });
+  await using _first = await open({ ...options('n1'), peers: { n1, n2 } });
+  await warned(/cannot work together.*token/);
+  vi.advanceTimersByTime(5000);
+  await warned(/n1 cannot answer calls: .*Start the other nodes/);
+  const alone = await open(options('n3'));
+  await alone.commands.acquire(request);
+  await alone.close();
+  await using _failing = await open({ ...options('n3'), machine: { ...locks, version: 2 } });
+  await warned(/n3 has stopped: .*version 1/);
 });

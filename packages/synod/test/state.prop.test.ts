@@ -1,10 +1,12 @@
 /** Transactions, encoding and snapshots of plain data. */
+
 import { Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { checkExtensions } from '../src/clients/untrusted-bytes.js';
 import { decode, encode } from '../src/state/codec.js';
 import type { Container } from '../src/state/container.js';
-import { copyPlain } from '../src/state/plain-data.js';
+import { copyPlain, plainSize } from '../src/state/plain-data.js';
 import { StateTree } from '../src/state/state-tree.js';
 import { Transaction } from '../src/state/transaction.js';
 import { changeRandomly, describeData, newState } from './support/random-changes.js';
@@ -126,6 +128,17 @@ describe('plain data', () => {
         const copy = copyPlain(value, 'the value');
         const decoded = copyPlain(decode(encode(copy)), 'the value');
         expect(describeData(decoded)).toBe(describeData(copy));
+      }),
+    );
+  });
+
+  it('is accepted from a client, and hides no forbidden extension after it', () => {
+    fc.assert(
+      fc.property(plainData, (value) => {
+        const copy = copyPlain(value, 'the value');
+        checkExtensions(Buffer.from(encode(copy)));
+        expect(() => checkExtensions(Buffer.from(encode([copy, /a/])))).toThrow(/extension 120/);
+        expect(encode(copy).length).toBeLessThanOrEqual(3 * plainSize(copy));
       }),
     );
   });

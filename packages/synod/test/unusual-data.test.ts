@@ -41,46 +41,66 @@ it('dates and byte arrays can be changed in place, unless the handler throws', (
 it('keys with half of a surrogate pair are found again, and survive a snapshot', () => {
   const half = '😀'.slice(0, 1);
   const initial = { object: {} as Record<string, number>, map: new Map<string, number>() };
-  const { state } = run(initial, ({ object, map }) => {
-    object[half] = (object[half] ?? 0) + 1;
-    map.set(half, (map.get(half) ?? 0) + 1);
-  }, 2);
+  const { state } = run(
+    initial,
+    ({ object, map }) => {
+      object[half] = (object[half] ?? 0) + 1;
+      map.set(half, (map.get(half) ?? 0) + 1);
+    },
+    2,
+  );
   expect(state).toEqual({ object: { '\uFFFD': 2 }, map: new Map([['\uFFFD', 2]]) });
 });
 
-it.each([
-  { constructor: 1, toJSON: 1, hasOwnProperty: 1 },
-  ['\uFEFFa', `\uFEFF${'ä'.repeat(500)}`],
-  [new Date(Number.NaN), new Date(-1), new Date(8.64e15), -(2n ** 5000n)],
-  Array.from({ length: 300 }, (_, shape) => ({ [`key${shape % 100}`]: shape })),
-].map((value) => ({ value })))('value %# survives a snapshot', (initial) => {
+it.each(
+  [
+    { constructor: 1, toJSON: 1, hasOwnProperty: 1 },
+    ['\uFEFFa', `\uFEFF${'ä'.repeat(500)}`],
+    [new Date(Number.NaN), new Date(-1), new Date(8.64e15), -(2n ** 5000n)],
+    Array.from({ length: 300 }, (_, shape) => ({ [`key${shape % 100}`]: shape })),
+  ].map((value) => ({ value })),
+)('value %# survives a snapshot', (initial) => {
   expect(run(initial, () => 0).state).toEqual(initial);
 });
 
 it('values of another realm are plain data', () => {
-  const value: unknown = runInNewContext('[{ a: new Map([[1, new Set([2])]]) }, new Date(3), Uint8Array.of(4)]');
-  expect(copyPlain(value, 'it')).toEqual([{ a: new Map([[1, new Set([2])]]) }, new Date(3), Uint8Array.of(4)]);
+  const value: unknown = runInNewContext(
+    '[{ a: new Map([[1, new Set([2])]]) }, new Date(3), Uint8Array.of(4)]',
+  );
+  expect(copyPlain(value, 'it')).toEqual([
+    { a: new Map([[1, new Set([2])]]) },
+    new Date(3),
+    Uint8Array.of(4),
+  ]);
 });
 
 it('the depth of the state is limited, also if it grows by many commands', () => {
   interface Link {
     next?: Link;
   }
-  const grown = run<Link>({}, (state) => {
-    let last = state;
-    while (last.next !== undefined) last = last.next;
-    for (let level = 0; level < 400; level++) {
-      last.next = {};
-      last = last.next;
-    }
-  }, 30);
+  const grown = run<Link>(
+    {},
+    (state) => {
+      let last = state;
+      while (last.next !== undefined) last = last.next;
+      for (let level = 0; level < 400; level++) {
+        last.next = {};
+        last = last.next;
+      }
+    },
+    30,
+  );
   expect(grown).toMatchObject({ error: { code: 'NOT_PLAIN_DATA' } });
 });
 
 it('an index from an input reaches neither the prototype nor the end of the memory', () => {
-  expect(run({ list: [1] }, ({ list }) => Reflect.get(list, '__proto__'))).toMatchObject({ result: [undefined] });
+  expect(run({ list: [1] }, ({ list }) => Reflect.get(list, '__proto__'))).toMatchObject({
+    result: [undefined],
+  });
   for (const name of ['4000000000', 'length'])
-    expect(run({ list: [1] }, ({ list }) => Reflect.set(list, name, 4e9))).toMatchObject({ error: { code: 'STATE_ACCESS' } });
+    expect(run({ list: [1] }, ({ list }) => Reflect.set(list, name, 4e9))).toMatchObject({
+      error: { code: 'STATE_ACCESS' },
+    });
 });
 
 it('the key that msgpackr uses for itself is refused', () => {

@@ -1,7 +1,9 @@
 /** Versions of a machine: rolling upgrades, migrations, and nodes with the wrong version. */
+
 import { expect, it } from 'vitest';
-import { machine } from '../src/index.js';
+import { type Machine, machine } from '../src/index.js';
 import { openCluster, play } from '../src/testing.js';
+import { manualCluster } from './support/manual-cluster.js';
 
 const first = machine({
   initial: { counts: {} as Record<string, number> },
@@ -57,14 +59,11 @@ it('a rolling upgrade switches once all nodes have the new version, under calls'
 });
 
 it('a node without the active version stops, and says what to do', async () => {
-  await using cluster = await openCluster(second, { size: 1 });
+  await using cluster = await openCluster(first, { size: 1 });
   await cluster.node('n1').commands.add('a');
-  while (
-    (await cluster
-      .node('n1')
-      .commands.reset()
-      .catch(() => undefined)) === undefined
-  )
+  await cluster.stop('n1');
+  const upgraded = await cluster.start('n1', second);
+  while ((await upgraded.commands.reset().catch(() => undefined)) === undefined)
     await new Promise((resolve) => setTimeout(resolve, 20));
   await cluster.stop('n1');
   const node = await cluster.start('n1', first);
@@ -109,3 +108,47 @@ it('a migration that throws leaves the old version active', async () => {
   );
   expect(await node.commands.add('a')).toBe(2);
 });
+
+it('a new cluster begins with the newest version', async () => {
+  await using cluster = await openCluster(second);
+  expect(await cluster.node('n2').commands.reset()).toBe(0);
+});
+
+it.each(['raft', 'paxos'] as const)(
+  'with %s, a migration under load gets the state of its trial, and waits for a node that was rolled back',
+  async (engine) => {
+    const seen = new Set<unknown>();
+    const recording = machine({
+      previous: first,
+      initial: first.initial,
+      migrate: (old) => {
+        seen.add(old.counts.a);
+        return old;
+      },
+      commands: { ...first.commands, isNew: () => true },
+    });
+    const { start, pass } = manualCluster(engine, ['n1', 'n2', 'n3']);
+    const restart = async <Commands>(
+      node: { id: string; stop(): Promise<void> },
+      next: Machine<typeof first.initial, Commands>,
+    ) => {
+      await node.stop();
+      const started = await start(node.id, next);
+      await pass(3000);
+      return started;
+    };
+    const [n1, n2, n3] = await Promise.all([start('n1', first), start('n2', first), start('n3', first)]);
+    await pass(3000);
+    const rolledBack = await restart(await restart(n3, recording), first);
+    await restart(n2, recording);
+    const { commands } = await restart(n1, recording);
+    await expect(commands.isNew()).rejects.toThrow(/version 1 is active/);
+    const last = restart(rolledBack, recording);
+    const calls: Promise<number>[] = [];
+    for (; calls.length < 200; await pass(10)) calls.push(commands.add('a'));
+    await last;
+    expect(Math.max(...(await Promise.all(calls)))).toBe(200);
+    expect(await commands.isNew()).toBe(true);
+    expect(seen.size).toBe(1);
+  },
+);

@@ -5,6 +5,9 @@
 import { DecodeError } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 
+/** Maximum time limit of a call in milliseconds. Results are kept for ten minutes, and a repeated call must find its own. */
+export const callTimeoutMsMax = 5 * 60_000;
+
 /** Calls a command. */
 export type CallMessage = readonly [
   number: number,
@@ -25,7 +28,7 @@ export type ClientMessage =
   | WatchMessage
   /** Ends a call or subscription. */
   | readonly [number: number, type: 'end']
-  /** Asks for any answer, to find out whether the connection still works. */
+  /** Asks whether the node can answer calls, which also shows that the connection works. */
   | readonly [number: number, type: 'ping'];
 
 /** Message of a node. */

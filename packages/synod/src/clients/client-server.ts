@@ -1,25 +1,32 @@
 /** Offers commands and views of a node to pages and other clients, over WebSocket. */
-import type { IncomingMessage } from 'node:http';
+
+import { createServer, type IncomingMessage, type Server } from 'node:http';
+import type { Socket } from 'node:net';
 import {
   describeThrown,
+  describeValue,
   InvalidArgumentError,
   isSynodError,
   parseArray,
   parseFunction,
   parseInteger,
-  parseObject,
   SynodError,
 } from '@synod/core';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { CallOptions } from '../machine/machine.js';
+import { checkDecodedSize } from '../machine/input-size.js';
+import { clientKeyPrefix } from '../machine/kept-results.js';
+import type { Machine } from '../machine/machine.js';
+import { type CallSettings, parseKey, parseKnown, parseTimeout } from '../options.js';
 import {
   type CallMessage,
   type ClientMessage,
+  callTimeoutMsMax,
   decodeMessage,
   encodeMessage,
   type ServerMessage,
   type WatchMessage,
 } from './client-messages.js';
+import { checkExtensions } from './untrusted-bytes.js';
 
 /** What a node offers to clients. */
 export interface ServeOptions<Commands, Views> {
@@ -36,6 +43,8 @@ export interface ServeOptions<Commands, Views> {
    * send no origin and are accepted, so protect the port by `authorize` or a firewall.
    */
   readonly origins?: readonly string[];
+  /** Maximum number of connections. Keep it below the limit of open files, which the log needs too. Default 1000. */
+  readonly connectionsMax?: number;
   /**
    * Decides whether a client may connect, for example by a cookie.
    *
@@ -44,15 +53,15 @@ export interface ServeOptions<Commands, Views> {
   readonly authorize?: (request: IncomingMessage) => boolean | Promise<boolean>;
 }
 
-type Call = (input: unknown, options: CallOptions) => Promise<unknown>;
 type Select = (state: never) => unknown;
 
 /** What the server uses of a node. */
 export interface ServedNode {
-  /** Functions by name that call the commands. */
-  readonly commands: unknown;
-  /** Functions by name that select a part of the state. */
-  readonly views: unknown;
+  readonly machine: Machine<unknown, unknown>;
+  /** Calls a command. */
+  readonly call: (name: string, input: unknown, settings: CallSettings) => Promise<unknown>;
+  /** Returns whether the node is a member and knows a leader. */
+  readonly canAnswer: () => boolean;
   /** Follows a part of the state. */
   readonly watch: (select: Select, signal: AbortSignal) => AsyncIterable<unknown>;
 }
@@ -61,8 +70,12 @@ export interface ServedNode {
 const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum number of open calls and subscriptions of one client. */
 const openMax = 1000;
-/** Maximum length of an idempotency key. Keys are part of the replicated state for ten minutes. */
-const keyLengthMax = 256;
+/** Size of the answers that all clients together have not read, in bytes, above which the one with most is disconnected. */
+const unsentBytesMax = 128 * 1024 * 1024;
+/** Memory that an unsent message needs besides its content, in bytes. */
+const messageBytes = 1024;
+/** Time in which a connection must send its request, and in which it must be authorized, in milliseconds. */
+const handshakeMs = 10_000;
 /** Time between two checks whether the clients are still connected, in milliseconds. */
 const pingMs = 30_000;
 /** Errors of a node that stops. The client makes the same call again, on another connection. */
@@ -70,18 +83,28 @@ const closingCodes: readonly string[] = ['CLOSED', 'OUTCOME_UNKNOWN'];
 
 /** Listens for the clients of one node. */
 export class ClientServer {
-  readonly #server: WebSocketServer;
-  readonly #clients = new Map<WebSocket, Client>();
+  readonly #server: Server;
+  /** All connections, also those that are not clients yet. */
+  readonly #sockets = new Set<Socket>();
+  readonly #clients = new Set<Client>();
   readonly #timer: NodeJS.Timeout;
+  #unsentBytes = 0;
 
-  private constructor(server: WebSocketServer, offer: Offer) {
+  private constructor(server: Server, upgrades: WebSocketServer, offer: Offer) {
     this.#server = server;
     server.on('connection', (socket) => {
-      this.#clients.set(socket, new Client(socket, offer));
-      socket.on('close', () => this.#clients.delete(socket));
+      this.#sockets.add(socket);
+      // The WebSocket removes this limit.
+      socket.setTimeout(handshakeMs, () => socket.destroy());
+      socket.on('close', () => this.#sockets.delete(socket));
+    });
+    upgrades.on('connection', (socket) => {
+      const client = new Client(socket, offer, (bytes) => this.#countUnsent(bytes));
+      this.#clients.add(client);
+      socket.on('close', () => this.#clients.delete(client));
     });
     this.#timer = setInterval(() => {
-      for (const client of this.#clients.values()) client.ping();
+      for (const client of this.#clients) client.ping();
     }, pingMs);
     this.#timer.unref();
   }
@@ -91,22 +114,34 @@ export class ClientServer {
    *
    * @throws InvalidArgumentError when an option is wrong or the port cannot be used.
    */
-  static async open(
-    { commands, views, watch }: ServedNode,
-    options: ServeOptions<never, never>,
-  ): Promise<ClientServer> {
-    const { host = '127.0.0.1', origins = [], authorize = () => true } = parseObject(options, 'serve');
+  static async open(node: ServedNode, options: ServeOptions<never, never>): Promise<ClientServer> {
+    parseKnown(options, 'serve', [
+      'port',
+      'host',
+      'commands',
+      'views',
+      'origins',
+      'connectionsMax',
+      'authorize',
+    ]);
+    const { host = '127.0.0.1', origins = [], authorize = () => true } = options;
     const port = parseInteger(options.port, 'serve.port', 0, 65_535);
     parseFunction(authorize, 'serve.authorize');
     parseArray(origins, 'serve.origins');
     const offer: Offer = {
-      watch,
-      commands: pick<Call>(commands, options.commands ?? [], 'serve.commands'),
-      views: pick<Select>(views, options.views ?? [], 'serve.views'),
+      node,
+      commands: pick(node.machine.commands, options.commands ?? [], 'serve.commands'),
+      views: pick<Select>(node.machine.views, options.views ?? [], 'serve.views'),
     };
-    const server = new WebSocketServer({
-      host,
-      port,
+    const server = createServer(
+      { requestTimeout: handshakeMs },
+      (_, response) => void response.writeHead(426, { Connection: 'close' }).end(),
+    );
+    server.maxConnections = parseInteger(options.connectionsMax ?? 1000, 'serve.connectionsMax', 1);
+    const upgrades = new WebSocketServer({
+      server,
+      // Pongs must count as unsent answers.
+      autoPong: false,
       maxPayload: messageBytesMax,
       perMessageDeflate: false,
       verifyClient: ({ origin, req }: { origin: string | undefined; req: IncomingMessage }, answer) => {
@@ -120,25 +155,33 @@ export class ClientServer {
       },
     });
     await new Promise<void>((resolve, reject) => {
-      server.on('listening', resolve);
-      server.on('error', ({ message }) =>
+      server.listen(port, host, resolve);
+      upgrades.on('error', ({ message }) =>
         reject(new InvalidArgumentError(`serve.port is ${port}, which cannot be used: ${message}`)),
       );
     });
-    return new ClientServer(server, offer);
+    return new ClientServer(server, upgrades, offer);
   }
 
   /** Stops listening, and closes all connections. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
-    for (const client of this.#clients.values()) client.close();
+    for (const socket of this.#sockets) socket.destroy();
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
+  }
+
+  #countUnsent(bytes: number): void {
+    this.#unsentBytes += bytes;
+    if (bytes > 0 && this.#unsentBytes > unsentBytesMax)
+      [...this.#clients]
+        .reduce((most, client) => (client.unsentBytes > most.unsentBytes ? client : most))
+        .close();
   }
 }
 
 interface Offer {
-  readonly watch: ServedNode['watch'];
-  readonly commands: ReadonlyMap<string, Call>;
+  readonly node: ServedNode;
+  readonly commands: ReadonlyMap<string, unknown>;
   readonly views: ReadonlyMap<string, Select>;
 }
 
@@ -148,20 +191,24 @@ class Client {
   readonly #offer: Offer;
   /** Open calls and subscriptions by number. */
   readonly #open = new Map<number, AbortController>();
+  readonly #countUnsent: (bytes: number) => void;
   #isAlive = true;
+  #isClosed = false;
+  /** Size of the answers that have not left yet. */
+  unsentBytes = 0;
 
-  constructor(socket: WebSocket, offer: Offer) {
+  constructor(socket: WebSocket, offer: Offer, countUnsent: (bytes: number) => void) {
+    this.#countUnsent = countUnsent;
     this.#socket = socket;
     this.#offer = offer;
     socket.on('message', (data) => this.#receive(data as Buffer));
+    socket.on('ping', (data) => void this.#write(data.length, (done) => socket.pong(data, false, done)));
     socket.on('pong', () => {
       this.#isAlive = true;
     });
     // It closes itself after an error.
     socket.on('error', () => undefined);
-    socket.on('close', () => {
-      for (const abort of this.#open.values()) abort.abort();
-    });
+    socket.on('close', () => this.close());
   }
 
   /** Closes the connection if the last ping was not answered. */
@@ -172,24 +219,28 @@ class Client {
   }
 
   close(): void {
+    this.#count(-this.unsentBytes);
+    this.#isClosed = true;
     this.#socket.terminate();
+    for (const abort of this.#open.values()) abort.abort();
   }
 
   #receive(data: Buffer): void {
+    if (this.#socket.readyState !== this.#socket.OPEN) return;
     let message: ClientMessage;
     try {
+      checkExtensions(data);
       message = decodeMessage<ClientMessage>(data);
     } catch {
       return this.#socket.close(1007, 'malformed message');
     }
     const [number, type] = message;
-    if (type === 'end') {
-      this.#open.get(number)?.abort();
-      return;
-    }
-    if (type === 'ping') return void this.#send([number, 'value', null]).catch(() => undefined);
+    if (type === 'end') return this.#open.get(number)?.abort();
+    if (type === 'ping') return void this.#send([number, 'value', this.#offer.node.canAnswer()]);
+    if (this.#open.has(number) || !['call', 'watch'].includes(type))
+      return this.#socket.close(1007, 'malformed message');
+    if (this.#open.size >= openMax) return void this.#fail(number, overloaded);
     const abort = new AbortController();
-    if (this.#open.size >= openMax) return void this.#fail(number, overloaded).catch(() => undefined);
     this.#open.set(number, abort);
     (type === 'call' ? this.#call(message, abort.signal) : this.#watch(message, abort.signal))
       .catch((error: unknown) => this.#fail(number, error))
@@ -198,18 +249,23 @@ class Client {
   }
 
   async #call([number, , name, input, key, timeoutMs]: CallMessage, signal: AbortSignal): Promise<void> {
-    const command = this.#offer.commands.get(name);
-    if (command === undefined) throw notOffered('command', name, this.#offer.commands);
-    if (typeof key !== 'string' || key.length > keyLengthMax)
-      throw new InvalidArgumentError(`key must be a string of at most ${keyLengthMax} characters`);
-    await this.#send([number, 'value', await command(input, { key, timeoutMs, signal })]);
+    const { commands, node } = this.#offer;
+    if (!commands.has(name)) throw notOffered('command', name, commands);
+    checkDecodedSize(name, input);
+    const settings = {
+      key: clientKeyPrefix + parseKey(key),
+      timeoutMs: parseTimeout(timeoutMs, callTimeoutMsMax),
+      signal,
+    };
+    await this.#send([number, 'value', await node.call(name, input, settings)]);
   }
 
   async #watch([number, , name]: WatchMessage, signal: AbortSignal): Promise<void> {
     const select = this.#offer.views.get(name);
     if (select === undefined) throw notOffered('view', name, this.#offer.views);
     // The next value is read when this one has left, so a slow client gets fewer values.
-    for await (const value of this.#offer.watch(select, signal)) await this.#send([number, 'value', value]);
+    for await (const value of this.#offer.node.watch(select, signal))
+      await this.#send([number, 'value', value]);
   }
 
   async #fail(number: number, error: unknown): Promise<void> {
@@ -220,13 +276,23 @@ class Client {
     await this.#send([number, 'error', code, message, effect === 'unknown', retryable]);
   }
 
-  #send(message: ServerMessage): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#socket.send(encodeMessage(message), (error) => {
-        if (error) reject(error);
-        else resolve();
-      });
-    });
+  async #send(message: ServerMessage): Promise<void> {
+    if (this.#isClosed) return;
+    const bytes = encodeMessage(message);
+    await this.#write(bytes.length, (done) => this.#socket.send(bytes, done));
+  }
+
+  /** Resolves when a frame has left, or the connection is lost. */
+  async #write(length: number, write: (done: () => void) => void): Promise<void> {
+    this.#count(length + messageBytes);
+    await new Promise<void>(write);
+    this.#count(-length - messageBytes);
+  }
+
+  #count(bytes: number): void {
+    if (this.#isClosed) return;
+    this.unsentBytes += bytes;
+    this.#countUnsent(bytes);
   }
 }
 
@@ -238,7 +304,7 @@ const overloaded = new SynodError({
 
 function notOffered(what: string, name: string, offered: ReadonlyMap<string, unknown>): SynodError {
   const names = [...offered.keys()].join(', ') || 'none';
-  const message = `the ${what} ${JSON.stringify(name)} is not offered to clients: offered are ${names}`;
+  const message = `the ${what} ${describeValue(name)} is not offered to clients: offered are ${names}`;
   return new SynodError({ code: 'NOT_OFFERED', message });
 }
 

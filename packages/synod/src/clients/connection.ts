@@ -2,10 +2,14 @@
  * Connection of a client to a node. After an interruption it connects again, and repeats open calls and subscriptions.
  * Each call has an idempotency key, so it is still executed once.
  */
-import { type Effect, InvalidArgumentError, parseInteger, SynodError } from '@synod/core';
+
+import { describeValue, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
 import { CallTimeoutError } from '../errors.js';
+import { checkInputSize } from '../machine/input-size.js';
 import type { CallOptions } from '../machine/machine.js';
-import { decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
+import { parseCallOptions } from '../options.js';
+import { copyPlain } from '../state/plain-data.js';
+import { callTimeoutMsMax, decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
 
 /** The part of the platform's WebSocket that is used. */
 export interface ClientSocket {
@@ -29,29 +33,33 @@ interface OpenRequest {
   sent: number;
 }
 
-const callTimeoutMs = 10_000;
-/** Results are kept for ten minutes, and a repeated call must find its own. In milliseconds. */
-const callTimeoutMsMax = 5 * 60_000;
 /** Time after which the first attempt to connect again is made; it doubles with each failure. In milliseconds. */
 const againMs = 100;
 const againMsMax = 5000;
 /** Time between two checks whether the connection still works, in milliseconds. */
-const pingMs = 10_000;
+const pingMs = 2000;
+/** Number of checks without a sign that the node works, after which the next address is tried. */
+const silentPingsMin = 3;
+const silentPingsMax = 30;
 
 /** The connection. */
 export class ClientConnection {
   readonly #urls: readonly string[];
   readonly #createSocket: (url: string) => ClientSocket;
-  /** Random text that distinguishes the calls of this client from those of all others. */
-  readonly #token = crypto.randomUUID();
+  /** Random text that distinguishes the calls of this client from those of all others. Pages without TLS have no `randomUUID`. */
+  readonly #token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
   readonly #open = new Map<number, OpenRequest>();
   #last = 0;
   /** The socket, once it is open. */
   #socket: ClientSocket | undefined;
-  /** Number of attempts to connect since the last connection. */
+  /** Number of connections that were lost, which selects the address. */
+  #losses = 0;
+  /** The same since a ping was last answered, which determines the delay. */
   #attempts = 0;
-  /** Whether a message has arrived since the last ping. */
-  #isAlive = false;
+  /** Number of checks since the last sign that the node works. */
+  #silentPings = 0;
+  /** Limit of that number. It grows while connections are given up, so that a large message can pass a slow link. */
+  #silentPingsMax = silentPingsMin;
   readonly #pings: ReturnType<typeof setInterval>;
   /** Gives up the current connection. */
   #drop: () => void = () => undefined;
@@ -64,16 +72,26 @@ export class ClientConnection {
    */
   constructor(urls: readonly string[], createSocket: (url: string) => ClientSocket) {
     if (urls.length === 0) throw new InvalidArgumentError('there is no address: give at least one');
+    for (const url of urls)
+      if (typeof url !== 'string' || !/^wss?:\/\/./.test(url))
+        throw new InvalidArgumentError(
+          `the address is ${describeValue(url)}: it must have the form ws://host:port`,
+        );
     this.#urls = urls;
     this.#createSocket = createSocket;
-    this.#pings = setInterval(() => this.#ping(), pingMs);
     this.#connect();
+    this.#pings = setInterval(() => this.#ping(), pingMs);
   }
 
   /** Calls a command. */
-  async call(command: string, input: unknown, options: CallOptions = {}): Promise<unknown> {
-    const { timeoutMs = callTimeoutMs, signal } = options;
-    parseInteger(timeoutMs, 'timeoutMs', 1, callTimeoutMsMax);
+  async call(command: string, given: unknown, options: CallOptions = {}): Promise<unknown> {
+    const { timeoutMs, signal } = parseCallOptions(options, callTimeoutMsMax);
+    // The node would close the connection, again each time that the call is repeated.
+    const input = copyPlain(given, `the input of ${command}`);
+    checkInputSize(command, input);
+    const aborted = (effect: Effect) =>
+      new SynodError({ code: 'ABORTED', message: `${command} was aborted by its caller`, effect });
+    if (signal?.aborted === true) throw aborted('none');
     const number = ++this.#last;
     const key = options.key ?? `${this.#token}/${number}`;
     const bytes = encodeMessage([number, 'call', command, input, key, timeoutMs]);
@@ -84,14 +102,17 @@ export class ClientConnection {
         this.#end(number);
         request.failed(errorOf(request.sent > 0 ? 'unknown' : 'none'));
       };
-      const abort = () =>
-        end(
-          (effect) =>
-            new SynodError({ code: 'ABORTED', message: `${command} was aborted by its caller`, effect }),
-        );
+      const abort = () => end(aborted);
+      signal?.addEventListener('abort', abort);
       const timer = setTimeout(
         () =>
-          end((effect) => new CallTimeoutError(`${command} was not answered within ${timeoutMs} ms`, effect)),
+          end(
+            (effect) =>
+              new CallTimeoutError(
+                `${command} was not answered within ${timeoutMs} ms${this.#hint()}`,
+                effect,
+              ),
+          ),
         timeoutMs,
       );
       const settled = () => {
@@ -111,8 +132,6 @@ export class ClientConnection {
         },
         sent: 0,
       });
-      signal?.addEventListener('abort', abort);
-      if (signal?.aborted === true) abort();
     });
   }
 
@@ -189,12 +208,19 @@ export class ClientConnection {
     this.#socket.send(request.bytes);
   }
 
-  /** Connects again if the last ping was not answered. */
+  /** Browsers do not tell why a connection failed, so this names the usual reasons. */
+  #hint(): string {
+    return this.#socket === undefined
+      ? ': no node is connected. Check the address, serve.origins and serve.authorize'
+      : '';
+  }
+
+  /** Gives up a connection, or an attempt to connect, if the node is silent or has no leader. */
   #ping(): void {
-    if (this.#socket === undefined) return;
-    if (!this.#isAlive) return this.#drop();
-    this.#isAlive = false;
-    this.#socket.send(encodeMessage([0, 'ping']));
+    if (++this.#silentPings < this.#silentPingsMax) return this.#socket?.send(encodeMessage([0, 'ping']));
+    this.#silentPings = 0;
+    this.#silentPingsMax = Math.min(2 * this.#silentPingsMax, silentPingsMax);
+    this.#drop();
   }
 
   #end(number: number): void {
@@ -202,18 +228,16 @@ export class ClientConnection {
   }
 
   #connect(): void {
-    const url = this.#urls[this.#attempts % this.#urls.length] ?? '';
+    const url = this.#urls[this.#losses % this.#urls.length] ?? '';
     const socket = this.#createSocket(url);
+    this.#silentPings = 0;
     socket.binaryType = 'arraybuffer';
     let isOver = false;
     const lost = () => {
       if (isOver) return;
       isOver = true;
       this.#socket = undefined;
-      if (this.#isClosed) return;
-      const delayMs = Math.min(againMs * 2 ** this.#attempts++, againMsMax);
-      // Random, so that the clients of a node that restarts do not all come at once.
-      this.#timer = setTimeout(() => this.#connect(), delayMs * (0.5 + Math.random() / 2));
+      if (!this.#isClosed) this.#connectLater();
     };
     this.#drop = () => {
       socket.close();
@@ -221,8 +245,6 @@ export class ClientConnection {
     };
     socket.addEventListener('open', () => {
       if (isOver) return;
-      this.#attempts = 0;
-      this.#isAlive = true;
       this.#socket = socket;
       for (const request of this.#open.values()) this.#send(request);
     });
@@ -234,16 +256,41 @@ export class ClientConnection {
     socket.addEventListener('close', lost);
   }
 
+  #connectLater(): void {
+    this.#losses++;
+    const delayMs = Math.min(againMs * 2 ** this.#attempts++, againMsMax);
+    const connect = () => {
+      try {
+        this.#connect();
+      } catch {
+        this.#connectLater();
+      }
+    };
+    // Random, so that the clients of a node that restarts do not all come at once.
+    this.#timer = setTimeout(connect, delayMs * (0.5 + Math.random() / 2));
+  }
+
   #receive(bytes: Uint8Array<ArrayBuffer>): void {
-    this.#isAlive = true;
-    const message = decodeMessage<ServerMessage>(bytes);
+    let message: ServerMessage;
+    try {
+      message = decodeMessage<ServerMessage>(bytes);
+    } catch {
+      return this.#drop();
+    }
+    if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) this.#silentPings = 0;
+    if (message[0] === 0) {
+      this.#attempts = 0;
+      this.#silentPingsMax = silentPingsMin;
+    }
     const request = this.#open.get(message[0]);
     if (request === undefined) return;
     if (message[1] === 'value') return request.received(message[2], bytes);
     const [, , code, text, isEffectUnknown, retryable] = message;
     // The error is about the last attempt. An earlier one, whose answer was lost, may still take effect.
     const effect = isEffectUnknown || request.sent > 1 ? 'unknown' : 'none';
-    request.failed(new SynodError({ code, message: text, effect, retryable }));
+    request.failed(
+      new SynodError({ code, message: text, effect, retryable: retryable && effect === 'none' }),
+    );
   }
 }
 

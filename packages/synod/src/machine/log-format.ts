@@ -34,8 +34,8 @@ export type LogRequest =
       /** Newest version of the machine that the node has. */
       readonly version: number;
     }
-  /** Migrates the state to a newer version of the machine. */
-  | { readonly type: 'upgrade'; readonly version: number }
+  /** Migrates the state to a newer version of the machine, if exactly `index` handlers have run, as in the leader's trial. */
+  | { readonly type: 'upgrade'; readonly version: number; readonly index: number }
   /** Executes a command without a session. Only its idempotency key ensures that it is executed once. */
   | { readonly type: 'direct'; readonly command: Command }
   /** Executes each of the commands once, in their order. */
@@ -60,8 +60,10 @@ export function encodeRequest(request: LogRequest): Uint8Array {
     writer.string(request.node);
     writer.string(request.token);
     writer.varint(request.version);
-  } else if (request.type === 'upgrade') writer.varint(request.version);
-  else if (request.type === 'direct') writer.raw(encode([partsOf({ ...request.command, number: 0 })]));
+  } else if (request.type === 'upgrade') {
+    writer.varint(request.version);
+    writer.varint(request.index);
+  } else if (request.type === 'direct') writer.raw(encode([partsOf({ ...request.command, number: 0 })]));
   else if (request.type === 'calls') {
     writer.varint(request.session);
     writer.varint(request.lowest);
@@ -103,7 +105,7 @@ function decodeRequest(entry: Uint8Array, reader: ByteReader): LogRequest {
   if (type === types.tick) return { type: 'tick' };
   if (type === types.open)
     return { type: 'open', node: reader.string(), token: reader.string(), version: reader.varint() };
-  if (type === types.upgrade) return { type: 'upgrade', version: reader.varint() };
+  if (type === types.upgrade) return { type: 'upgrade', version: reader.varint(), index: reader.varint() };
   if (type === types.direct) {
     const [command] = commandsIn(entry, reader.position);
     if (command !== undefined) return { type: 'direct', command };

@@ -2,17 +2,19 @@
  * State of a machine with its time and timers. It changes only by the methods here, which have the same effect on every
  * node.
  */
+
 import {
+  describeAsyncValue,
   describeThrown,
   InvalidArgumentError,
-  isSynodError,
   type StateMachineRestore,
   SynodError,
   timerDelayMsMax,
 } from '@synod/core';
-import { CommandFailedError } from '../errors.js';
+import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
-import { copyPlain } from '../state/plain-data.js';
+import { copyPlain, PlainDataError } from '../state/plain-data.js';
+import { StateAccessError } from '../state/state-access-error.js';
 import { StateTree } from '../state/state-tree.js';
 import { Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
@@ -28,7 +30,7 @@ export interface Stamp {
   readonly uptimeMs: number;
   /** Whether handlers are checked for determinism. */
   readonly isChecked: boolean;
-  /** Version of the machine that the leader uses. */
+  /** Newest version of the machine that the leader has. That of the first command is the one that a cluster begins with. */
   readonly version: number;
 }
 
@@ -78,8 +80,7 @@ export class MachineState {
    */
   constructor(machine: Machine<unknown, unknown>, timerFailed: (error: SynodError) => void) {
     this.#versions = new Versions(machine);
-    // A new cluster starts with the oldest version, which all of its nodes have.
-    this.#active = this.#versions.oldest;
+    this.#active = this.#versions.newest;
     this.#timerFailed = timerFailed;
     this.#root = {
       state: copyPlain(this.#active.machine.initial, 'initial') as Record<string, unknown>,
@@ -108,6 +109,11 @@ export class MachineState {
     return this.#versions.newest.number;
   }
 
+  /** Number of handlers that have run. */
+  get index(): number {
+    return this.#root.index;
+  }
+
   get nowMs(): number {
     return this.#root.nowMs;
   }
@@ -131,7 +137,13 @@ export class MachineState {
   read<Value>(select: (state: never) => Value): Value {
     const transaction = new Transaction(true);
     try {
-      return copyPlain(select(transaction.view(this.#newestState()) as never), 'the result') as Value;
+      const value = select(transaction.view(this.#newestState()) as never);
+      const late = describeAsyncValue(value);
+      if (late !== undefined)
+        throw new PlainDataError(
+          `a query returned ${late}: it must be synchronous and return plain data, such as [...map.keys()]`,
+        );
+      return copyPlain(value, 'the result') as Value;
     } finally {
       transaction.close();
     }
@@ -144,8 +156,7 @@ export class MachineState {
    */
   advance(stamp: Stamp): void {
     const { nowMs, uptimeMs } = this.#root;
-    // The first command of the log. Later ones can have the version before an upgrade.
-    if (nowMs === 0 && stamp.version !== this.version) this.#begin(stamp.version);
+    if (nowMs === 0) this.#begin(stamp.version);
     if (stamp.nowMs > nowMs) this.tree.set(this.#root, 'nowMs', stamp.nowMs);
     if (stamp.uptimeMs > uptimeMs) this.tree.set(this.#root, 'uptimeMs', stamp.uptimeMs);
     for (let due = this.#queue.next; due !== undefined; due = this.#queue.next) {
@@ -164,7 +175,9 @@ export class MachineState {
   execute(name: string, input: unknown, isChecked: boolean): Outcome {
     const handler = this.#active.commands.get(name);
     if (handler === undefined) {
-      const message = `there is no command ${JSON.stringify(name)}: the commands are ${[...this.#active.commands.keys()].join(', ')}`;
+      const message = this.#versions.newest.commands.has(name)
+        ? `${name} is a command of version ${this.newestVersion}, but version ${this.version} is active: start all members with the new version`
+        : `there is no command ${JSON.stringify(name)}: the commands are ${[...this.#active.commands.keys()].join(', ')}`;
       return { type: 'failed', error: new SynodError({ code: 'UNKNOWN_COMMAND', message }) };
     }
     const context = new CommandRun(this.#root.nowMs, this.#nextIndex(), this.#active.timers);
@@ -183,9 +196,10 @@ export class MachineState {
    * Returns why the state cannot be migrated to a version, or `undefined`.
    *
    * @param version - A version that this node has.
+   * @param isChecked - See {@link Stamp.isChecked}.
    */
-  migrationProblem(version: number): string | undefined {
-    return this.#versions.migrationProblem(this.#root.state, this.version, version);
+  migrationProblem(version: number, isChecked: boolean): string | undefined {
+    return this.#versions.migrationProblem(this.#root.state, this.version, version, isChecked);
   }
 
   /**
@@ -218,11 +232,12 @@ export class MachineState {
     });
   }
 
-  /** Begins with an older version than the oldest of this node would suggest. */
+  /** Sets the initial state, at the first command of the log. It is part of the digest, because nodes can differ in it. */
   #begin(version: number): void {
     this.#active = this.#versions.get(version);
-    this.#root.state = copyPlain(this.#active.machine.initial, 'initial') as Record<string, unknown>;
-    this.#root.version = version;
+    this.tree.set(this.#root, 'state', copyPlain(this.#active.machine.initial, 'initial'));
+    this.tree.set(this.#root, 'version', version);
+    this.tree.set(this.#root, 'nowMs', 1);
   }
 
   #newestState(): Record<string, unknown> {
@@ -239,9 +254,13 @@ export class MachineState {
     const timer = timers.get(id);
     this.tree.delete(timers, id);
     this.#queue.delete(id);
-    const handler = timer === undefined ? undefined : this.#active.timers.get(timer.name);
-    if (timer === undefined || handler === undefined) return;
+    if (timer === undefined) return;
     const { name, input } = timer;
+    const handler = this.#active.timers.get(name);
+    if (handler === undefined)
+      return this.#timerFailed(
+        new CommandFailedError(`the timer ${name}`, `version ${this.version} has no handler for it`),
+      );
     const index = this.#nextIndex();
     const call = (view: unknown, given: unknown, changes: TimerChange[]) =>
       handler(view, given, {
@@ -332,9 +351,24 @@ function parseDelay(ms: number, timer: string): number {
 
 function timerId(name: string, input: unknown): string {
   if (typeof input === 'string') return `${name} "${input}`;
-  return `${name} ${Buffer.from(encode(input)).toString('latin1')}`;
+  return `${name} ${Buffer.from(encode(withSortedKeys(input))).toString('latin1')}`;
 }
 
+/** Makes `{ a, b }` and `{ b, a }` the same input. */
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype)
+    return value;
+  return Object.fromEntries(
+    Object.keys(value)
+      .sort()
+      .map((name) => [name, withSortedKeys(Reflect.get(value, name))]),
+  );
+}
+
+/** Other errors are wrapped even if they are SynodErrors: their code and effect do not describe this call. */
 function errorOf(name: string, cause: unknown): SynodError {
-  return isSynodError(cause) ? cause : new CommandFailedError(name, describeThrown(cause), cause);
+  for (const type of [PlainDataError, StateAccessError, NotDeterministicError, InvalidArgumentError])
+    if (cause instanceof type) return cause;
+  return new CommandFailedError(name, describeThrown(cause), cause);
 }

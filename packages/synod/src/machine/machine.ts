@@ -1,6 +1,8 @@
 /** State machines from plain functions. */
+
 import { describeValue, InvalidArgumentError, parseFunction, parseInteger, parseObject } from '@synod/core';
-import type { StandardSchema } from './standard-schema.js';
+import { parseKnown } from '../options.js';
+import { isStandardSchema, type StandardSchema } from './standard-schema.js';
 
 /** A result that a handler can return: any plain data, but no promise. */
 export type Result =
@@ -22,8 +24,8 @@ export interface HandlerContext {
    */
   readonly now: number;
   /**
-   * Number of this handler call. It is greater than the numbers of all earlier calls, also after a backup was restored,
-   * so it can be used as an id or a fencing token.
+   * Number of this handler call. It is greater than the numbers of all earlier calls, so it
+   * can be used as an id or a fencing token.
    */
   readonly index: number;
   /**
@@ -39,7 +41,7 @@ export interface CommandContext<Timers> extends HandlerContext {
    * Starts a timer, or moves it if one with the same name and input is waiting.
    *
    * @param ms - Delay in milliseconds, at least 1. The timer fires once, not earlier, but later by the time that the
-   * cluster has no leader, and by one more second after each election.
+   * cluster has no leader, and by up to two more seconds for each election.
    * @param timer - Name of the timer.
    * @param input - Input for its handler.
    */
@@ -104,8 +106,8 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
    */
   readonly version?: number;
   /**
-   * The machine before this version. It runs until all nodes of the cluster have the new one. Keep it for at least one
-   * release.
+   * The machine before this version. It runs until all nodes of the cluster have the new one. Keep it afterwards:
+   * a node needs it as long as any log contains commands of that version.
    */
   readonly previous?: Machine<Old, unknown>;
   /**
@@ -143,7 +145,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /**
    * Idempotency key, for callers that may repeat a request after this process has stopped: within ten minutes, a call
-   * with the same key returns the first result instead of executing the command again.
+   * with the same key returns the first result instead of executing the command again. 1 to 256 characters.
    */
   readonly key?: string;
 }
@@ -193,8 +195,9 @@ export type Calls<Commands> = {
 export function machine<State extends object, Timers, Commands, Old, Views>(
   definition: MachineDefinition<State, Timers, Commands, Old, Views>,
 ): Machine<State, Commands, Views> {
-  const { initial, commands, timers = {}, schemas = {} } = parseObject(definition, 'the definition');
+  const { initial, commands, timers = {}, schemas = {} } = parseKnown(definition, 'the definition', parts);
   const { previous, migrate } = definition;
+  if (previous !== undefined) parseMachine(previous, 'previous');
   const views = definition.views ?? ({} as Machine<State, Commands, Views>['views']);
   const least = (previous?.version ?? 0) + 1;
   const version = parseInteger(definition.version ?? least, 'version', least);
@@ -210,6 +213,11 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     parseFunction(handler, `the timer ${name}`);
   for (const [name, view] of Object.entries(parseObject(views, 'views')))
     parseFunction(view, `the view ${name}`);
+  for (const [name, schema] of Object.entries(parseKnown(schemas, 'schemas', Object.keys(commands))))
+    if (!isStandardSchema(schema))
+      throw new InvalidArgumentError(
+        `the schema of ${name} is ${describeValue(schema)}: it must implement Standard Schema`,
+      );
   return {
     initial,
     commands,
@@ -220,4 +228,18 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     previous,
     migrate,
   };
+}
+
+const parts = ['initial', 'commands', 'timers', 'schemas', 'views', 'version', 'previous', 'migrate'];
+
+/**
+ * Checks that a value is a machine.
+ *
+ * @throws InvalidArgumentError when it is not, such as a definition that was not passed to {@link machine}.
+ */
+export function parseMachine<Value>(value: Value, subject = 'machine'): Value {
+  if (typeof value === 'object' && value !== null && parts.every((part) => part in value)) return value;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(value)}: it must be the result of machine({ initial, commands })`,
+  );
 }

@@ -1,8 +1,10 @@
 /** Runs a machine in memory, without a cluster and without waiting, for unit tests. */
+
 import { parseInteger, type SynodError } from '@synod/core';
 import { copyPlain } from '../state/plain-data.js';
-import type { Machine } from './machine.js';
+import { type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';
+import { validateInputNow } from './validate-input.js';
 
 /** Functions that execute the commands of a machine immediately. */
 export type PlayedCommands<Commands> = {
@@ -45,7 +47,7 @@ export interface Played<State, Commands> {
  */
 export function play<State, Commands>(machine: Machine<State, Commands>): Played<State, Commands> {
   let failure: SynodError | undefined;
-  const state = new MachineState({ ...machine, previous: undefined }, (error) => {
+  const state = new MachineState(parseMachine(machine), (error) => {
     failure ??= error;
   });
   let nowMs = Date.UTC(2000, 0, 1);
@@ -62,7 +64,7 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
     name,
     (input: unknown) => {
       pass(0);
-      const outcome = state.execute(name, copyPlain(input, `the input of ${name}`), true);
+      const outcome = state.execute(name, validateInputNow(machine, name, input), true);
       if (outcome.type === 'failed') throw outcome.error;
       return copyPlain(outcome.result, 'the result');
     },

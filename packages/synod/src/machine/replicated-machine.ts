@@ -7,7 +7,8 @@ import {
   type StateMachineRestore,
   SynodError,
 } from '@synod/core';
-import { copyPlain } from '../state/plain-data.js';
+import { OverloadedError } from '@synod/replica';
+import { KeptResults } from './kept-results.js';
 import { type Command, decodeEntry, type LogRequest } from './log-format.js';
 import type { Machine } from './machine.js';
 import { MachineState, type Outcome } from './machine-state.js';
@@ -35,18 +36,25 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   readonly state: MachineState;
   readonly #listener: MachineListener;
   #sessions: Sessions;
+  #kept: KeptResults;
 
   constructor(machine: Machine<unknown, unknown>, listener: MachineListener) {
     this.state = new MachineState(machine, (error) => listener.timerFailed(error));
     this.#listener = listener;
     this.#sessions = new Sessions(this.state.tree, this.state.runtime);
+    this.#kept = new KeptResults(this.state.tree, this.state.runtime);
   }
 
   /** Applies an entry, and returns the outcome of a command without a session. */
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     try {
       const { stamp, request } = decodeEntry(entry);
+      // Before any timer fires, so that the state is the one on which the leader has tried the migration.
+      if (request.type === 'upgrade' && request.index === this.state.index)
+        this.state.upgrade(request.version);
+      const { uptimeMs } = this.state;
       this.state.advance(stamp);
+      this.#kept.expire(uptimeMs, this.state.uptimeMs);
       if (request.type === 'direct') return this.#execute(request.command, stamp.isChecked);
       this.#handle(index, request, stamp.isChecked);
     } catch (error) {
@@ -69,6 +77,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   restore(): StateMachineRestore {
     return this.state.restore(() => {
       this.#sessions = new Sessions(this.state.tree, this.state.runtime);
+      this.#kept = new KeptResults(this.state.tree, this.state.runtime);
       this.#listener.restored();
       this.#listener.changed();
     });
@@ -85,22 +94,20 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   }
 
   #handle(index: LogIndex, request: LogRequest, isChecked: boolean): void {
-    if (request.type === 'tick' || request.type === 'direct') return;
     if (request.type === 'open') {
       this.#listener.opened(request.node, request.token, this.#sessions.open(request, index));
       return;
     }
-    if (request.type === 'upgrade') {
-      this.state.upgrade(request.version);
-      return;
-    }
+    if (request.type !== 'calls') return;
     const { session } = request;
     const isOpen = this.#sessions.received(session, request.lowest);
     for (const command of request.calls) {
       const { number } = command;
       if (!isOpen) this.#listener.answered(session, number, undefined);
       else if (!this.#sessions.isRepeated(session, number)) {
-        const outcome = this.#execute(command, isChecked);
+        const outcome = this.#sessions.hasRoom(session)
+          ? this.#execute(command, isChecked)
+          : overloaded('the open calls of this node');
         this.#sessions.answer(session, number, outcome);
         this.#listener.answered(session, number, outcome);
       }
@@ -109,16 +116,24 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
 
   #execute({ name, input, key }: Command, isChecked: boolean): Outcome {
     if (key === undefined) return this.state.execute(name, input, isChecked);
-    const kept = this.#sessions.kept(key);
-    if (kept?.command === name) return { type: 'done', result: copyPlain(kept.result, 'the result') };
+    const kept = this.#kept.get(key);
+    if (kept?.command === name) return { type: 'done', result: kept.result };
     if (kept !== undefined) {
-      const message = `the key ${JSON.stringify(key)} was used for the command ${kept.command}: use a new key for each request`;
+      const message = `the key of this call was used for the command ${kept.command}: use a new key for each request`;
       return { type: 'failed', error: new SynodError({ code: 'KEY_REUSED', message }) };
     }
+    if (!this.#kept.hasRoomFor(key)) return overloaded('the calls with a key in the last ten minutes');
     const outcome = this.state.execute(name, input, isChecked);
     // A call that failed has changed nothing, so it can be repeated with the same key.
     if (outcome.type === 'done')
-      this.#sessions.keep(key, name, copyPlain(outcome.result, 'the result'), this.state.uptimeMs);
+      this.#kept.keep(key, { command: name, result: outcome.result, atMs: this.state.uptimeMs });
     return outcome;
   }
+}
+
+function overloaded(calls: string): Outcome {
+  return {
+    type: 'failed',
+    error: new OverloadedError(`the results of ${calls} have reached their maximum size`),
+  };
 }

@@ -3,8 +3,10 @@
  * part of the replicated state. A node has one session at a time. A session keeps the answers of all calls from the
  * lowest open one on, because many calls can be in flight.
  */
+
 import type { NodeId } from '@synod/core';
 import type { Key } from '../state/container.js';
+import { plainSize } from '../state/plain-data.js';
 import type { StateTree } from '../state/state-tree.js';
 import type { Outcome } from './machine-state.js';
 
@@ -20,15 +22,8 @@ interface Session extends Record<string, unknown> {
   lowest: number;
 }
 
-interface KeptAnswer {
-  readonly command: string;
-  readonly result: unknown;
-  /** Uptime at which the command was executed. */
-  readonly atMs: number;
-}
-
-/** Time for which the result of a call with an idempotency key is kept, in milliseconds. */
-const keysKeptMs = 10 * 60_000;
+/** Size of the answers of a session, in bytes, above which its calls are refused. */
+const answerBytesMax = 64 * 1024 * 1024;
 
 /** The session that a process opens. */
 interface OpenRequest {
@@ -37,7 +32,7 @@ interface OpenRequest {
   readonly version: number;
 }
 
-/** The sessions of all nodes, and the answers of calls with idempotency keys. */
+/** The sessions of all nodes. */
 export class Sessions {
   readonly #tree: StateTree;
   /** Numbers of the sessions by node. The number of a session is the index of the entry that opened it. */
@@ -45,7 +40,8 @@ export class Sessions {
   readonly #sessions: Map<Key, Session>;
   /** Newest version of the machine that each node has. */
   readonly #versions: Map<Key, number>;
-  readonly #keys: Map<Key, KeptAnswer>;
+  /** Size of the answers of each session, in bytes. */
+  readonly #bytes = new Map<Key, number>();
 
   /**
    * @param tree - Tree of the replicated state.
@@ -56,11 +52,11 @@ export class Sessions {
     runtime.nodes ??= new Map();
     runtime.sessions ??= new Map();
     runtime.versions ??= new Map();
-    runtime.keys ??= new Map();
     this.#nodes = runtime.nodes as Map<Key, number>;
     this.#sessions = runtime.sessions as Map<Key, Session>;
     this.#versions = runtime.versions as Map<Key, number>;
-    this.#keys = runtime.keys as Map<Key, KeptAnswer>;
+    for (const [id, { answers }] of this.#sessions)
+      for (const answer of answers.values()) this.#count(id, answer, 1);
   }
 
   /** Opens the session of a node unless the same process has opened it already. Returns its number. */
@@ -68,6 +64,7 @@ export class Sessions {
     const current = this.#nodes.get(node) ?? 0;
     if (this.#sessions.get(current)?.token === token) return current;
     this.#tree.delete(this.#sessions, current);
+    this.#bytes.delete(current);
     this.#tree.set(this.#sessions, index, { token, answers: new Map(), lowest: 1 });
     this.#tree.set(this.#nodes, node, index);
     this.#tree.set(this.#versions, node, version);
@@ -91,8 +88,10 @@ export class Sessions {
     if (session === undefined) return false;
     const { answers } = session;
     if (lowest <= session.lowest) return true;
-    for (let number = session.lowest; number < lowest && answers.size > 0; number++)
+    for (let number = session.lowest; number < lowest && answers.size > 0; number++) {
+      this.#count(id, answers.get(number), -1);
       this.#tree.delete(answers, number);
+    }
     this.#tree.set(session, 'lowest', lowest);
     return true;
   }
@@ -109,6 +108,7 @@ export class Sessions {
     if (answers === undefined) return;
     const answer = outcome.type === 'done' ? { result: outcome.result } : { code: outcome.error.code };
     this.#tree.set(answers, call, answer);
+    this.#count(id, answer, 1);
   }
 
   /** Returns the answers of a session; `undefined` if it was replaced by another one. */
@@ -116,17 +116,13 @@ export class Sessions {
     return this.#sessions.get(id)?.answers;
   }
 
-  /** Returns the result of an earlier call with the same idempotency key. */
-  kept(key: string): KeptAnswer | undefined {
-    return this.#keys.get(key);
+  /** Returns whether a session can keep another result. */
+  hasRoom(id: number): boolean {
+    return (this.#bytes.get(id) ?? 0) < answerBytesMax;
   }
 
-  /** Keeps a result by its idempotency key, and deletes those that are too old. */
-  keep(key: string, command: string, result: unknown, uptimeMs: number): void {
-    for (const [old, { atMs }] of this.#keys) {
-      if (atMs + keysKeptMs > uptimeMs) break;
-      this.#tree.delete(this.#keys, old);
-    }
-    this.#tree.set(this.#keys, key, { command, result, atMs: uptimeMs });
+  #count(id: Key, answer: Answer | undefined, sign: 1 | -1): void {
+    if (answer !== undefined && 'result' in answer)
+      this.#bytes.set(id, (this.#bytes.get(id) ?? 0) + sign * plainSize(answer.result));
   }
 }

@@ -1,11 +1,21 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
-import { parseFunction, parseObject, type Random, type SynodError } from '@synod/core';
+import {
+  type EngineKind,
+  InvalidArgumentError,
+  type LogIndex,
+  parseFunction,
+  type Random,
+  type SynodError,
+} from '@synod/core';
+import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { simulate as runSimulation } from '@synod/simulator';
-import { copyPlain } from '../state/plain-data.js';
+import { simulate as runSimulation, type Workload } from '@synod/simulator';
+import { parseEngine, parseKnown } from '../options.js';
 import { encodeRequest, stampRequest } from './log-format.js';
-import type { CommandInput, Machine } from './machine.js';
+import { type CommandInput, type Machine, parseMachine } from './machine.js';
+import type { Outcome } from './machine-state.js';
 import { ReplicatedMachine } from './replicated-machine.js';
+import { validateInputNow } from './validate-input.js';
 
 /** Functions that draw the inputs of commands. */
 export type CommandInputs<Commands> = {
@@ -25,6 +35,8 @@ export interface SimulateOptions<State, Commands> {
    * @returns What is wrong, or `undefined`.
    */
   readonly check?: (state: State) => string | undefined;
+  /** Consensus protocol. Default `raft`. */
+  readonly engine?: EngineKind;
   /** First and last seed. Each seed is one run with other faults. Default 1 to 10. */
   readonly seeds?: readonly [first: number, last: number];
   /** Seconds of virtual time with faults in each run. Default 5. Longer runs find rarer mistakes. */
@@ -53,6 +65,7 @@ const stepMsMax = 2000;
 /**
  * Runs clients and a cluster with crashes, partitions, lost messages and restored snapshots, many times faster than
  * real time. After every command, all nodes must have the same state, and each command must have been executed once.
+ * A command may throw, but not a TypeError or ReferenceError, and must pass the checks for determinism and plain data.
  *
  * @param machine - The machine.
  * @param options - What clients call, and what must always be true.
@@ -70,55 +83,77 @@ export async function simulate<State, Commands>(
   machine: Machine<State, Commands>,
   options: SimulateOptions<State, Commands>,
 ): Promise<SimulateResult> {
-  const { commands, check, seeds = [1, 10], seconds = 5 } = parseObject(options, 'options');
+  parseKnown(options, 'the options', ['commands', 'check', 'engine', 'seeds', 'seconds']);
+  const { commands, check, seeds = [1, 10], seconds = 5 } = options;
+  parseKnown(commands, 'commands', Object.keys(parseMachine(machine).commands as object));
+  if (check !== undefined) parseFunction(check, 'check');
   const inputs = Object.entries(commands).map(([name, draw]) => ({
     name,
     draw: parseFunction(draw, `the input of ${name}`) as (random: Random) => unknown,
   }));
-  let timerFailure: SynodError | undefined;
-  const listener = {
-    opened: () => undefined,
-    answered: () => undefined,
-    restored: () => undefined,
-    changed: () => undefined,
-    timerFailed: (error: SynodError) => {
-      timerFailure ??= error;
+  const [first] = inputs;
+  if (first === undefined)
+    throw new InvalidArgumentError('commands is empty: give at least one for clients to call');
+  const workload: Workload<SimulatedMachine, Request, Outcome | undefined> = {
+    createMachine: () => new SimulatedMachine(machine),
+    next: ({ client, sequence, random }): Request => {
+      const { name, draw } = inputs[random.integer(0, inputs.length)] ?? first;
+      const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
+      return {
+        name,
+        input: validateInputNow(machine, name, draw(random)),
+        key: `${client}/${sequence}`,
+        atMs,
+      };
     },
+    encode: ({ name, input, key, atMs }) => {
+      const request = encodeRequest({ type: 'direct', command: { name, input, key } });
+      const stamp = {
+        nowMs: Date.UTC(2000, 0, 1) + atMs,
+        uptimeMs: atMs,
+        isChecked: true,
+        version: machine.version,
+      };
+      return stampRequest(stamp, request).slice();
+    },
+    withoutAnswer: 'repeat',
+    check: ({ mistake, state }) => mistake?.message ?? (check === undefined ? undefined : state.read(check)),
   };
-  const report = await runSimulation({
-    engine: { create: createRaftEngine, codec: raftMessageCodec },
-    workload: {
-      createMachine: () => new ReplicatedMachine({ ...machine, previous: undefined }, listener),
-      next: ({ client, sequence, random }): Request => {
-        const { name, draw } = inputs[random.integer(0, inputs.length)] ?? {
-          name: '',
-          draw: () => undefined,
-        };
-        const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
-        return {
-          name,
-          input: copyPlain(draw(random), `the input of ${name}`),
-          key: `${client}/${sequence}`,
-          atMs,
-        };
-      },
-      encode: ({ name, input, key, atMs }) => {
-        const request = encodeRequest({ type: 'direct', command: { name, input, key } });
-        const stamp = {
-          nowMs: Date.UTC(2000, 0, 1) + atMs,
-          uptimeMs: atMs,
-          isChecked: true,
-          version: machine.version,
-        };
-        return stampRequest(stamp, request).slice();
-      },
-      withoutAnswer: 'repeat',
-      check: (replicated: ReplicatedMachine) =>
-        timerFailure?.message ?? (check === undefined ? undefined : replicated.state.read(check)),
-    },
-    seconds,
-    seeds,
-  });
+  const run = { workload, seconds, seeds };
+  const report = await (parseEngine(options.engine) === 'raft'
+    ? runSimulation({ ...run, engine: { create: createRaftEngine, codec: raftMessageCodec } })
+    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } }));
   if (report.failure !== undefined) throw new Error(report.explanation);
   return { runs: report.seeds, answered: report.answered };
+}
+
+/** Records the first mistake of a handler. Comparing replicas does not find it, because the handler fails on all. */
+class SimulatedMachine extends ReplicatedMachine {
+  mistake: SynodError | undefined;
+
+  constructor(machine: Machine<unknown, unknown>) {
+    super(machine, {
+      opened: () => undefined,
+      answered: () => undefined,
+      restored: () => undefined,
+      changed: () => undefined,
+      timerFailed: (error) => {
+        this.mistake ??= error;
+      },
+    });
+  }
+
+  override apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
+    const outcome = super.apply(index, entry);
+    if (outcome?.type === 'failed' && isMistake(outcome.error)) this.mistake ??= outcome.error;
+    return outcome;
+  }
+}
+
+function isMistake({ code, cause }: SynodError): boolean {
+  return (
+    !['COMMAND_FAILED', 'OVERLOADED'].includes(code) ||
+    cause instanceof TypeError ||
+    cause instanceof ReferenceError
+  );
 }

@@ -9,9 +9,9 @@ interface Due {
   readonly id: string;
 }
 
-/** A binary heap of timers. Entries of cancelled and moved timers stay until they are at the top. */
+/** A binary heap of timers. Entries of cancelled and moved timers stay until they are at the top, or the majority. */
 export class TimerQueue {
-  readonly #heap: Due[] = [];
+  #heap: Due[] = [];
   /** The current entry of each timer. */
   readonly #current = new Map<string, Due>();
   #count = 0;
@@ -22,6 +22,9 @@ export class TimerQueue {
     this.#current.set(id, due);
     this.#heap.push(due);
     this.#rise(this.#heap.length - 1);
+    // A sorted array is a heap.
+    if (this.#heap.length > 2 * this.#current.size + 64)
+      this.#heap = [...this.#current.values()].sort((left, right) => (isBefore(left, right) ? -1 : 1));
   }
 
   /** Removes a timer. */

@@ -1,26 +1,58 @@
 /** Validates the input of a command with the schema that the machine has for it. */
+import { describeThrown } from '@synod/core';
 import { InvalidInputError } from '../errors.js';
-import { isStandardSchema, type SchemaIssue } from './standard-schema.js';
+import { copyPlain } from '../state/plain-data.js';
+import type { Machine } from './machine.js';
+import { isStandardSchema, type SchemaIssue, type SchemaResult } from './standard-schema.js';
 
 /**
- * Validates an input.
+ * Validates and copies an input.
  *
- * @param command - Name of the command, for the message.
- * @param schema - Its schema.
+ * @param machine - The machine.
+ * @param command - Name of the command.
  * @param input - The caller's value.
- * @returns The value that the schema returns, with its defaults and conversions.
- * @throws {@link InvalidInputError} naming all problems.
+ * @returns A copy of the value that the schema returns, with its defaults and conversions. A promise only if the schema
+ * is asynchronous, so that other calls keep their order.
+ * @throws {@link InvalidInputError} naming all problems, and PlainDataError.
  */
-export async function validateInput(command: string, schema: unknown, input: unknown): Promise<unknown> {
-  if (!isStandardSchema(schema))
-    throw new InvalidInputError(
-      `the schema of ${command} does not implement Standard Schema: use one that does`,
-    );
-  const result = await schema['~standard'].validate(input);
-  if (result.issues === undefined) return result.value;
-  throw new InvalidInputError(
-    `the input of ${command} is not valid: ${result.issues.map(describeIssue).join('; ')}`,
-  );
+export function validateInput(
+  { schemas }: Machine<unknown, unknown>,
+  command: string,
+  input: unknown,
+): unknown {
+  const subject = `the input of ${command}`;
+  const schema = schemas[command];
+  if (!isStandardSchema(schema)) return copyPlain(input, subject);
+  const refuse = (problem: unknown): never => {
+    throw new InvalidInputError(`${subject} is not valid: ${describeThrown(problem)}`);
+  };
+  const accept = (result: SchemaResult<unknown>) =>
+    result.issues === undefined
+      ? copyPlain(result.value, subject)
+      : refuse(result.issues.map(describeIssue).join('; '));
+  let result: SchemaResult<unknown> | Promise<SchemaResult<unknown>>;
+  try {
+    result = schema['~standard'].validate(input);
+  } catch (error) {
+    return refuse(error);
+  }
+  return 'then' in result ? Promise.resolve(result).then(accept, refuse) : accept(result);
+}
+
+/**
+ * Validates and copies an input without waiting.
+ *
+ * @throws {@link InvalidInputError} also if the schema is asynchronous.
+ */
+export function validateInputNow(
+  machine: Machine<unknown, unknown>,
+  command: string,
+  input: unknown,
+): unknown {
+  const valid = validateInput(machine, command, input);
+  if (!(valid instanceof Promise)) return valid;
+  valid.catch(() => undefined);
+  throw new InvalidInputError(`the schema of ${command} is asynchronous: test this command with openCluster`);
 }
 
 function describeIssue({ message, path = [] }: SchemaIssue): string {

@@ -1,7 +1,9 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
-import { describeThrown, SynodError } from '@synod/core';
+import { isDeepStrictEqual } from 'node:util';
+import { describeAsyncValue, describeThrown, SynodError } from '@synod/core';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
+import { withoutClocks } from './without-clocks.js';
 
 /** A handler of a command or timer. */
 export type Handler = (state: unknown, input: unknown, context: object) => unknown;
@@ -27,7 +29,6 @@ class VersionMissingError extends SynodError {
 
 /** All versions that a node has, oldest first. */
 export class Versions {
-  readonly oldest: MachineVersion;
   readonly newest: MachineVersion;
   readonly #versions: readonly MachineVersion[];
 
@@ -37,7 +38,6 @@ export class Versions {
     for (let older = machine.previous; older !== undefined; older = older.previous)
       versions.unshift(versionOf(older));
     this.#versions = versions;
-    this.oldest = versions[0] ?? this.newest;
   }
 
   /**
@@ -65,25 +65,29 @@ export class Versions {
     let migrated = copyPlain(state, 'the state') as Record<string, unknown>;
     for (const { number, machine } of this.#versions) {
       if (number <= from || number > to) continue;
-      const next =
-        machine.migrate === undefined
-          ? { ...(machine.initial as object), ...migrated }
-          : Reflect.apply(machine.migrate, undefined, [migrated]);
-      if (typeof next !== 'object' || next === null || Array.isArray(next))
+      const { initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
+      const next: unknown = withoutClocks(() => migrate(migrated as never));
+      if (
+        typeof next !== 'object' ||
+        next === null ||
+        Symbol.iterator in next ||
+        describeAsyncValue(next) !== undefined
+      )
         throw new SynodError({
           code: 'MIGRATION_FAILED',
-          message: `migrate of version ${number} did not return an object: it must return the new state`,
+          message: `migrate of version ${number} did not return a plain object: it must return the new state`,
         });
       migrated = copyPlain(next, `the state of version ${number}`) as Record<string, unknown>;
     }
     return migrated;
   }
 
-  /** Returns why a migration to a version would fail, or `undefined`. */
-  migrationProblem(state: unknown, from: number, to: number): string | undefined {
+  /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, it runs twice. */
+  migrationProblem(state: unknown, from: number, to: number, isChecked: boolean): string | undefined {
     try {
-      this.migrate(state, from, to);
-      return undefined;
+      const migrated = this.migrate(state, from, to);
+      if (!isChecked || isDeepStrictEqual(migrated, this.migrate(state, from, to))) return undefined;
+      return 'migrate had another result when it was run again: do not use random numbers or variables outside of the state';
     } catch (error) {
       return describeThrown(error);
     }

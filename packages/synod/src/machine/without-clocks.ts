@@ -11,22 +11,34 @@ const fixedDate = new Proxy(realDate, {
   get: (target, name) => (name === 'now' ? () => refuse('Date.now()', 'now') : Reflect.get(target, name)),
 });
 
+const refusedEffects = {
+  setTimeout: () => refuse('setTimeout()', 'after()'),
+  setInterval: () => refuse('setInterval()', 'after()'),
+  fetch: () => {
+    throw new NotDeterministicError(
+      'a handler used fetch(), which would run on every node and again after a restart: fetch before the call, or after node.watch',
+    );
+  },
+};
+
 /**
- * Runs a function during which the clock and `Math.random` throw.
+ * Runs a function during which the clock, `Math.random`, timers and `fetch` throw.
  *
  * @param run - A synchronous function.
  */
 export function withoutClocks<Value>(run: () => Value): Value {
-  const { Date: date } = globalThis;
+  const { Date: date, setTimeout, setInterval, fetch } = globalThis;
   const { random } = Math;
   const { now } = performance;
   globalThis.Date = fixedDate;
   Math.random = () => refuse('Math.random()', 'random()');
   performance.now = () => refuse('performance.now()', 'now');
+  Object.assign(globalThis, refusedEffects);
   try {
     return run();
   } finally {
     globalThis.Date = date;
+    Object.assign(globalThis, { setTimeout, setInterval, fetch });
     Math.random = random;
     performance.now = now;
   }

@@ -11,6 +11,7 @@ export class AddressFile {
   readonly #path: string;
   #text = '';
   #isWriting = false;
+  #isEnabled = false;
 
   /** @param directory - The data directory of the node. */
   constructor(directory: string) {
@@ -32,7 +33,13 @@ export class AddressFile {
     const text = JSON.stringify(known);
     if (text === this.#text) return;
     this.#text = text;
-    if (!this.#isWriting) void this.#write();
+    if (this.#isEnabled && !this.#isWriting) void this.#write();
+  }
+
+  /** Begins to write. Until then nothing is, so that a start that is refused does not replace the addresses. */
+  async enable(): Promise<void> {
+    this.#isEnabled = true;
+    await this.#write();
   }
 
   async #write(): Promise<void> {

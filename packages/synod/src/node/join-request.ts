@@ -68,9 +68,10 @@ export async function joinCluster(
       const { status, text } = await post(member, JSON.stringify({ ...request, nonce }), security);
       const answer = JSON.parse(text) as Answer;
       if (status === 200 && 'members' in answer) return answer;
-      if ('nonce' in answer && nonce === '') {
+      if ('nonce' in answer) {
+        const isFirst = nonce === '';
         nonce = answer.nonce;
-        continue;
+        if (isFirst) continue;
       }
       if (!('code' in answer)) throw new SyntaxError('unknown answer');
       if (!answer.retryable) throw new SynodError(answer);

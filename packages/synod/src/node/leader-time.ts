@@ -20,6 +20,8 @@ export class LeaderTime {
   #startNowMs = 0;
   #startUptimeMs = 0;
   #graceMs = 0;
+  /** Highest uptime that this leader has begun with or given to a command. */
+  #lastUptimeMs = 0;
 
   /**
    * @param clock - Monotonic clock.
@@ -39,18 +41,32 @@ export class LeaderTime {
     this.#startMs = this.#clock.now();
     this.#startNowMs = Math.max(this.#state.nowMs, this.#timeOfDay());
     this.#startUptimeMs = this.#state.uptimeMs;
+    this.#lastUptimeMs = this.#state.uptimeMs;
     // A new cluster has no timers to extend.
     this.#graceMs = this.#state.uptimeMs === 0 ? 0 : graceMs;
+  }
+
+  /**
+   * Begins again if a command of an earlier leader has advanced the time. A node can be elected before it has applied
+   * its log, as after every restart of the whole cluster.
+   *
+   * @returns Whether it began again.
+   */
+  catchUp(): boolean {
+    if (this.#state.uptimeMs <= this.#lastUptimeMs) return false;
+    this.begin();
+    return true;
   }
 
   /** Returns the time for a command. */
   stamp(): Stamp {
     const elapsedMs = this.#clock.now() - this.#startMs;
+    this.#lastUptimeMs = Math.floor(this.#startUptimeMs + Math.max(0, elapsedMs - this.#graceMs));
     return {
       nowMs: Math.floor(this.#startNowMs + elapsedMs),
-      uptimeMs: Math.floor(this.#startUptimeMs + Math.max(0, elapsedMs - this.#graceMs)),
+      uptimeMs: this.#lastUptimeMs,
       isChecked: this.#isChecked,
-      version: this.#state.version,
+      version: this.#state.newestVersion,
     };
   }
 

@@ -1,22 +1,23 @@
 /** A node that runs one machine: connects the replicated state, the calls and the consensus engine. */
+
 import {
-  type Clock,
   type Defer,
+  describeValue,
   type EngineKind,
   FingerprintBuilder,
+  InvalidArgumentError,
   isSynodError,
   type Membership,
   type NodeId,
   type NodeStorage,
-  parseInteger,
-  parseObject,
+  parseFunction,
   SynodError,
   type Transport,
-  timerDelayMsMax,
 } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {
+  AbortedError,
   ClosedError,
   type HostEvent,
   type HostEventListener,
@@ -25,25 +26,33 @@ import {
   type Replica,
   type ReplicaHost,
 } from '@synod/replica';
-import { ClientServer, type ServedNode, type ServeOptions } from '../clients/client-server.js';
-import { encodeRequest, stampRequest } from '../machine/log-format.js';
+import { ClientServer, type ServeOptions } from '../clients/client-server.js';
+import { CallTimeoutError } from '../errors.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
+import {
+  type CallSettings,
+  callTimeoutMs,
+  parseCallOptions,
+  parseKnown,
+  parseSignal,
+  parseTimeout,
+} from '../options.js';
 import { encode } from '../state/codec.js';
-import { copyPlain } from '../state/plain-data.js';
 import { ChangeSignal } from './change-signal.js';
 import { lostDisk } from './join-request.js';
-import { LeaderTime } from './leader-time.js';
+import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { MemberService } from './member-service.js';
 import type { MemberOptions } from './members.js';
 import type { Node, ReadOptions } from './node.js';
+import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
 import type { PeerAddresses } from './peer-addresses.js';
 import { RequestChannel } from './request-channel.js';
 
 /** Components and options of a node. */
-export interface NodeParts<State, Commands> {
+export interface NodeParts<State, Commands> extends LeaderParts {
   readonly id: NodeId;
   readonly machine: Machine<State, Commands>;
   /** The founding members. */
@@ -51,14 +60,9 @@ export interface NodeParts<State, Commands> {
   readonly engine: EngineKind;
   readonly storage: NodeStorage;
   readonly transport: Transport;
-  readonly clock: Clock;
   readonly defer: Defer;
-  /** Returns milliseconds since 1970. */
-  readonly timeOfDay: () => number;
   /** Random text, different for each process. */
   readonly token: string;
-  /** Whether handlers are checked for determinism while this node leads. */
-  readonly isChecked: boolean;
   readonly tickMs?: number;
   /** Number of commands between two snapshots. The log keeps a tenth of it. Default: as for the engine. */
   readonly snapshotEntries?: number;
@@ -67,8 +71,12 @@ export interface NodeParts<State, Commands> {
   readonly onEvent?: HostEventListener | undefined;
 }
 
-/** Default time limit of a call, in milliseconds. */
-const callTimeoutMs = 10_000;
+/** A value that a subscription has read, and its encoding, by which it is compared with the last one. */
+interface Selected<Value> {
+  readonly value: Value;
+  readonly bytes: Uint8Array;
+}
+
 /** Time between two attempts to read while there is no leader, in milliseconds. */
 const readAgainMs = 25;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
@@ -84,21 +92,20 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly #parts: NodeParts<State, Commands>;
   readonly #machine: ReplicatedMachine;
   readonly #channel: RequestChannel;
-  readonly #time: LeaderTime;
   readonly #calls: OpenCalls;
   readonly #changes: ChangeSignal;
   #host: ReplicaHost | undefined;
   #replica: Replica<unknown> | undefined;
   #members: MemberService | undefined;
   #server: ClientServer | undefined;
-  #fail: (error: unknown) => void = () => undefined;
+  #reject: (error: unknown) => void = () => undefined;
   #leader: NodeId | undefined;
-  /** The timer of the state that this node, as leader, waits for. */
-  #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
-  /** Cancels the next check whether the machine can be upgraded. */
-  #upgrade: (() => void) | undefined;
-  /** Why the last migration was not possible. */
-  #problem: string | undefined;
+  /** Present while this node leads. */
+  #tasks: LeaderTasks | undefined;
+  /** Values of the views since the last change. All clients share them. */
+  #views: Map<unknown, Selected<unknown>> | undefined;
+  #failure: SynodError | undefined;
+  #isMember = true;
   #isClosed = false;
 
   constructor(parts: NodeParts<State, Commands>) {
@@ -109,7 +116,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#machine = new ReplicatedMachine(parts.machine, {
       opened: (node, token, session) => {
         if (node === id) this.#calls.opened(token, session);
-        this.#planUpgrade();
       },
       answered: (session, call, outcome) => this.#calls.answered(session, call, outcome),
       restored: () => this.#calls.restored((session) => this.#machine.answersOf(session)),
@@ -121,18 +127,17 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       .digest()
       .slice(0, 8);
     this.#channel = new RequestChannel(parts.transport, cluster, clock);
-    this.#time = new LeaderTime(clock, this.#machine.state, parts.timeOfDay, parts.isChecked);
     this.#calls = new OpenCalls({
       id,
       clock,
       token: parts.token,
       version: parts.machine.version,
       send: (attempt, request) => this.#send(attempt, request),
-      explain: () => this.#replica?.status().explanation ?? `${id} is closed`,
+      explain: () => this.#explain(),
     });
     this.commands = this.#callsOf(parts.machine);
     this.failed = new Promise((_, reject) => {
-      this.#fail = reject;
+      this.#reject = reject;
     });
     this.failed.catch(() => undefined);
   }
@@ -144,6 +149,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   get members(): MemberService {
     if (this.#members === undefined) throw new ClosedError(`node ${this.id}`);
     return this.#members;
+  }
+
+  /** Why this node cannot answer calls; `undefined` if it is a member and knows a leader. */
+  get waitsFor(): string | undefined {
+    return this.#leader === undefined || !this.#isMember ? this.#explain() : undefined;
   }
 
   /** The members as far as this node knows. */
@@ -169,7 +179,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const replica = this.#openGroup(host);
     this.#replica = replica;
     const { membership, membershipIndex = 0 } = replica.status().engine;
-    addresses?.setMembership(membership, membershipIndex);
+    this.#setMembership(membership, membershipIndex);
     const { incarnations } = storage;
     this.#members = new MemberService({
       id,
@@ -182,8 +192,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
     host.failed.catch((cause: unknown) => {
       const error = cause instanceof IncarnationLostError ? lostDisk(id, addresses?.of(cause.peer)) : cause;
-      this.#end(isSynodError(error) ? error : new ClosedError(id));
-      this.#fail(error);
+      this.#fail(isSynodError(error) ? error : new ClosedError(id));
     });
     this.#channel.onRequest({
       requested: (from, attempt, request) =>
@@ -193,57 +202,39 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async read<Value>(select: (state: State) => Value, options: ReadOptions = {}): Promise<Value> {
-    const { timeoutMs = callTimeoutMs, signal, staleMs = 0 } = parseObject(options, 'options');
-    parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
-    const { clock } = this.#parts;
-    const endMs = clock.now() + timeoutMs;
+    const {
+      timeoutMs,
+      signal,
+      staleMs = 0,
+    } = parseKnown(options, 'the options', ['timeoutMs', 'signal', 'staleMs']);
+    parseFunction(select, 'the query');
+    if (typeof staleMs !== 'number' || !(staleMs >= 0))
+      throw new InvalidArgumentError(`staleMs is ${describeValue(staleMs)}: it must be a number from 0`);
     const query = () => this.#machine.state.read(select);
-    for (;;) {
-      const leftMs = Math.max(1, Math.ceil(endMs - clock.now()));
-      const limits = { timeoutMs: leftMs, ...(signal === undefined ? {} : { signal }) };
-      try {
-        const replica = this.#running();
-        if (staleMs === 0) return await replica.read(query, limits);
-        return (await replica.readBounded(query, { ...limits, maxStalenessMs: staleMs })).value;
-      } catch (error) {
-        if (!isPassing(error) || clock.now() + readAgainMs >= endMs) throw error;
-        await new Promise<void>((resolve) => void clock.after(readAgainMs, resolve));
-      }
-    }
+    return (await this.#read(query, staleMs, parseTimeout(timeoutMs), parseSignal(signal)))();
   }
 
-  async *watch<Value>(
+  watch<Value>(
     select: (state: State) => Value,
-    { signal }: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Value, undefined> {
-    const wake = () => this.#changes.give();
-    signal?.addEventListener('abort', wake);
-    try {
-      let last: Uint8Array | undefined;
-      for (;;) {
-        // Taken before reading, so that no later change is missed.
-        const change = this.#changes.next;
-        const answer = await this.#follow(select, last === undefined ? 0 : Number.POSITIVE_INFINITY, signal);
-        if (answer === undefined) return;
-        const bytes = encode(answer.value);
-        if (last === undefined || Buffer.compare(bytes, last) !== 0) {
-          last = bytes;
-          yield answer.value;
-        }
-        await change;
-      }
-    } finally {
-      signal?.removeEventListener('abort', wake);
-    }
+    const { signal } = parseKnown(options, 'the options', ['signal']);
+    parseFunction(select, 'the query');
+    return this.#watch(() => this.#select(select), parseSignal(signal));
   }
 
   /** Offers commands and views to clients. */
   async serve(options: ServeOptions<never, never>): Promise<void> {
-    const { commands } = this;
-    const { views } = this.#parts.machine;
-    const watch: ServedNode['watch'] = (select, signal) =>
-      this.watch(select as (state: State) => unknown, { signal });
-    this.#server = await ClientServer.open({ commands, views, watch }, options);
+    this.#server = await ClientServer.open(
+      {
+        machine: this.#parts.machine,
+        call: (name, input, settings) => this.#call(name, input, settings),
+        watch: (view, signal) => this.#watch(() => this.#selectView(view), signal),
+        canAnswer: () => this.#leader !== undefined && this.#isMember,
+      },
+      options,
+    );
+    if (this.#isClosed) await this.#server.close();
   }
 
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
@@ -302,40 +293,123 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
         });
   }
 
-  #callsOf({ commands, schemas }: Machine<State, Commands>): Calls<Commands> {
-    const calls = Object.keys(commands as object).map((name) => {
-      const call = async (input: unknown, options: CallOptions = {}): Promise<unknown> => {
-        const { timeoutMs = callTimeoutMs, signal, key } = parseObject(options, 'options');
-        parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
-        const schema = schemas[name];
-        const valid = schema === undefined ? input : await validateInput(name, schema, input);
-        const plain = copyPlain(valid, `the input of ${name}`);
-        return this.#calls.call({ name, input: plain, key }, timeoutMs, signal);
-      };
-      return [name, call];
-    });
+  #callsOf({ commands }: Machine<State, Commands>): Calls<Commands> {
+    const calls = Object.keys(commands as object).map((name) => [
+      name,
+      async (input: unknown, options?: CallOptions) => this.#call(name, input, parseCallOptions(options)),
+    ]);
     return Object.fromEntries(calls) as Calls<Commands>;
   }
 
-  /** Reads until it succeeds. Returns `undefined` when the node is closed or the signal is aborted. */
-  async #follow<Value>(
-    select: (state: State) => Value,
+  #call(name: string, given: unknown, settings: CallSettings): Promise<unknown> {
+    const { timeoutMs, signal, key } = settings;
+    const input = validateInput(this.#parts.machine, name, given);
+    if (input instanceof Promise) return this.#callWhenValid(name, input, settings);
+    return this.#calls.call({ name, input, key }, timeoutMs, signal);
+  }
+
+  /** Waits for an asynchronous schema, within the limits of the call. */
+  async #callWhenValid(
+    name: string,
+    valid: Promise<unknown>,
+    { timeoutMs, signal, key }: CallSettings,
+  ): Promise<unknown> {
+    const { clock } = this.#parts;
+    const endMs = clock.now() + timeoutMs;
+    let stop: () => void = () => undefined;
+    let abort: () => void = () => undefined;
+    const input = await new Promise((resolve, reject) => {
+      valid.then(resolve, reject);
+      stop = clock.after(timeoutMs, () =>
+        reject(new CallTimeoutError(`the schema of ${name} did not answer within ${timeoutMs} ms`, 'none')),
+      );
+      abort = () => reject(new AbortedError(name, signal?.reason));
+      signal?.addEventListener('abort', abort);
+      if (signal?.aborted === true) abort();
+    }).finally(() => {
+      stop();
+      signal?.removeEventListener('abort', abort);
+    });
+    return await this.#calls.call({ name, input, key }, Math.ceil(endMs - clock.now()), signal);
+  }
+
+  /** Runs a query. The result returns or throws what it did, so that its errors are not taken for those of the node. */
+  async #read<Value>(
+    query: () => Value,
     staleMs: number,
+    timeoutMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly value: Value } | undefined> {
-    while (!this.#isClosed && signal?.aborted !== true) {
+  ): Promise<() => Value> {
+    const { clock } = this.#parts;
+    const endMs = clock.now() + timeoutMs;
+    const run = () => outcomeOf(query);
+    for (;;) {
+      const leftMs = Math.max(1, Math.ceil(endMs - clock.now()));
+      const limits = { timeoutMs: leftMs, ...(signal === undefined ? {} : { signal }) };
       try {
-        return { value: await this.read(select, { staleMs, ...(signal === undefined ? {} : { signal }) }) };
+        const replica = this.#running();
+        if (signal?.aborted === true) throw new AbortedError('the read', signal.reason);
+        if (staleMs === 0) return await replica.read(run, limits);
+        return (await replica.readBounded(run, { ...limits, maxStalenessMs: staleMs })).value;
       } catch (error) {
-        const isOver = isSynodError(error) && ['TIMED_OUT', 'ABORTED', 'CLOSED'].includes(error.code);
-        if (!isOver && !isPassing(error)) throw error;
+        if (!isPassing(error) || clock.now() + readAgainMs >= endMs) throw error;
+        await new Promise<void>((resolve) => void clock.after(readAgainMs, resolve));
       }
     }
-    return undefined;
+  }
+
+  async *#watch<Value>(
+    query: () => Selected<Value>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Value, undefined> {
+    const wake = () => this.#changes.give();
+    signal?.addEventListener('abort', wake);
+    try {
+      let last: Uint8Array | undefined;
+      while (!this.#isClosed && signal?.aborted !== true) {
+        // Taken before reading, so that no later change is missed.
+        const change = this.#changes.next;
+        const staleMs = last === undefined ? 0 : Number.POSITIVE_INFINITY;
+        const outcome = await this.#read(query, staleMs, callTimeoutMs, signal).catch((error: unknown) => {
+          const isOver = isSynodError(error) && ['TIMED_OUT', 'ABORTED', 'CLOSED'].includes(error.code);
+          if (!isOver && !isPassing(error)) throw error;
+          return undefined;
+        });
+        if (outcome === undefined) continue;
+        const { value, bytes } = outcome();
+        if (last === undefined || Buffer.compare(bytes, last) !== 0) {
+          last = bytes;
+          yield value;
+        }
+        await change;
+      }
+      if (this.#failure !== undefined) throw this.#failure;
+    } finally {
+      signal?.removeEventListener('abort', wake);
+    }
+  }
+
+  #select<Value>(select: (state: never) => Value): Selected<Value> {
+    const value = this.#machine.state.read(select);
+    return { value, bytes: encode(value) };
+  }
+
+  #selectView(view: (state: never) => unknown): Selected<unknown> {
+    this.#views ??= new Map();
+    const selected = this.#views.get(view) ?? this.#select(view);
+    this.#views.set(view, selected);
+    return selected;
+  }
+
+  #explain(): string {
+    if (!this.#isMember)
+      return `${this.id} was removed from the cluster, or has not received the log since it joined`;
+    return this.#replica?.status().explanation ?? `${this.id} is closed`;
   }
 
   #running(): Replica<unknown> {
-    if (this.#replica === undefined || this.#isClosed) throw new ClosedError(`node ${this.id}`);
+    if (this.#replica === undefined || this.#isClosed)
+      throw this.#failure ?? new ClosedError(`node ${this.id}`);
     return this.#replica;
   }
 
@@ -348,105 +422,84 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #propose(request: Uint8Array, refused: (error: SynodError) => void): void {
-    const replica = this.#replica;
-    if (replica === undefined || this.#leader !== this.id) {
+    if (this.#tasks === undefined) {
       refused(new SynodError({ code: 'NOT_LEADER', message: `${this.id} does not lead`, retryable: true }));
       return;
     }
-    replica.propose(stampRequest(this.#time.stamp(), request)).catch((error: unknown) => {
+    this.#tasks.propose(request).catch((error: unknown) => {
       if (isSynodError(error)) refused(error);
       else throw error;
     });
   }
 
   #followEvents({ event }: HostEvent): void {
-    if (event.type === 'membershipChanged')
-      this.#parts.addresses?.setMembership(event.membership, event.index);
+    if (event.type === 'membershipChanged') this.#setMembership(event.membership, event.index);
+    // The replica continues to apply commands, but their results on this node would be wrong.
+    else if (event.type === 'stateDiverged' && event.differing.includes(this.id))
+      this.#fail(diverged(this.id));
     if (event.type !== 'leaderChanged') return;
+    // A node whose state differs still votes, but as leader it would block the cluster.
+    if (this.#failure !== undefined && event.leader === this.id)
+      this.#parts.defer(() => void this.#replica?.close().catch(() => undefined));
+    if (this.#isClosed) return;
     this.#leader = event.leader;
-    if (event.leader === this.id) this.#time.begin();
+    this.#tasks?.stop();
+    this.#tasks =
+      event.leader === this.id ? new LeaderTasks(this.#parts, this.#running(), this.#machine) : undefined;
     // The replica is still processing the event.
-    this.#parts.defer(() => {
-      this.#calls.leaderChanged(this.#leader);
-      this.#planTimer();
-      this.#planUpgrade();
-    });
+    this.#parts.defer(() => this.#calls.leaderChanged(this.#leader));
+  }
+
+  #setMembership(membership: Membership, index: number): void {
+    this.#isMember = membership.members.some(({ id }) => id === this.id);
+    this.#parts.addresses?.setMembership(membership, index);
   }
 
   #changed(): void {
+    this.#views = undefined;
     this.#changes.give();
-    if (this.#leader === this.id || this.#timer !== undefined) this.#planTimer();
+    this.#tasks?.changed();
   }
 
-  /** As leader, waits for the next timer of the state, and proposes a command that lets it fire. */
-  #planTimer(): void {
-    const atMs = this.#leader === this.id && !this.#isClosed ? this.#machine.state.nextTimerMs : undefined;
-    if (atMs === this.#timer?.atMs) return;
-    this.#timer?.stop();
-    this.#timer = undefined;
-    if (atMs === undefined) return;
-    const stop = this.#parts.clock.after(this.#time.until(atMs), () => {
-      this.#timer = undefined;
-      this.#propose(encodeRequest({ type: 'tick' }), () => undefined);
-      // If the command is lost, the timer is planned again.
-      this.#timer = { atMs, stop: this.#parts.clock.after(tickAgainMs, () => this.#retryTimer()) };
-    });
-    this.#timer = { atMs, stop };
-  }
-
-  #retryTimer(): void {
-    this.#timer = undefined;
-    this.#planTimer();
-  }
-
-  /** As leader, upgrades the machine once all members have a newer version. */
-  #planUpgrade(): void {
-    const { state } = this.#machine;
-    if (this.#upgrade !== undefined || state.version === state.newestVersion) return;
-    this.#upgrade = this.#parts.clock.after(upgradeCheckMs, () => {
-      this.#upgrade = undefined;
-      if (this.#isClosed || this.#leader !== this.id) return;
-      this.#upgradeIfPossible();
-      this.#planUpgrade();
-    });
-  }
-
-  #upgradeIfPossible(): void {
-    const { state } = this.#machine;
-    const members = this.#replica?.status().engine.membership.members ?? [];
-    const common = this.#machine.versionOf(members.map(({ id }) => id));
-    const version = Math.min(common, state.newestVersion);
-    if (version <= state.version) return;
-    // All nodes would stop at a migration that throws, so it is tried first.
-    const problem = state.migrationProblem(version);
-    if (problem === undefined) this.#propose(encodeRequest({ type: 'upgrade', version }), () => undefined);
-    else if (this.#problem !== problem)
-      warn(
-        `the state cannot be migrated to version ${version}, so version ${state.version} stays active: ${problem}`,
-      );
-    this.#problem = problem;
+  /** Stops answering. Clients connect to another node. */
+  #fail(error: SynodError): void {
+    if (this.#isClosed) return;
+    this.#failure = error;
+    this.#end(error);
+    this.#reject(error);
+    this.#server?.close().catch(() => undefined);
   }
 
   #end(error: SynodError): void {
     this.#isClosed = true;
+    this.#leader = undefined;
     this.#calls.end(error);
-    this.#planTimer();
-    this.#upgrade?.();
+    this.#tasks?.stop();
+    this.#tasks = undefined;
     this.#parts.addresses?.close();
     this.#changes.give();
   }
 }
 
-/** Time between two checks whether all members have a newer version, in milliseconds. */
-const upgradeCheckMs = 200;
-/** Time after which a lost command for a timer is repeated, in milliseconds. */
-const tickAgainMs = 1000;
+function outcomeOf<Value>(query: () => Value): () => Value {
+  try {
+    const value = query();
+    return () => value;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}
 
 /** Returns whether an error ends by itself, such as the absence of a leader. */
 function isPassing(error: unknown): boolean {
   return isSynodError(error) && error.retryable && !['OVERLOADED', 'TIMED_OUT'].includes(error.code);
 }
 
-function warn(message: string): void {
-  process.emitWarning(message, { type: 'SynodWarning' });
+function diverged(id: NodeId): SynodError {
+  const message =
+    `the state of ${id} differs from that of the other nodes: its handlers or initial state are not the same as theirs, ` +
+    `or not deterministic. Correct that and restart it. If it differs again, call node.members.replace('${id}', 'NEW ID')`;
+  return new SynodError({ code: 'STATE_DIVERGED', message });
 }

@@ -2,6 +2,7 @@
  * Changes the members of the cluster from any node. The leader makes each change in short steps, and the node that was
  * called repeats its request until the change is complete: so it continues after an election.
  */
+
 import {
   type Clock,
   type IncarnationRegister,
@@ -14,7 +15,6 @@ import {
   type PeerHello,
   parseInteger,
   parseNodeId,
-  parseObject,
   SynodError,
   timerDelayMsMax,
 } from '@synod/core';
@@ -29,6 +29,7 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
+import { parseAddress, parseKnown } from '../options.js';
 import type { ClusterMember, MemberOptions, Members } from './members.js';
 import type { JoinedMembers, PeerAddresses } from './peer-addresses.js';
 import type { RequestChannel } from './request-channel.js';
@@ -135,7 +136,7 @@ export class MemberService implements Members {
     requestFor: (isRepeated: boolean, leader: NodeId) => MemberRequest,
     options: MemberOptions = {},
   ): Promise<MemberAnswer> {
-    const { timeoutMs = defaultTimeoutMs } = parseObject(options, 'options');
+    const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'the options', ['timeoutMs']);
     parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     const { clock, host, replica } = this.#parts;
     const endMs = clock.now() + timeoutMs;
@@ -148,7 +149,7 @@ export class MemberService implements Members {
           `the request about members was not complete within ${timeoutMs} ms: ${reason}. Repeat it to continue`,
           isRepeated ? 'unknown' : 'none',
         );
-      if (host.status().state === 'closed') throw new ClosedError(`node ${this.#parts.id}`);
+      if (host.status().state !== 'running') throw new ClosedError(`node ${this.#parts.id}`);
       const { leader } = replica;
       if (leader !== undefined) {
         try {
@@ -221,6 +222,8 @@ export class MemberService implements Members {
     if (request.type === 'remove')
       return request.isRepeated && !isMember ? undefined : planRemoval(current, request.id);
     const { id, address, replaces } = request;
+    // No node could start with an address in its log that the transport refuses.
+    if (address !== undefined) parseAddress(address, `the address of ${id}`);
     const scheme = this.#parts.addresses?.of(this.#parts.id)?.split('//')[0];
     if (!isMember && replaces !== id && scheme !== undefined && address === undefined)
       throw new InvalidArgumentError(

@@ -44,7 +44,8 @@ export interface Node<State, Commands> {
 
   /**
    * Follows a part of the state. Yields its value now, and again whenever it has changed. Values that were replaced
-   * before the loop asked for the next one are skipped. The loop ends when the node is closed or the signal is aborted.
+   * before the loop asked for the next one are skipped. The loop ends when the node is closed or the signal is aborted,
+   * and throws when the node has failed.
    *
    * @param select - Returns what to follow, as plain data, as for {@link Node.read}.
    * @param options - Signal.

@@ -2,9 +2,11 @@
  * Calls of this node that have no answer yet. All calls of one turn are sent in one request. Each call is sent to the leader again until it is applied here or its time is
  * over: after an election, after a refusal, and when no answer arrives.
  */
+
 import { type Clock, type NodeId, SynodError } from '@synod/core';
-import { ClosedError, OutcomeUnknownError } from '@synod/replica';
+import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
+import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest } from '../machine/log-format.js';
 import type { Outcome } from '../machine/machine-state.js';
 import type { Answer } from '../machine/sessions.js';
@@ -29,6 +31,8 @@ export interface CallParts {
 
 interface OpenCall {
   readonly command: Command;
+  /** Approximate size in memory, in bytes. */
+  readonly bytes: number;
   readonly timeoutMs: number;
   readonly endMs: number;
   readonly resolve: (result: unknown) => void;
@@ -52,6 +56,9 @@ interface Batch {
   open: number;
 }
 
+/** Maximum size of all open calls, and the size of one without its input, in bytes. */
+const openBytesMax = 128 * 1024 * 1024;
+const callBytes = 512;
 /** Maximum number of calls in one request. */
 const batchCallsMax = 128;
 /** Size in bytes above which a request is divided. */
@@ -71,6 +78,7 @@ export class OpenCalls {
   readonly #parts: CallParts;
   /** Calls by number, ascending. */
   readonly #calls = new Map<number, OpenCall>();
+  #bytes = 0;
   /** Number of the last call. */
   #last = 0;
   /** No open call has a lower number. */
@@ -103,10 +111,17 @@ export class OpenCalls {
   call(command: Command, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
     return new Promise((resolve, reject) => {
+      const bytes = callBytes + checkInputSize(command.name, command.input);
+      if (this.#bytes + bytes > openBytesMax)
+        throw new OverloadedError(
+          `${this.#calls.size} calls of ${this.#bytes} bytes are open: at most ${openBytesMax} bytes are allowed`,
+        );
+      this.#bytes += bytes;
       const number = ++this.#last;
       const endMs = this.#parts.clock.now() + timeoutMs;
       this.#calls.set(number, {
         command,
+        bytes,
         timeoutMs,
         endMs,
         resolve,
@@ -324,6 +339,7 @@ export class OpenCalls {
   #take(number: number): OpenCall | undefined {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
+    this.#bytes -= call?.bytes ?? 0;
     if (this.#calls.size === 0) this.#onIdle?.();
     call?.ignoreSignal?.();
     for (const attempt of call?.attempts ?? []) {

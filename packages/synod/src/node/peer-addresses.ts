@@ -94,8 +94,8 @@ export class PeerAddresses {
     const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));
     this.#connected = [...peers, ...leaving];
     this.#users.connect(this.#connected);
-    const members = peers.map(({ id, address }) => ({ id, address }));
-    if (members.length > 0)
+    const members = [{ id: this.#self, address: this.of(this.#self) }, ...peers];
+    if (peers.length > 0)
       this.#users.save({ index: Math.max(this.#index, this.#received?.index ?? 0), members });
     this.#cancel?.();
     this.#cancel =

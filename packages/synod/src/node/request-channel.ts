@@ -56,6 +56,8 @@ export class RequestChannel implements Transport {
   readonly #questions = new Map<number, OpenQuestion>();
   /** Number of the last question. It differs after a restart, so that a late answer is ignored. */
   #lastQuestion = Math.floor(Math.random() * 2 ** 40);
+  /** Added to the numbers of attempts, so that a late refusal for the last process is not taken for one of this. */
+  readonly #attemptOffset = this.#lastQuestion;
 
   /**
    * @param transport - The underlying transport.
@@ -115,7 +117,7 @@ export class RequestChannel implements Transport {
    * @returns Whether it was sent; it can still be lost.
    */
   request(to: NodeId, attempt: number, request: Uint8Array): boolean {
-    const writer = this.#begin(types.request, attempt, request.length + 64);
+    const writer = this.#begin(types.request, this.#attemptOffset + attempt, request.length + 64);
     writer.raw(request);
     return this.#transport.send(to, requestGroup, writer.view());
   }
@@ -179,7 +181,8 @@ export class RequestChannel implements Transport {
       const type = reader.u8();
       const number = reader.varint();
       if (type === types.request) this.#handler?.requested(from, number, reader.raw(reader.remaining));
-      else if (type === types.refusal) this.#handler?.refused(number, readError(reader));
+      else if (type === types.refusal)
+        this.#handler?.refused(number - this.#attemptOffset, readError(reader));
       else if (type === types.question) this.#reply(from, number, decode(payload, reader.position));
       else this.#settle(type, number, payload, reader);
     } catch (error) {

@@ -1,8 +1,10 @@
 /** A cluster in one process, with memory instead of disks and network. */
-import { type EngineKind, InvalidArgumentError, type NodeId, parseInteger, parseObject } from '@synod/core';
+
+import { type EngineKind, InvalidArgumentError, type NodeId, parseInteger } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { systemClock, systemDefer } from '@synod/replica';
-import type { Machine } from '../machine/machine.js';
+import { type Machine, parseMachine } from '../machine/machine.js';
+import { parseEngine, parseKnown } from '../options.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
 
@@ -90,9 +92,9 @@ export async function openCluster<State, Commands>(
   machine: Machine<State, Commands>,
   options: ClusterOptions = {},
 ): Promise<TestCluster<State, Commands>> {
-  const { size = 3, engine = 'raft' } = parseObject(options, 'options');
+  const { size = 3, engine } = parseKnown(options, 'the options', ['size', 'engine']);
   parseInteger(size, 'size', 1, 9);
-  const cluster = new MemoryCluster(machine, size, engine);
+  const cluster = new MemoryCluster(machine, size, parseEngine(engine));
   await cluster.open();
   return cluster;
 }
@@ -198,7 +200,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     if (storage === undefined) throw new InvalidArgumentError(`there is no node ${id}`);
     const node = new MachineNode({
       id,
-      machine,
+      machine: parseMachine(machine),
       founders: this.#ids,
       engine: this.#engine,
       storage,

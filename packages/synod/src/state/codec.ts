@@ -2,7 +2,10 @@
 import { DecodeError } from '@synod/core';
 import { Packr } from 'msgpackr';
 
-const packr = new Packr({ moreTypes: true, useBigIntExtension: true, copyBuffers: true,
+const packr = new Packr({
+  moreTypes: true,
+  useBigIntExtension: true,
+  copyBuffers: true,
   // Otherwise an object with the keys "constructor" and "toJSON" cannot be encoded.
   useToJSON: false,
 });

@@ -16,6 +16,8 @@ export class PlainDataError extends SynodError {
 
 /** Maximum depth of nested containers. */
 const depthMax = 500;
+/** Maximum size of a bigint in bytes, because its conversion to text takes more than linear time. */
+export const bigintBytesMax = 4096;
 
 const allowed =
   'use plain objects, arrays, Map, Set, Date, Uint8Array, strings, numbers, bigints, booleans, null and undefined';
@@ -43,7 +45,9 @@ export function plainSize(value: unknown): number {
   let size = 16;
   if (value instanceof Map) for (const [key, part] of value) size += plainSize(key) + plainSize(part);
   else if (Array.isArray(value) || value instanceof Set) for (const part of value) size += plainSize(part);
-  else for (const name in value) size += name.length + plainSize((value as Readonly<Record<string, unknown>>)[name]);
+  else
+    for (const name in value)
+      size += name.length + plainSize((value as Readonly<Record<string, unknown>>)[name]);
   return size;
 }
 
@@ -81,6 +85,8 @@ const halfPair = /\p{Surrogate}/u;
 /** Returns a key or another primitive value as it is stored. */
 export function copyScalar(value: Key): Key {
   if (typeof value === 'number') return value + 0;
+  if (typeof value === 'bigint' && BigInt.asIntN(8 * bigintBytesMax, value) !== value)
+    throw new PlainDataError(`a bigint has more than ${bigintBytesMax} bytes: use a Uint8Array`);
   return typeof value === 'string' ? copyText(value) : value;
 }
 
@@ -102,12 +108,14 @@ class Copier {
   copy(value: unknown): unknown {
     if (isScalar(value)) return copyScalar(value);
     if (typeof value !== 'object' || value === null) throw this.#error(`is ${describe(value)}`);
-    if (this.#depth + this.#path.length > depthMax) throw this.#error(`contains itself, or more than ${depthMax} levels`);
+    if (this.#depth + this.#path.length > depthMax)
+      throw this.#error(`contains itself, or more than ${depthMax} levels`);
     if (Array.isArray(value))
       return Array.from(value, (element, position) => this.#inside(position, element));
     const prototype: unknown = Object.getPrototypeOf(value);
     // No instanceof, because values can be of another realm, as in tests with Jest.
-    if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null) return this.#copyObject(value);
+    if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null)
+      return this.#copyObject(value);
     if (isBytes(value)) return new Uint8Array(value);
     const tag = Object.prototype.toString.call(value);
     if (tag === '[object Map]') return this.#copyMap(value as Map<unknown, unknown>);

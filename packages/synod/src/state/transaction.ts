@@ -44,7 +44,10 @@ export class Transaction implements DraftOwner {
   changedCopy(value: unknown): object | undefined {
     const copy = this.#copies?.get(value);
     if (copy === undefined) return undefined;
-    const isSame = copy instanceof Date ? Object.is(Number(copy), Number(value)) : Buffer.compare(copy, value as Uint8Array) === 0;
+    const isSame =
+      copy instanceof Date
+        ? Object.is(Number(copy), Number(value))
+        : Buffer.compare(copy, value as Uint8Array) === 0;
     return isSame ? undefined : copy;
   }
 

@@ -1,0 +1,36 @@
+/** Limits the size of inputs before they are sent, so that one that is too large affects no other call. */
+import { SynodError } from '@synod/core';
+import { encode } from '../state/codec.js';
+import { plainSize } from '../state/plain-data.js';
+
+/** Maximum size of an encoded input in bytes. With name, key and time, it fits in a log entry or message of 2 MiB. */
+const inputBytesMax = 2_000_000;
+/** Maximum of `plainSize`. The encoding contains the keys of objects only once, but each copy and digest reads all. */
+const decodedBytesMax = 16 * inputBytesMax;
+
+/**
+ * Returns the approximate size of an input in memory, in bytes.
+ *
+ * @param command - Name of the command, for the message.
+ * @param input - Plain data.
+ * @throws SynodError with the code `TOO_LARGE`.
+ */
+export function checkInputSize(command: string, input: unknown): number {
+  const size = checkDecodedSize(command, input);
+  if (3 * size > inputBytesMax)
+    checkBytes(`the encoded input of ${command}`, encode(input).length, inputBytesMax);
+  return size;
+}
+
+/** Does the part of {@link checkInputSize} that is safe for a decoded value that may not be plain data. */
+export function checkDecodedSize(command: string, input: unknown): number {
+  return checkBytes(`the input of ${command}`, plainSize(input), decodedBytesMax);
+}
+
+function checkBytes(subject: string, bytes: number, most: number): number {
+  if (bytes <= most) return bytes;
+  throw new SynodError({
+    code: 'TOO_LARGE',
+    message: `${subject} has ${bytes} bytes: at most ${most} are allowed, so divide it`,
+  });
+}

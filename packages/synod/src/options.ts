@@ -1,0 +1,87 @@
+/** Checks of options, for callers without TypeScript. Each throws an InvalidArgumentError that names the option. */
+import {
+  describeValue,
+  type EngineKind,
+  InvalidArgumentError,
+  parseFunctions,
+  parseInteger,
+  parseObject,
+  timerDelayMsMax,
+} from '@synod/core';
+
+/** Default time limit of a call, in milliseconds. */
+export const callTimeoutMs = 10_000;
+/** Maximum length of an idempotency key. Keys are part of the replicated state. */
+const keyLengthMax = 256;
+
+/** Checks that an object has no other keys than these. A misspelled `peers` or `token` must not be ignored. */
+export function parseKnown<Options extends object>(
+  options: Options,
+  subject: string,
+  names: readonly string[],
+): Options {
+  for (const name of Object.keys(parseObject(options, subject)))
+    if (!names.includes(name))
+      throw new InvalidArgumentError(
+        `${describeValue(name)} in ${subject} is not known: use ${names.join(', ')}`,
+      );
+  return options;
+}
+
+/** Checks the time limit of a call, and returns it or the default. */
+export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsMax): number {
+  return timeoutMs === undefined ? callTimeoutMs : parseInteger(timeoutMs, 'timeoutMs', 1, most);
+}
+
+/** Checks an optional signal, of this realm or another. */
+export function parseSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
+  return signal === undefined
+    ? undefined
+    : parseFunctions(signal, 'signal', ['addEventListener', 'removeEventListener']);
+}
+
+/** Checks an idempotency key. */
+export function parseKey(key: unknown): string {
+  if (typeof key === 'string' && key !== '' && key.length <= keyLengthMax) return key;
+  throw new InvalidArgumentError(
+    `key is ${describeValue(key)}: it must be a string of 1 to ${keyLengthMax} characters`,
+  );
+}
+
+/** Options of a call, with their defaults. */
+export interface CallSettings {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly key: string | undefined;
+}
+
+/** Checks the options of a call. */
+export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsMax?: number): CallSettings {
+  const { timeoutMs, signal, key } = parseKnown(options, 'the options', ['timeoutMs', 'signal', 'key']);
+  return {
+    timeoutMs: parseTimeout(timeoutMs, timeoutMsMax),
+    signal: parseSignal(signal),
+    key: key === undefined ? undefined : parseKey(key),
+  };
+}
+
+/** Checks the name of an engine, and returns it or the default. */
+export function parseEngine(engine: unknown = 'raft'): EngineKind {
+  if (engine === 'raft' || engine === 'paxos') return engine;
+  throw new InvalidArgumentError(`engine is ${describeValue(engine)}: it must be "raft" or "paxos"`);
+}
+
+/** Checks the address of a node, and returns its parts. */
+export function parseAddress(
+  address: unknown,
+  subject: string,
+): { readonly host: string; readonly port: number } {
+  if (typeof address !== 'string' || !/^wss?:\/\/[^/\\?#@\s]+\/?$/.test(address) || !URL.canParse(address))
+    throw new InvalidArgumentError(
+      `${subject} is ${describeValue(address)}: it must have the form ws://host:port`,
+    );
+  const { hostname, port, protocol } = new URL(address);
+  // IPv6 addresses are in brackets in a URL.
+  const host = hostname.replace(/^\[|\]$/g, '');
+  return { host, port: port === '' ? (protocol === 'wss:' ? 443 : 80) : Number(port) };
+}

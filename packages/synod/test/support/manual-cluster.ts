@@ -1,0 +1,43 @@
+/** A cluster whose time passes only when the test says so. */
+import { setImmediate } from 'node:timers/promises';
+import type { EngineKind } from '@synod/core';
+import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { systemDefer } from '@synod/replica';
+import { onTestFinished } from 'vitest';
+import type { Machine } from '../../src/index.js';
+import { MachineNode } from '../../src/node/machine-node.js';
+
+/** Creates the cluster. Its nodes are stopped when the test ends. */
+export function manualCluster(engine: EngineKind, founders: readonly string[]) {
+  const [clock, network] = [new ManualClock(), new MemoryNetwork()];
+  const storages = new Map<string, MemoryNodeStorage>();
+  return {
+    async start<State, Commands>(id: string, machine: Machine<State, Commands>) {
+      const storage =
+        storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${storages.size + 1}`.padStart(32, '0'));
+      storages.set(id, storage);
+      const node = new MachineNode({
+        id,
+        machine,
+        founders,
+        engine,
+        storage,
+        clock,
+        transport: network.transport(id),
+        defer: systemDefer,
+        timeOfDay: () => 1e12 + clock.now(),
+        token: crypto.randomUUID(),
+        isChecked: true,
+      });
+      await node.open();
+      onTestFinished(() => node.stop());
+      return node;
+    },
+    async pass(ms: number) {
+      for (let passed = 0; passed < ms; passed += 10) {
+        clock.advance(10);
+        await setImmediate();
+      }
+    },
+  };
+}

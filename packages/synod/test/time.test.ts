@@ -1,0 +1,69 @@
+/** What takes many seconds: timers across restarts and elections, and the comparison of replicas. */
+import type { EngineKind } from '@synod/core';
+import { describe, expect, it } from 'vitest';
+import { machine } from '../src/index.js';
+import { locks } from './support/locks.js';
+import { manualCluster } from './support/manual-cluster.js';
+
+const ids = ['n1', 'n2', 'n3'];
+const isHeld = (state: typeof locks.initial) => 'db' in state.held;
+
+describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
+  it('a timer fires in time after a restart, however long the cluster ran before', async () => {
+    const { start, pass } = manualCluster(engine, ['n1']);
+    const first = await start('n1', locks);
+    await pass(60_000);
+    await first.commands.acquire({ name: 'db', owner: 'a', ttlMs: 3000 });
+    await first.stop();
+    const second = await start('n1', locks);
+    await pass(2900);
+    expect(await second.read(isHeld)).toBe(true);
+    await pass(3000);
+    expect(await second.read(isHeld)).toBe(false);
+  });
+
+  it('an election in an idle cluster does not restart timers', async () => {
+    const { start, pass } = manualCluster(engine, ids);
+    const nodes = await Promise.all(ids.map((id) => start(id, locks)));
+    await pass(3000);
+    const follower = nodes.find(({ id, leader }) => id !== leader);
+    await follower?.commands.acquire({ name: 'db', owner: 'a', ttlMs: 30_000 });
+    await pass(25_000);
+    await nodes.find(({ id, leader }) => id === leader)?.stop();
+    await pass(4900);
+    expect(await follower?.read(isHeld)).toBe(true);
+    await pass(5000);
+    expect(await follower?.read(isHeld)).toBe(false);
+  });
+
+  it.each([
+    ['handler', 0, 2],
+    ['initial state', 1, 1],
+  ])('a node with another %s stops answering', async (_, unused, step) => {
+    const counter = (initial: number, by: number) =>
+      machine({ initial: { total: 0, initial }, commands: { add: (state) => (state.total += by) } });
+    const { start, pass } = manualCluster(engine, ids);
+    const [right, , wrong] = await Promise.all([
+      start('n1', counter(0, 1)),
+      start('n2', counter(0, 1)),
+      start('n3', counter(unused, step)),
+    ]);
+    await pass(3000);
+    await right.commands.add();
+    const values = wrong.watch(() => 0);
+    await values.next();
+    await pass(12_000);
+    for (const attempt of [
+      () => wrong.commands.add(),
+      () => wrong.read(() => 0),
+      () => values.next(),
+      () => wrong.failed,
+    ])
+      await expect(attempt()).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
+    await Promise.all([
+      right.transferLeadership('n3', { timeoutMs: 500 }).catch(() => undefined),
+      pass(5000),
+    ]);
+    expect(await right.commands.add()).toBe(2);
+  });
+});
