@@ -133,6 +133,13 @@ it('a call that is aborted, too large or not plain data is not sent', async () =
   expect(await set({ ...flag, constructor: 1, toJSON: 1 } as typeof flag)).toBe(2);
 });
 
+it('a client works without randomUUID, which pages without TLS do not have', async () => {
+  await using _node = await openNode();
+  vi.stubGlobal('crypto', { getRandomValues: crypto.getRandomValues.bind(crypto) });
+  onTestFinished(() => void vi.unstubAllGlobals());
+  expect(await connectTo(port).commands.set(flag)).toBe(1);
+});
+
 it('a client cannot use the idempotency keys of the application', async () => {
   await using node = await openNode();
   expect(await connectTo(port).commands.set(flag, { key: 'order' })).toBe(1);

@@ -105,7 +105,7 @@ const scalar = fc.oneof(
   fc.integer(),
   fc.bigInt(),
   fc.boolean(),
-  fc.constantFrom(null, undefined, '\uD800', -0, 2 ** 53, -(2 ** 31), 2 ** 32),
+  fc.constantFrom(null, undefined, '\uD800', '\uFEFF', '_\uFEFF', -0, 2 ** 53, -(2 ** 31), 2 ** 32),
 );
 const names = fc.string().filter((name) => name !== '__proto__');
 const { value: plainData } = fc.letrec((tie) => ({

@@ -1,8 +1,11 @@
 /** Values and changes that the proxies, the encoding or a snapshot could get wrong. */
+
 import { runInNewContext } from 'node:vm';
+import { unpack } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { machine } from '../src/index.js';
 import { MachineState } from '../src/machine/machine-state.js';
+import { encode } from '../src/state/codec.js';
 import { copyPlain } from '../src/state/plain-data.js';
 
 /** Runs a handler, and returns its last outcome and the state, which must be the same after a snapshot. */
@@ -55,7 +58,7 @@ it('keys with half of a surrogate pair are found again, and survive a snapshot',
 it.each(
   [
     { constructor: 1, toJSON: 1, hasOwnProperty: 1 },
-    ['\uFEFFa', `\uFEFF${'ä'.repeat(500)}`],
+    ['\uFEFFa', '_\uFEFFa', { ['\uFEFF'.repeat(50)]: 1 }, `\uFEFF${'ä'.repeat(500)}`],
     [new Date(Number.NaN), new Date(-1), new Date(8.64e15), -(2n ** 5000n)],
     Array.from({ length: 300 }, (_, shape) => ({ [`key${shape % 100}`]: shape })),
   ].map((value) => ({ value })),
@@ -106,4 +109,8 @@ it('an index from an input reaches neither the prototype nor the end of the memo
 it('the key that msgpackr uses for itself is refused', () => {
   const changed = run({ list: [] as object[] }, ({ list }) => list.push({ own: 1, __keys__: 2 }, { own: 3 }));
   expect(changed).toMatchObject({ error: { code: 'NOT_PLAIN_DATA' } });
+});
+
+it('no encoded text begins with a byte order mark, which msgpackr drops without its native module', () => {
+  expect(unpack(encode(`\uFEFF${'a'.repeat(100)}`))).toMatch(/^[^\uFEFF].*\uFEFFa{100}$/);
 });

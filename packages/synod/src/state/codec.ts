@@ -11,12 +11,19 @@ const packr = new Packr({
 });
 
 /**
+ * Put before a text that begins with a byte order mark, or with this prefix. Without its optional native module,
+ * msgpackr drops the mark at the start of a long text, so nodes and pages would decode different values.
+ */
+const prefix = '_\uFEFF';
+
+/**
  * Encodes a value.
  *
  * @param value - Plain data.
  */
 export function encode(value: unknown): Uint8Array {
-  return packr.pack(value);
+  const bytes = packr.pack(value);
+  return hasMark(bytes, 0) ? packr.pack(mapTexts(value, escapeMark)) : bytes;
 }
 
 /**
@@ -28,8 +35,43 @@ export function encode(value: unknown): Uint8Array {
  */
 export function decode(bytes: Uint8Array, start = 0): unknown {
   try {
-    return packr.unpack(bytes, { start, end: bytes.length });
+    const value: unknown = packr.unpack(bytes, { start, end: bytes.length });
+    return hasMark(bytes, start) ? mapTexts(value, unescapeMark) : value;
   } catch (cause) {
     throw new DecodeError(cause instanceof Error ? cause.message : 'malformed MessagePack');
   }
+}
+
+/** Returns whether bytes contain a byte order mark in UTF-8. Almost none do, and their texts need not be visited. */
+function hasMark(bytes: Uint8Array, start: number): boolean {
+  for (let at = bytes.indexOf(0xef, start); at >= 0; at = bytes.indexOf(0xef, at + 1))
+    if (bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf) return true;
+  return false;
+}
+
+function escapeMark(text: string): string {
+  return text.startsWith('\uFEFF') || text.startsWith(prefix) ? prefix + text : text;
+}
+
+function unescapeMark(text: string): string {
+  return text.startsWith(prefix) ? text.slice(prefix.length) : text;
+}
+
+function mapTexts(root: unknown, change: (text: string) => string): unknown {
+  // Each name is changed once, because a short message can have very many objects with the same long name.
+  const names = new Map<string, string>();
+  const rename = (name: string) => {
+    if (!names.has(name)) names.set(name, change(name));
+    return names.get(name);
+  };
+  const visit = (value: unknown): unknown => {
+    if (typeof value === 'string') return change(value);
+    if (Array.isArray(value)) return value.map(visit);
+    if (value instanceof Set) return new Set([...value].map(visit));
+    if (value instanceof Map) return new Map([...value].map(([key, part]) => [visit(key), visit(part)]));
+    if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype)
+      return value;
+    return Object.fromEntries(Object.entries(value).map(([name, part]) => [rename(name), visit(part)]));
+  };
+  return visit(root);
 }
