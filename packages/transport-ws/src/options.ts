@@ -153,7 +153,7 @@ export interface WebSocketTransportOptions {
   /**
    * Whether frames on connections that this node opened are masked with a random key, as RFC 6455 §5.3 requires of
    * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP.
-   * It costs about a third of the processor time of large messages, at both ends. `false` uses the key 0,
+   * It costs up to half of the processor time of large messages, at both ends. `false` uses the key 0,
    * which every server accepts; use it only in networks without such proxies. Default `true`.
    */
   readonly maskFrames?: boolean;

@@ -146,6 +146,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#leader;
   }
 
+  get version(): number {
+    return this.#machine.state.version;
+  }
+
   get members(): MemberService {
     if (this.#members === undefined) throw new ClosedError(`node ${this.id}`);
     return this.#members;

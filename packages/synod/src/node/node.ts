@@ -19,6 +19,11 @@ export interface Node<State, Commands> {
   /** The leader as far as this node knows; it can be this node. */
   readonly leader: NodeId | undefined;
   /**
+   * Version of the machine whose handlers run on this node. During a rolling upgrade it is the old version, until all
+   * members have the new one. After a start, it is up to date once a read or a call has succeeded.
+   */
+  readonly version: number;
+  /**
    * Calls commands. Each call is executed once, by whichever node leads, and resolves when it is durable on a majority
    * of nodes. If it fails, `effect` of the error is `none` if the command never takes effect, and otherwise `unknown`.
    */

@@ -95,8 +95,14 @@ export class Capture {
 
 /** Returns the keys of a container without those that were added. */
 function oldKeys(container: Keyed, kept: Kept | undefined): readonly Key[] {
-  const keys: Key[] =
-    container instanceof Map || container instanceof Set ? [...container.keys()] : Object.keys(container);
+  if (container instanceof Map || container instanceof Set) {
+    // Nothing was deleted yet, so the added keys are the last ones.
+    const keys: Key[] = [...container.keys()];
+    keys.length -= kept?.added ?? 0;
+    return keys;
+  }
+  // Objects list integer keys first, so added keys can be anywhere.
+  const keys = Object.keys(container);
   return kept === undefined || kept.added === 0
     ? keys
     : keys.filter((key) => kept.values.get(key) !== absent);
