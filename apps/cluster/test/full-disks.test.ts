@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ClusterProcess, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
 
 const nodes = ['n1', 'n2', 'n3'];
@@ -62,6 +62,10 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
     await (await ClusterProcess.start({ data, args })).stop();
     for (const id of nodes) await moveToSmallDisk(id);
     cluster = await ClusterProcess.start({ data, args });
+  });
+
+  /** Writes until all disks are full. */
+  async function fillDisks(): Promise<void> {
     const value = new Uint8Array(200_000).fill(97);
     // Some disks may be full before others, and a write in between may have an unknown outcome. A snapshot that was in
     // progress can free space again, so a small write must be refused too.
@@ -74,7 +78,7 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
       },
       90_000,
     );
-  });
+  }
 
   afterAll(async () => {
     await cluster.stop();
@@ -83,6 +87,11 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
   });
 
   it('writes are refused with STORAGE_FULL, and status, health, metrics and console show the problem', async () => {
+    // A node with a full disk compacts its log, which can free a little space between two of the requests.
+    await vi.waitFor(() => fillDisks().then(expectFullDisksReported), { timeout: 100_000 });
+  });
+
+  async function expectFullDisksReported(): Promise<void> {
     const refused = await request('PUT', 'one-more', new Uint8Array(1));
     expect(refused.status).toBe(503);
     expect(JSON.parse(refused.text)).toMatchObject({ error: { code: 'STORAGE_FULL', effect: 'none' } });
@@ -96,7 +105,7 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
       const metrics = await fetch(`${(await cluster.node(id)).url}/metrics`);
       expect(await metrics.text()).toContain('\nsynod_storage_full 1\n');
     }
-  });
+  }
 
   it('linearizable reads are possible, even after a new leader was elected', async () => {
     expect((await request('GET', 'key-0')).status).toBe(200);
