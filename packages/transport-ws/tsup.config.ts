@@ -1,3 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/browser.ts', 'src/certificates.ts'] });
+export default library({
+  entry: ['src/index.ts', 'src/browser.ts', 'src/certificates.ts', 'src/portable.ts'],
+});

@@ -33,6 +33,8 @@ describe('certificates', () => {
     const { cert } = issueCertificate(authority, { dnsNames: ['n1'], days: 36_500 });
     const year = new Date(Date.now() + 36_500 * 86_400_000).getUTCFullYear();
     expect(new X509Certificate(cert).validTo).toContain(String(year));
+    // RFC 5280 §4.1.2.5.2 forbids fractions of seconds.
+    expect(new X509Certificate(cert).validTo).not.toContain('.');
   });
 
   it('reject invalid names, addresses and validity periods', () => {

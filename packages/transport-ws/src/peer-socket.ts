@@ -63,7 +63,7 @@ export interface ListenerOwner {
    */
   onSocket(
     socket: PeerSocket,
-    tcp: Socket,
+    tcp: Socket | undefined,
     remote: string,
     certificateNames: ((id: NodeId) => boolean) | undefined,
   ): void;

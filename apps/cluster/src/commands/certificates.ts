@@ -4,11 +4,7 @@ import * as fs from 'node:fs';
 import { isIP } from 'node:net';
 import * as path from 'node:path';
 import { parseInteger, parseNodeId } from '@synod/core';
-import {
-  type CertificateAuthority,
-  createAuthority,
-  issueCertificate,
-} from '@synod/transport-ws/certificates';
+import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import type { Command } from 'commander';
 import { readSecurityFile } from '../security/security-files.js';
 import { printLine } from './terminal.js';
@@ -21,6 +17,9 @@ interface CertificateFlags {
 }
 
 const authorityDays = 3_650;
+
+/** Imported on demand, so that other commands do not load the ASN.1 library. */
+const loadCertificates = () => import('@synod/transport-ws/certificates');
 
 /**
  * Adds the command.
@@ -53,7 +52,7 @@ Keep ca.key secret, because it can be used to create a certificate for any node.
     .action(createCertificates);
 }
 
-function createCertificates(flags: CertificateFlags): void {
+async function createCertificates(flags: CertificateFlags): Promise<void> {
   const days = parseInteger(Number(flags.days), '--days', 1, authorityDays);
   const ids = flags.nodes.split(',').map((id) => parseNodeId(id.trim(), 'the node in --nodes'));
   const hosts = flags.hosts
@@ -61,7 +60,8 @@ function createCertificates(flags: CertificateFlags): void {
     .map((host) => host.trim())
     .filter((host) => host !== '');
   fs.mkdirSync(flags.dir, { recursive: true });
-  const authority = openAuthority(flags.dir);
+  const authority = await openAuthority(flags.dir);
+  const { issueCertificate } = await loadCertificates();
   for (const id of ids) {
     const { cert, key } = issueCertificate(authority, {
       dnsNames: [id, ...hosts.filter((host) => isIP(host) === 0)],
@@ -74,13 +74,14 @@ function createCertificates(flags: CertificateFlags): void {
   }
 }
 
-function openAuthority(directory: string): CertificateAuthority {
+async function openAuthority(directory: string): Promise<CertificateAuthority> {
   const [certFile, keyFile] = [path.join(directory, 'ca.pem'), path.join(directory, 'ca.key')];
   if (fs.existsSync(keyFile)) {
     const cert = readSecurityFile(certFile, '--dir').toString();
     const key = readSecurityFile(keyFile, '--dir').toString();
     return { name: new X509Certificate(cert).subject.replace(/^CN=/, ''), cert, key };
   }
+  const { createAuthority } = await loadCertificates();
   const authority = createAuthority({ name: 'synod authority', days: authorityDays });
   write(keyFile, authority.key, 0o600);
   write(certFile, authority.cert, 0o644);

@@ -40,25 +40,18 @@ export function byLabel(
  *
  * @param metrics - The metrics. Those without samples are left out.
  */
-export function metricsAnswer(metrics: readonly Metric[]): HttpAnswer {
-  const lines = metrics
-    .filter(({ samples }) => samples.length > 0)
-    .flatMap(({ name, type, help, samples }) => [
-      `# HELP ${name} ${help.replace(/\\/g, '\\\\').replace(/\n/g, '\\n')}`,
-      `# TYPE ${name} ${type}`,
-      ...samples.map(({ labels = {}, value }) => `${name}${labelText(labels)} ${value}`),
-    ]);
-  return {
-    status: 200,
-    headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8', 'cache-control': 'no-store' },
-    body: `${lines.join('\n')}\n`,
-  };
-}
-
-function labelText(labels: Readonly<Record<string, string>>): string {
-  const pairs = Object.entries(labels).map(([name, value]) => {
-    const escaped = value.replace(/\\/g, '\\\\').replace(/"/g, '\\"').replace(/\n/g, '\\n');
-    return `${name}="${escaped}"`;
-  });
-  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
+export async function metricsAnswer(metrics: readonly Metric[]): Promise<HttpAnswer> {
+  // Imported at the first request, so that it does not delay the start of a node.
+  const { Counter, Gauge, Registry } = await import('prom-client');
+  // The components keep their own counters, so each request fills a new registry.
+  const registry = new Registry();
+  for (const { name, type, help, samples } of metrics) {
+    if (samples.length === 0) continue;
+    const labelNames = samples.flatMap(({ labels = {} }) => Object.keys(labels));
+    const options = { name, help, labelNames: [...new Set(labelNames)], registers: [registry] };
+    const metric = type === 'counter' ? new Counter(options) : new Gauge(options);
+    for (const { labels = {}, value } of samples) metric.inc(labels, value);
+  }
+  const headers = { 'content-type': registry.contentType, 'cache-control': 'no-store' };
+  return { status: 200, headers, body: await registry.metrics() };
 }

@@ -1,0 +1,51 @@
+/**
+ * The transport on sockets that the caller provides, for example simulated ones. Needs no module of Node.js.
+ *
+ * @packageDocumentation
+ */
+import type { Defer, NodeId } from '@synod/core';
+import { parseOptions, type WebSocketTransportOptions } from './options.js';
+import type { PeerSocket } from './peer-socket.js';
+import type { WebSocketTransport } from './transport-contract.js';
+import { SocketTransport } from './websocket-transport.js';
+
+export type { PeerSocket, PeerSocketEvents } from './peer-socket.js';
+
+/** Opens and accepts the sockets of one node. */
+export interface SocketProvider {
+  /** Calls a function at the end of the current turn of the event loop. */
+  readonly defer: Defer;
+  /** Starts to connect to a peer. The socket emits `open` or `close` later. */
+  dial(address: string, peer: NodeId): PeerSocket;
+  /** Starts to accept sockets. `onSocket` gets each open socket, with the name of its other end for logs. */
+  listen(onSocket: (socket: PeerSocket, remote: string) => void): Promise<void>;
+  /** Stops accepting sockets. */
+  close(): Promise<void>;
+}
+
+/**
+ * Creates a transport on the given sockets. It does not authenticate peers or limit the number of connections.
+ *
+ * @param options - Identity and peers of this node, and settings.
+ * @param sockets - Opens and accepts sockets.
+ * @throws InvalidArgumentError that names the first invalid option.
+ */
+export function createSocketTransport(
+  options: Omit<WebSocketTransportOptions, 'listen' | 'token' | 'tls' | 'onRequest'>,
+  sockets: SocketProvider,
+): WebSocketTransport {
+  const settings = parseOptions({ ...options, listen: { port: 0 } });
+  return new SocketTransport(settings, options.peers, {
+    afterTurn: sockets.defer,
+    scheme: undefined,
+    dial: (address, peer) => sockets.dial(address, peer),
+    createListener: (_, owner) => ({
+      listen: async () => {
+        await sockets.listen((socket, remote) => owner.onSocket(socket, undefined, remote, undefined));
+        return settings.listen;
+      },
+      trust: () => {},
+      close: () => sockets.close(),
+    }),
+  });
+}
