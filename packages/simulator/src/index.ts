@@ -70,7 +70,9 @@ export type {
   RuntimeClient,
   RuntimeEngine,
   RuntimeSubject,
+  RuntimeTransport,
   RuntimeWorkload,
+  TransportEnvironment,
 } from './runtime/runtime-subject.js';
 export { type ShrinkRuntimeOptions, shrinkRuntime } from './runtime/shrink-runtime.js';
 export type { LogListener, RuntimeFinding, RuntimeRule } from './runtime/world.js';

@@ -27,7 +27,10 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   constructor(subject: RuntimeSubject<Message, State, Result>, world: World, random: Random) {
     this.world = world;
     this.options = drawClusterOptions(random.fork('options'));
-    this.network = new SimulatedNetwork(world, random.fork('network'), this.options.network);
+    // A real transport runs on TCP, which hides the loss of single packets.
+    const pace =
+      subject.transport === undefined ? this.options.network : { ...this.options.network, lossRate: 0 };
+    this.network = new SimulatedNetwork(world, random.fork('network'), pace);
     const { founders, spares, groups } = this.options;
     this.workloads = Array.from({ length: groups }, (_, group) =>
       subject.createWorkload((rule, message) => world.fail(rule, `group ${group}: ${message}`)),

@@ -1,6 +1,8 @@
 /**
  * One node of a simulated cluster: starts, crashes and closes the real host, and delivers the calls of clients to it.
  */
+
+import type { Transport } from '@synod/core';
 import {
   type EngineMessage,
   type GroupId,
@@ -316,7 +318,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   }
 
   async #open(process: number, { membershipIds, hasOtherEngine }: WrongStart): Promise<void> {
-    const { subject, options, network, world } = this.#parts;
+    const { subject, options, world } = this.#parts;
     const { machine } = this;
     const random = this.#random.fork(`process ${process}`);
     const openStorage = subject.storage ?? drawnWal();
@@ -332,7 +334,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       id: this.id,
       membershipIds: membershipIds ?? options.founders,
       storage,
-      transport: network.transport(machine),
+      transport: this.#createTransport(random),
       clock: machine.clock,
       defer: machine.defer,
       tickMs: options.tickMs,
@@ -347,6 +349,20 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     this.#timing = options.timing;
     for (let group = 0; group < options.groups; group++) this.openGroup(group, hasOtherEngine);
     this.#state = 'up';
+  }
+
+  #createTransport(random: Random): Transport {
+    const { subject, options, world } = this.#parts;
+    const network = this.#parts.network.transport(this.machine);
+    if (subject.transport === undefined) return network;
+    return subject.transport({
+      network,
+      nodes: [...options.founders, ...options.spares],
+      clock: this.machine.clock,
+      defer: this.machine.defer,
+      random: random.fork('transport'),
+      report: (rule, message) => world.fail(rule, `${this.id}: ${message}`),
+    });
   }
 
   #notStarted(error: unknown): void {

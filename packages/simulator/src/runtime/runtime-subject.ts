@@ -1,6 +1,8 @@
 /** The components of a simulation of the real runtime: engine, storage, state machine and clients. */
 import type {
+  Clock,
   ConsensusEngine,
+  Defer,
   EngineMessage,
   EngineStart,
   GroupId,
@@ -8,6 +10,7 @@ import type {
   NodeId,
   Random,
   StateMachine,
+  Transport,
 } from '@synod/core';
 import type { openReplicaHost, Replica } from '@synod/replica';
 import type { OpenStorage } from '../storage/open-storage.js';
@@ -44,6 +47,25 @@ export type AnyRuntimeEngine = <Value>(
 
 /** Reports a violated rule, which ends the run. */
 export type ReportFailure = (rule: RuntimeRule, message: string) => void;
+
+/** What a transport under test may use in one simulated process. */
+export interface TransportEnvironment {
+  /** Connections to the other nodes. They lose payloads only while a fault is active. */
+  readonly network: Transport;
+  /** All nodes, including this one. */
+  readonly nodes: readonly NodeId[];
+  /** Clock of the process. */
+  readonly clock: Clock;
+  /** Schedules a callback for the next turn of the event loop. */
+  readonly defer: Defer;
+  /** Random generator. */
+  readonly random: Random;
+  /** Reports a violated rule. */
+  readonly report: ReportFailure;
+}
+
+/** Creates the transport of one process on top of the simulated network. */
+export type RuntimeTransport = (environment: TransportEnvironment) => Transport;
 
 /** A simulated client. It uses the public interface of the nodes, as over a network. */
 export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
@@ -110,6 +132,8 @@ export interface RuntimeSubject<Message extends EngineMessage, Machine extends S
    * @param report - Reports failures that clients or state machines detect.
    */
   readonly createWorkload: (report: ReportFailure) => RuntimeWorkload<Machine, Result>;
+  /** Transport under test. Default: hosts use the simulated network directly. */
+  readonly transport?: RuntimeTransport;
   /** Opens hosts. Default: `openReplicaHost`. */
   readonly openHost?: typeof openReplicaHost;
 }

@@ -60,8 +60,7 @@ export interface SourceChange {
  * be updated.
  */
 export async function loadChangedRaft(changes: readonly SourceChange[]): Promise<MakeRaftEngine> {
-  const loaded = await loadChanged('@synod/raft', 'index.ts', changes);
-  if (!isRaft(loaded)) throw new Error('the changed engine has no createRaftEngine');
+  const loaded = await loadChanged<typeof import('@synod/raft')>('@synod/raft', 'index.ts', changes);
   return loaded.createRaftEngine;
 }
 
@@ -72,8 +71,7 @@ export async function loadChangedRaft(changes: readonly SourceChange[]): Promise
  * @throws Error when a text does not occur exactly once in its file.
  */
 export async function loadChangedPaxos(changes: readonly SourceChange[]): Promise<MakePaxosEngine> {
-  const loaded = await loadChanged('@synod/paxos', 'index.ts', changes);
-  if (!isPaxos(loaded)) throw new Error('the changed engine has no createMultiPaxosEngine');
+  const loaded = await loadChanged<typeof import('@synod/paxos')>('@synod/paxos', 'index.ts', changes);
   return loaded.createMultiPaxosEngine;
 }
 
@@ -84,8 +82,11 @@ export async function loadChangedPaxos(changes: readonly SourceChange[]): Promis
  * @throws Error when a text does not occur exactly once in its file.
  */
 export async function loadChangedWal(changes: readonly SourceChange[]): Promise<OpenWal> {
-  const loaded = await loadChanged('@synod/storage-wal', 'portable.ts', changes);
-  if (!isWal(loaded)) throw new Error('the changed storage has no openWal');
+  const loaded = await loadChanged<typeof import('@synod/storage-wal/portable')>(
+    '@synod/storage-wal',
+    'portable.ts',
+    changes,
+  );
   return loaded.openWal;
 }
 
@@ -97,11 +98,11 @@ export async function loadChangedWal(changes: readonly SourceChange[]): Promise<
  * @param changes - The changes, in this package or in packages that it imports.
  * @throws Error when a text does not occur exactly once in its file.
  */
-export async function loadChanged(
+export async function loadChanged<Module>(
   packageName: string,
   entry: string,
   changes: readonly SourceChange[],
-): Promise<unknown> {
+): Promise<Module> {
   const packageFile = createRequire(import.meta.url).resolve(`${packageName}/package.json`);
   const source = path.join(path.dirname(packageFile), 'src', entry);
   const applied = new Set<SourceChange>();
@@ -122,18 +123,6 @@ export async function loadChanged(
   if (missed !== undefined) throw new Error(`${missed.file} is not part of the build of ${packageName}`);
   const code = outputFiles[0]?.text ?? '';
   return import(/* @vite-ignore */ `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`);
-}
-
-function isRaft(loaded: unknown): loaded is { readonly createRaftEngine: MakeRaftEngine } {
-  return typeof loaded === 'object' && loaded !== null && 'createRaftEngine' in loaded;
-}
-
-function isPaxos(loaded: unknown): loaded is { readonly createMultiPaxosEngine: MakePaxosEngine } {
-  return typeof loaded === 'object' && loaded !== null && 'createMultiPaxosEngine' in loaded;
-}
-
-function isWal(loaded: unknown): loaded is { readonly openWal: OpenWal } {
-  return typeof loaded === 'object' && loaded !== null && 'openWal' in loaded;
 }
 
 function changing(changes: readonly SourceChange[], applied: Set<SourceChange>): Plugin {

@@ -1,9 +1,8 @@
 /**
- * Planted bugs in the runtime, the write-ahead log and the key-value store. Each is one small change of the shipped
+ * Planted bugs in the runtime, the log, the transport and the key-value store. Each is one small change of the shipped
  * source. The simulation of the runtime must find every one of them; otherwise a run without findings would prove
  * nothing.
  */
-import type { KvStateMachine } from '@synod/kv';
 import {
   drawRuntimeScript,
   misconfigurationKinds,
@@ -14,7 +13,7 @@ import {
 import { loadChanged, loadChangedRaft, loadChangedWal, type SourceChange } from '../bugs/planted-bug.js';
 import { cpuSeconds } from '../cpu-seconds.js';
 import type { EngineName } from '../simulation-subject.js';
-import { type RuntimeParts, runRuntimeOn } from './runtime-subject.js';
+import { type RuntimeParts, runRuntimeOn, shippedParts } from './runtime-subject.js';
 
 /** A planted bug. */
 export interface RuntimeBug {
@@ -24,8 +23,8 @@ export interface RuntimeBug {
   readonly about: string;
   /** The engine to run with. Default: Raft. */
   readonly engine?: EngineName;
-  /** Whether it shows only when nodes are started with wrong options. */
-  readonly needsWrongStarts?: boolean;
+  /** Kinds of faults to search with. Default: all except starts with wrong options. */
+  readonly faults?: readonly RuntimeFaultKind[];
   /** Builds the components that contain the bug. */
   readonly load: () => Promise<RuntimeParts>;
 }
@@ -150,6 +149,43 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'if (isWanted()) restore.finish();',
     to: 'restore.finish();',
   }),
+  inRuntime('receipt-lost', 'removes an applied proposal without answering its caller', {
+    file: 'replica/proposals.ts',
+    from: 'call.resolve({ index, term, result });',
+    to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
+  }),
+  {
+    ...inRuntime(
+      'lease-trusted-after-sleep',
+      'trusts a lease right after a quiescent group has become active',
+      {
+        file: 'replica/group-replica.ts',
+        from: 'this.#reads.distrustLease();',
+        to: '{}',
+      },
+    ),
+    faults: ['silence', 'isolate', 'pause'],
+  },
+  {
+    ...inRuntime(
+      'old-promise-forgotten',
+      'takes part before a longer lease of an earlier process has ended',
+      {
+        file: 'replica/group-identity.ts',
+        from: 'recorded.promisedMs <= promisedMs) return 0;',
+        to: 'promisedMs >= 0) return 0;',
+      },
+    ),
+    faults: ['timing', 'isolate'],
+  },
+  {
+    ...inRuntime('lease-settings-not-compared', 'lets nodes work together that measure leases differently', {
+      file: 'replica/group-identity.ts',
+      from: 'engine: kind, lease, ...sizes,',
+      to: 'engine: kind, ...sizes,',
+    }),
+    faults: ['timing', 'isolate'],
+  },
   inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
     file: 'replica/skip-agreement.ts',
     from: "if (question.isDecided || vote !== 'won') return;",
@@ -238,6 +274,46 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
     to: 'await fileSystem.rename(path + preparedSuffix, path);',
   }),
+  inTransport('admission-ignored', 'welcomes a peer that the runtime has refused', {
+    file: 'transport-ws/handshake.ts',
+    from: 'decide(refusal: HelloRefusal | undefined): HandshakeStep {',
+    to: 'decide(refusal: HelloRefusal | undefined): HandshakeStep { refusal = undefined;',
+  }),
+  inTransport('no-reconnect', 'does not reconnect after an established connection was lost', {
+    file: 'transport-ws/websocket-transport.ts',
+    from: 'handler.onPeerDown(link.peer, reason);',
+    to: 'handler.onPeerDown(link.peer, reason); return;',
+  }),
+  inTransport('frame-too-long', 'adds a payload to a frame that has no space for it', {
+    file: 'transport-ws/lane-queue.ts',
+    from: 'open.length + itemBytes <= this.#frameBytesMax;',
+    to: 'open.length <= this.#frameBytesMax;',
+  }),
+  inTransport('groups-mixed', 'delivers all payloads of a frame to the same group', {
+    file: 'transport-ws/batch.ts',
+    from: 'this.group = group;',
+    to: 'this.group ||= group;',
+  }),
+  inTransport(
+    'checksum-ignored',
+    'delivers the payloads of a damaged frame',
+    {
+      file: 'transport-ws/batch.ts',
+      from: 'const opened = openFrame(bytes, 0, { frameBytesMax });',
+      to: 'const opened = { payload: bytes.subarray(frameOverheadBytes), end: bytes.length };',
+    },
+    { file: 'transport-ws/batch.ts', from: 'import { openFrame }', to: 'import { frameOverheadBytes }' },
+  ),
+  inTransport('damage-ends-process', 'lets the error about a damaged frame end the process', {
+    file: 'transport-ws/connection.ts',
+    from: 'if (!(error instanceof DecodeError)) throw error;',
+    to: 'throw error;',
+  }),
+  inTransport('closed-socket-kept', 'waits in close() for sockets that are already closed', {
+    file: 'transport-ws/websocket-transport.ts',
+    from: 'this.#connections.delete(connection);',
+    to: 'if (this.#draining) this.#connections.delete(connection);',
+  }),
   inStore('retry-applied-twice', 'applies a command again when its client repeats it in its session', {
     file: 'kv/kv-state-machine.ts',
     from: 'if (sequence <= session.sequence) {',
@@ -256,17 +332,17 @@ export const runtimeBugs: readonly RuntimeBug[] = [
 ];
 
 function inRuntime(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  const load = async (): Promise<RuntimeParts> => {
-    const loaded = await loadChanged('@synod/replica', 'index.ts', changes);
-    if (!isRuntime(loaded)) throw new Error('the changed runtime has no openReplicaHost');
-    return { openHost: loaded.openReplicaHost };
+  const load = async () => {
+    const changed = await loadChanged<typeof import('@synod/replica')>('@synod/replica', 'index.ts', changes);
+    return { openHost: changed.openReplicaHost };
   };
   return { name, about, load };
 }
 
 /** Marks a bug that shows only when nodes are started with wrong options. */
 function atWrongStarts(bug: RuntimeBug): RuntimeBug {
-  return { ...bug, needsWrongStarts: true };
+  // Few other faults, so that starts with wrong options are frequent.
+  return { ...bug, faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] };
 }
 
 function inRaft(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
@@ -277,32 +353,25 @@ function inLog(name: string, about: string, ...changes: readonly SourceChange[])
   return { name, about, load: async () => ({ openWal: await loadChangedWal(changes) }) };
 }
 
-function inStore(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  const load = async (): Promise<RuntimeParts> => {
-    const loaded = await loadChanged('@synod/kv', 'index.ts', changes);
-    if (!isStore(loaded)) throw new Error('the changed store has no KvStateMachine');
-    return { createMachine: () => new loaded.KvStateMachine() };
+function inTransport(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
+  const load = async () => {
+    const changed = await loadChanged<typeof import('@synod/transport-ws/portable')>(
+      '@synod/transport-ws',
+      'portable.ts',
+      changes,
+    );
+    return { createTransport: changed.createSocketTransport };
   };
   return { name, about, load };
 }
 
-function isRuntime(
-  loaded: unknown,
-): loaded is { readonly openReplicaHost: NonNullable<RuntimeParts['openHost']> } {
-  return typeof loaded === 'object' && loaded !== null && 'openReplicaHost' in loaded;
+function inStore(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
+  const load = async () => {
+    const changed = await loadChanged<typeof import('@synod/kv')>('@synod/kv', 'index.ts', changes);
+    return { createMachine: () => new changed.KvStateMachine() };
+  };
+  return { name, about, load };
 }
-
-function isStore(loaded: unknown): loaded is { readonly KvStateMachine: new () => KvStateMachine } {
-  return typeof loaded === 'object' && loaded !== null && 'KvStateMachine' in loaded;
-}
-
-/** Few other faults, so that starts with wrong options are frequent. */
-const faultsWithWrongStarts: readonly RuntimeFaultKind[] = [
-  ...misconfigurationKinds,
-  'kill',
-  'restart',
-  'isolate',
-];
 
 /**
  * Searches for a planted bug, starting with seed 1.
@@ -311,15 +380,16 @@ const faultsWithWrongStarts: readonly RuntimeFaultKind[] = [
  * @param cpuSecondsMax - Maximum CPU time in seconds.
  */
 export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promise<RuntimeKill> {
-  const faults = bug.needsWrongStarts === true ? faultsWithWrongStarts : runtimeFaultKinds;
+  const { faults = runtimeFaultKinds, engine = 'raft' } = bug;
   const parts = await bug.load();
+  const shipped = shippedParts(parts.createTransport !== undefined);
   const before = process.cpuUsage();
   for (let seed = 1; ; seed++) {
     const script = drawRuntimeScript(seed, { faults });
-    const run = await runRuntimeOn(script, bug.engine ?? 'raft', {}, parts);
+    const run = await runRuntimeOn(script, engine, {}, parts);
     // A run that also fails with the shipped code does not count, because the planted bug is not its cause.
     const isFound =
-      run.finding !== undefined && (await runRuntimeOn(script, bug.engine ?? 'raft')).finding === undefined;
+      run.finding !== undefined && (await runRuntimeOn(script, engine, {}, shipped)).finding === undefined;
     const spent = cpuSeconds(before);
     if (isFound) return { bug, run, seeds: seed, cpuSeconds: spent };
     if (spent >= cpuSecondsMax) return { bug, run: undefined, seeds: seed, cpuSeconds: spent };

@@ -20,7 +20,7 @@ import { runSeeds } from '../seed-pool.js';
 import type { EngineName } from '../simulation-subject.js';
 import { grouped, listed } from '../summary.js';
 import { huntRuntimeBug, runtimeBugs, runtimeKillHead, runtimeKillRow } from './runtime-bugs.js';
-import { runRuntimeOn } from './runtime-subject.js';
+import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 import type { RuntimeOrder, RuntimeResult } from './runtime-worker.js';
 
 interface Flags {
@@ -30,6 +30,7 @@ interface Flags {
   readonly duration?: number;
   readonly faults?: readonly RuntimeFaultKind[];
   readonly misconfigured?: boolean;
+  readonly transport: boolean;
   readonly workers: number;
   readonly script?: string;
   readonly log?: string;
@@ -78,6 +79,7 @@ function readFlags(argv: readonly string[]): Flags {
       parseFaults,
     )
     .option('--misconfigured', `also starts nodes with wrong options: ${misconfigurationKinds.join(', ')}`)
+    .option('--transport', 'also runs the real WebSocket transport, on simulated sockets', false)
     .option(
       '--workers <count>',
       'number of seeds that run concurrently',
@@ -96,12 +98,12 @@ function readFlags(argv: readonly string[]): Flags {
 }
 
 async function runAll(flags: Flags): Promise<number> {
-  const { virtualSeconds, workers, engine } = flags;
+  const { virtualSeconds, workers, engine, transport } = flags;
   const [first] = flags.seeds;
   const last = virtualSeconds === undefined ? flags.seeds[1] : Number.POSITIVE_INFINITY;
   const results: RuntimeResult[] = [];
   let virtualMs = 0;
-  const orderOf = (seed: number): RuntimeOrder => ({ seed, engine, ...scriptOptions(flags) });
+  const orderOf = (seed: number): RuntimeOrder => ({ seed, engine, transport, ...scriptOptions(flags) });
   const worker = new URL('./simulate-runtime-worker.js', import.meta.url);
   const failed = await runSeeds({ first, last, workers, worker, orderOf }, (result: RuntimeResult) => {
     results.push(result);
@@ -135,7 +137,7 @@ async function huntAll(names: true | string): Promise<number> {
 async function replay(script: RuntimeScript, flags: Flags): Promise<number> {
   const lines: string[] = [];
   const log = flags.log === undefined ? undefined : (line: string) => lines.push(line);
-  const report = await runRuntimeOn(script, flags.engine, { log });
+  const report = await runRuntimeOn(script, flags.engine, { log }, shippedParts(flags.transport));
   if (flags.log !== undefined) await fs.writeFile(flags.log, `${lines.join('\n')}\n`);
   console.log(outcomeOf(report));
   console.log(`trace hash ${report.traceHash}`);
@@ -143,7 +145,8 @@ async function replay(script: RuntimeScript, flags: Flags): Promise<number> {
 }
 
 async function explain(script: RuntimeScript, flags: Flags): Promise<void> {
-  const run = (smaller: RuntimeScript) => runRuntimeOn(smaller, flags.engine);
+  const run = (smaller: RuntimeScript) =>
+    runRuntimeOn(smaller, flags.engine, {}, shippedParts(flags.transport));
   const report = await run(script);
   console.log(outcomeOf(report));
   if (report.finding === undefined) return;
@@ -152,8 +155,9 @@ async function explain(script: RuntimeScript, flags: Flags): Promise<void> {
   console.log(outcomeOf(smallest));
   console.log('repeat the reduced script and log all events:');
   const engine = flags.engine === 'raft' ? '' : ` --engine ${flags.engine}`;
+  const transport = flags.transport ? ' --transport' : '';
   console.log(
-    `  npm run sim -- --runtime${engine} --log run.log --script '${JSON.stringify(smallest.script)}'`,
+    `  npm run sim -- --runtime${engine}${transport} --log run.log --script '${JSON.stringify(smallest.script)}'`,
   );
 }
 

@@ -18,9 +18,11 @@ import {
   runRuntime,
 } from '@synod/simulator';
 import type { openWal } from '@synod/storage-wal/portable';
+import { createSocketTransport } from '@synod/transport-ws/portable';
 import { kvWorkload } from '../kv-workload.js';
 import type { MakeRaftEngine } from '../raft-subject.js';
 import type { EngineName } from '../simulation-subject.js';
+import { onSimulatedSockets } from './simulated-sockets.js';
 
 /** Components that planted bugs can replace. */
 export interface RuntimeParts {
@@ -28,6 +30,13 @@ export interface RuntimeParts {
   readonly openWal?: typeof openWal;
   readonly createMachine?: () => KvStateMachine;
   readonly createRaft?: MakeRaftEngine;
+  /** Default: hosts use the simulated network directly, which is faster. */
+  readonly createTransport?: typeof createSocketTransport;
+}
+
+/** Returns the components without planted bugs, with or without the real transport. */
+export function shippedParts(hasTransport = false): RuntimeParts {
+  return hasTransport ? { createTransport: createSocketTransport } : {};
 }
 
 /**
@@ -48,6 +57,7 @@ export function runRuntimeOn(
     storage: drawnWal(parts.openWal),
     createWorkload: () => kvWorkload(parts.createMachine),
     ...(parts.openHost === undefined ? {} : { openHost: parts.openHost }),
+    ...(parts.createTransport === undefined ? {} : { transport: onSimulatedSockets(parts.createTransport) }),
   };
   const raft = raftEngine(parts.createRaft);
   return engine === 'paxos'

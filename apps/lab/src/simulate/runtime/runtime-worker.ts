@@ -2,12 +2,13 @@
 import { parentPort } from 'node:worker_threads';
 import { drawRuntimeScript, type RuntimeReport, type RuntimeScriptOptions } from '@synod/simulator';
 import type { EngineName } from '../simulation-subject.js';
-import { runRuntimeOn } from './runtime-subject.js';
+import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 
 /** A seed to run. */
 export interface RuntimeOrder extends RuntimeScriptOptions {
   readonly seed: number;
   readonly engine: EngineName;
+  readonly transport: boolean;
 }
 
 /** Result of a seed. */
@@ -20,8 +21,8 @@ export interface RuntimeResult extends Omit<RuntimeReport, 'script'> {
 Error.stackTraceLimit = 0;
 
 parentPort?.on('message', (order: RuntimeOrder) => {
-  const { seed, engine, ...options } = order;
-  void runRuntimeOn(drawRuntimeScript(seed, options), engine).then(({ script: _, ...result }) =>
-    parentPort?.postMessage({ seed, ...result } satisfies RuntimeResult),
+  const { seed, engine, transport, ...options } = order;
+  void runRuntimeOn(drawRuntimeScript(seed, options), engine, {}, shippedParts(transport)).then(
+    ({ script: _, ...result }) => parentPort?.postMessage({ seed, ...result } satisfies RuntimeResult),
   );
 });

@@ -5,7 +5,7 @@
 import { drawRuntimeScript, misconfigurationKinds, shrinkRuntime } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { huntRuntimeBug, runtimeBugs, runtimeKillRow } from './runtime-bugs.js';
-import { runRuntimeOn } from './runtime-subject.js';
+import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 
 function bugNamed(name: string) {
   const bug = runtimeBugs.find((candidate) => candidate.name === name);
@@ -39,6 +39,19 @@ describe('the real runtime in virtual time', () => {
       expect(refused['wrong options refused']).toBeGreaterThan(10);
     },
     120_000,
+  );
+
+  it.each(['raft', 'paxos'] as const)(
+    'violates no rule with the real transport and %s, reproducibly',
+    async (engine) => {
+      const run = () =>
+        runRuntimeOn(drawRuntimeScript(1001, { durationMs: 5000 }), engine, {}, shippedParts(true));
+      const report = await run();
+      expect(report.finding).toBeUndefined();
+      expect(report.answered).toBeGreaterThan(0);
+      expect(await run()).toEqual(report);
+    },
+    60_000,
   );
 
   it('gives the same run for the same seed, whatever ran before it', async () => {
