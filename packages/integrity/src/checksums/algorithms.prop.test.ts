@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checksum } from '../prime-sum.js';
+import { createPortableSha256 } from './cryptographic.js';
 import { checksumAlgorithm, checksumNames } from './registry.js';
-import { createPortableSha256 } from './sha256.js';
 
 /** Lengths around the block, stripe and chunk sizes of all algorithms. */
 const data = fc

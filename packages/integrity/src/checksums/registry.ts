@@ -9,11 +9,10 @@ import {
   type ChecksumName,
   partsOfWord,
 } from './algorithm.js';
-import { Blake3 } from './blake3.js';
 import { combineCrc32, crc32 } from './crc32.js';
 import { combineCrc32c, crc32c } from './crc32c.js';
+import { createBlake3, createSha256 } from './cryptographic.js';
 import { type FletcherBits, FletcherSums } from './fletcher.js';
-import { createSha256 } from './sha256.js';
 import { Xxh3State } from './xxh3.js';
 import { hashShort64, hashShort128, shortBytesMax } from './xxh3-short.js';
 
@@ -56,7 +55,7 @@ const algorithms: readonly ChecksumAlgorithm[] = [
     ofBytes: (data: Uint8Array) => bytesOfInteger(xxh3Of128(data), 16),
   },
   { name: 'sha-256' as const, id: 8, digestBytes: 32, begin: createSha256 },
-  { name: 'blake3' as const, id: 9, digestBytes: 32, begin: () => new Blake3() },
+  { name: 'blake3' as const, id: 9, digestBytes: 32, begin: createBlake3 },
 ].map((parts: AlgorithmParts) => algorithmOf(parts));
 
 const byName = new Map<string, ChecksumAlgorithm>(algorithms.map((algorithm) => [algorithm.name, algorithm]));

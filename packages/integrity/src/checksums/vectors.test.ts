@@ -1,8 +1,8 @@
 import { encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import type { ChecksumName } from './algorithm.js';
+import { createPortableSha256 } from './cryptographic.js';
 import { checksumAlgorithm, checksumNames } from './registry.js';
-import { createPortableSha256 } from './sha256.js';
 
 function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -1,8 +1,11 @@
 /**
- * SHA-256 (FIPS 180-4), for data that an attacker may change: no two inputs with the same digest are known. Uses
- * `node:crypto` if available, and otherwise `@noble/hashes`, because the function of browsers is asynchronous.
+ * SHA-256 (FIPS 180-4) and BLAKE3, for data that an attacker may change: no two inputs with the same digest are known.
+ * Uses `node:crypto` where it can, and otherwise `@noble/hashes`, because the function of browsers is asynchronous.
  */
+
+import { blake3 } from '@noble/hashes/blake3.js';
 import { sha256 } from '@noble/hashes/sha2.js';
+import type { Hash } from '@noble/hashes/utils.js';
 import type { RunningHash } from './algorithm.js';
 import { type PlatformHash, platformSha256 } from './platform.js';
 
@@ -23,7 +26,15 @@ export function createSha256(): RunningHash {
 
 /** Starts a SHA-256 in plain JavaScript. */
 export function createPortableSha256(): RunningHash {
-  const hash = sha256.create();
+  return fromLibrary(sha256.create());
+}
+
+/** Starts an unkeyed BLAKE3 with a digest of 32 bytes. */
+export function createBlake3(): RunningHash {
+  return fromLibrary(blake3.create());
+}
+
+function fromLibrary<State extends Hash<State>>(hash: Hash<State>): RunningHash {
   return {
     update: (data) => void hash.update(data),
     // A hash of this library cannot be continued after its digest was read, so a copy is read.
