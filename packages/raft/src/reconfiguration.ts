@@ -4,19 +4,17 @@
  * leader appends the new membership alone. Any number of nodes may change at once, because majorities of consecutive
  * configurations always intersect. A change that does not affect the voters needs only one entry.
  */
+import { type Membership, type MembershipChange, type NodeId, type ProposalId, votersOf } from '@synod/core';
 import {
-  checkMembership,
-  isSynodError,
-  type LogIndex,
-  type Membership,
-  type MembershipChange,
-  type NodeId,
-  type ProposalId,
-  type Refusal,
-  sameMembership,
-  votersOf,
-} from '@synod/core';
-import { encodeMembership, leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+  encodeMembership,
+  leaderHint,
+  type Reason,
+  reasonBehind,
+  reasonConflict,
+  reasonInvalid,
+  reasonNotLeader,
+  reasonTooLarge,
+} from '@synod/core/engine-parts';
 import { entryBytes } from './log.js';
 import { applyLatestMembership, type RaftState, report } from './state.js';
 import { stepDownAndTransfer } from './transfer.js';
@@ -44,61 +42,17 @@ export function changeMembership(state: RaftState, change: MembershipChange, pro
   state.changeProposal = proposal;
 }
 
-type Reason = Pick<Refusal, 'code' | 'reason'>;
-
 function reasonToRefuse(state: RaftState, change: MembershipChange): Reason | undefined {
   if (state.role !== 'leader') return reasonNotLeader(state);
+  // The joint membership is the longest entry of a change.
+  const joint = { ...change.target, outgoingVoters: votersOf(state.membership) };
   return (
-    reasonConflict(state, change.ifMembershipIndex) ??
+    reasonConflict(state.memberships, change.ifMembershipIndex) ??
     reasonInvalid(state.membership, change.target) ??
-    reasonTooLarge(state, change.target) ??
+    reasonTooLarge(joint, state.settings.dataBytesMax) ??
     reasonTooEarly(state) ??
     (change.admitLagging === true ? undefined : reasonLagging(state, change.target))
   );
-}
-
-/** Returns a refusal if the membership changed since the caller read it. */
-function reasonConflict(state: RaftState, expected: LogIndex | undefined): Reason | undefined {
-  const { index } = state.memberships.latest;
-  if (expected === undefined || expected === index) return undefined;
-  return {
-    code: 'CONFLICT',
-    reason: `the current membership is in entry ${index}, not ${expected}: read it and try again`,
-  };
-}
-
-function reasonInvalid(present: Membership, target: Membership): Reason | undefined {
-  const invalid = (reason: string): Reason => ({ code: 'INVALID', reason });
-  try {
-    checkMembership(target);
-  } catch (error) {
-    if (isSynodError(error)) return invalid(error.message);
-    throw error;
-  }
-  if (target.outgoingVoters.length > 0)
-    return invalid('outgoingVoters of the target must be empty: it contains only the new members');
-  for (const { id, ordinal } of target.members) {
-    const known = present.members.find((member) => member.id === id || member.ordinal === ordinal);
-    if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;
-    return invalid(
-      known.id === id
-        ? `${id} has ordinal ${known.ordinal} which cannot change to ${ordinal}`
-        : `ordinal ${ordinal} belongs to ${known.id}: use one for ${id} that no member has had`,
-    );
-  }
-  if (sameMembership(present, target)) return invalid('the target is equal to the current membership');
-  return undefined;
-}
-
-/** Checks the size of the joint membership, which is the longest entry of a change. */
-function reasonTooLarge(state: RaftState, { members }: Membership): Reason | undefined {
-  const { dataBytesMax } = state.settings;
-  const { length } = encodeMembership({ members, outgoingVoters: votersOf(state.membership) });
-  if (length <= dataBytesMax) return undefined;
-  return {
-    code: 'TOO_LARGE',
-    reason: `the entry of ${members.length} members has ${length} bytes: storage and transport accept at most ${dataBytesMax}`,
-  };
 }
 
 /**
@@ -128,18 +82,9 @@ function reasonLagging(state: RaftState, target: Membership): Reason | undefined
   for (const id of votersOf(target)) {
     if (state.quorum.isVoter(id)) continue;
     const progress = state.progress.get(id);
-    if (progress === undefined) {
-      return {
-        code: 'NOT_READY',
-        reason: `${id} has none of the log yet: add it as a learner first, or set admitLagging`,
-      };
-    }
-    const lag = state.log.lastIndex - progress.matchIndex;
-    if (lag <= promotionLagEntriesMax) continue;
-    return {
-      code: 'NOT_READY',
-      reason: `learner ${id} is ${lag} entries behind: at most ${promotionLagEntriesMax} are allowed to become a voter`,
-    };
+    const lag = progress === undefined ? undefined : state.log.lastIndex - progress.matchIndex;
+    const reason = reasonBehind(id, lag, promotionLagEntriesMax);
+    if (reason !== undefined) return reason;
   }
   return undefined;
 }

@@ -12,6 +12,13 @@ export {
   leaseTicksLeft,
 } from './lease.js';
 export {
+  type Reason,
+  reasonBehind,
+  reasonConflict,
+  reasonInvalid,
+  reasonTooLarge,
+} from './membership-checks.js';
+export {
   decodeMembership,
   type EffectiveMembership,
   encodeMembership,

@@ -4,19 +4,17 @@
  * following slots, and their leader needs promises from a phase-1 quorum of them. There are no joint quorums and no
  * window: a change interrupts the pipeline for one round trip, and exactly one membership decides each slot.
  */
+import { entryBytes, type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
 import {
-  checkMembership,
-  entryBytes,
-  isSynodError,
-  type LogIndex,
-  type Membership,
-  type MembershipChange,
-  type ProposalId,
-  type Refusal,
-  sameMembership,
-  votersOf,
-} from '@synod/core';
-import { encodeMembership, leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+  encodeMembership,
+  leaderHint,
+  type Reason,
+  reasonBehind,
+  reasonConflict,
+  reasonInvalid,
+  reasonNotLeader,
+  reasonTooLarge,
+} from '@synod/core/engine-parts';
 import { newMembersHaveChange } from './decisions.js';
 import { knowsDecisions } from './reads.js';
 import { findRuleProblem } from './roles.js';
@@ -40,64 +38,21 @@ export function changeMembership(state: PaxosState, change: MembershipChange, pr
   state.proposer.queue.push({ kind: 'membership', proposal, data });
 }
 
-type Reason = Pick<Refusal, 'code' | 'reason'>;
-
 function reasonToRefuse(state: PaxosState, change: MembershipChange): Reason | undefined {
   if (state.role !== 'leader') return reasonNotLeader(state);
   return (
-    reasonConflict(state, change.ifMembershipIndex) ??
-    reasonInvalid(state, change.target) ??
-    reasonTooLarge(state, change.target) ??
+    reasonConflict(state.memberships, change.ifMembershipIndex) ??
+    reasonInvalid(state.membership, change.target) ??
+    reasonNoQuorums(state, change.target) ??
+    reasonTooLarge(change.target, state.settings.dataBytesMax) ??
     reasonTooEarly(state) ??
     (change.admitLagging === true ? undefined : reasonLagging(state, change.target))
   );
 }
 
-/** Returns a refusal if the membership changed since the caller read it. */
-function reasonConflict(state: PaxosState, expected: LogIndex | undefined): Reason | undefined {
-  const { index } = state.memberships.latest;
-  if (expected === undefined || expected === index) return undefined;
-  return {
-    code: 'CONFLICT',
-    reason: `the current membership is in entry ${index}, not ${expected}: read it and try again`,
-  };
-}
-
-function reasonInvalid(
-  { membership: present, settings }: PaxosState,
-  target: Membership,
-): Reason | undefined {
-  const invalid = (reason: string): Reason => ({ code: 'INVALID', reason });
-  try {
-    checkMembership(target);
-  } catch (error) {
-    if (isSynodError(error)) return invalid(error.message);
-    throw error;
-  }
-  if (target.outgoingVoters.length > 0)
-    return invalid('outgoingVoters of the target must be empty: it contains only the new members');
-  for (const { id, ordinal } of target.members) {
-    const known = present.members.find((member) => member.id === id || member.ordinal === ordinal);
-    if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;
-    return invalid(
-      known.id === id
-        ? `${id} has ordinal ${known.ordinal} which cannot change to ${ordinal}`
-        : `ordinal ${ordinal} belongs to ${known.id}: use one for ${id} that no member has had`,
-    );
-  }
-  const problem = findRuleProblem(target, settings.quorums);
-  if (problem !== undefined) return invalid(problem);
-  if (sameMembership(present, target)) return invalid('the target is equal to the current membership');
-  return undefined;
-}
-
-function reasonTooLarge({ settings }: PaxosState, { members }: Membership): Reason | undefined {
-  const { length } = encodeMembership({ members, outgoingVoters: [] });
-  if (length <= settings.dataBytesMax) return undefined;
-  return {
-    code: 'TOO_LARGE',
-    reason: `the entry of ${members.length} members has ${length} bytes: storage and transport accept at most ${settings.dataBytesMax}`,
-  };
+function reasonNoQuorums({ settings }: PaxosState, target: Membership): Reason | undefined {
+  const reason = findRuleProblem(target, settings.quorums);
+  return reason === undefined ? undefined : { code: 'INVALID', reason };
 }
 
 function reasonTooEarly(state: PaxosState): Reason | undefined {
@@ -121,19 +76,10 @@ function reasonLagging(state: PaxosState, target: Membership): Reason | undefine
   for (const id of votersOf(target)) {
     if (state.quorums.isVoter(id)) continue;
     const progress = state.progress.get(id);
-    const lag = state.proposer.nextSlot - 1 - (progress?.matchIndex ?? 0);
-    if (progress === undefined) {
-      if (id === state.id) continue;
-      return {
-        code: 'NOT_READY',
-        reason: `${id} has none of the log yet: add it as a learner first, or set admitLagging`,
-      };
-    }
-    if (lag <= promotionLagEntriesMax) continue;
-    return {
-      code: 'NOT_READY',
-      reason: `learner ${id} is ${lag} entries behind: at most ${promotionLagEntriesMax} are allowed to become a voter`,
-    };
+    if (progress === undefined && id === state.id) continue;
+    const lag = progress === undefined ? undefined : state.proposer.nextSlot - 1 - progress.matchIndex;
+    const reason = reasonBehind(id, lag, promotionLagEntriesMax);
+    if (reason !== undefined) return reason;
   }
   return undefined;
 }

@@ -71,7 +71,7 @@ export const memberBugs: readonly PlantedRaftBug[] = [
     to: 'if (state.membership.outgoingVoters.length > 0) {\n    if (state.changeProposal === undefined) return;\n    if (state.log',
   }),
   inRaft('ordinal-reused', 'gives a new member the ordinal of another one', {
-    file: 'raft/reconfiguration.ts',
+    file: 'core/engine-parts/membership-checks.ts',
     from: 'if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;',
     to: 'continue;',
   }),
