@@ -20,3 +20,4 @@ export {
   type MemoryNodeStorageOptions,
   type MemoryStorageStats,
 } from './memory-storage.js';
+export { Timetable } from './timetable.js';

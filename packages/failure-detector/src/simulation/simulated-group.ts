@@ -3,12 +3,12 @@
  * return. All random choices derive from one seed: the same seed gives exactly the same run.
  */
 import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
+import { Timetable } from '@synod/core/memory';
 import { decodeSwimMessage, encodeSwimMessage } from '../swim/codec.js';
 import type { SwimMessage } from '../swim/messages.js';
 import type { SwimEffects, SwimEvent, SwimInput, SwimSend } from '../swim/swim-events.js';
 import { SwimMember } from '../swim/swim-member.js';
 import type { SwimOptions } from '../swim/swim-options.js';
-import { Timetable } from './timetable.js';
 
 /** The network of a simulated group. */
 export interface SimulatedNetwork {
@@ -203,8 +203,8 @@ export class SimulatedGroup {
    */
   run(ms: number): void {
     const endMs = this.#nowMs + ms;
-    while (this.#timetable.nextAtMs <= endMs) {
-      this.#nowMs = this.#timetable.nextAtMs;
+    while (this.#timetable.nextAt <= endMs) {
+      this.#nowMs = this.#timetable.nextAt;
       const planned = this.#timetable.take();
       if (planned?.type === 'wake') this.#wake(planned.running);
       else if (planned?.type === 'releaseMessages') this.#releaseMessages(planned.running);

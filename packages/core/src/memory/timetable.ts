@@ -1,32 +1,32 @@
-/** Event queue of the simulation, as a binary heap, so that it is fast for groups of a thousand members. */
+/** Event queue for simulations. A binary heap, because a run has millions of events. */
 
 /** A scheduled item. */
 interface Planned<Item> {
-  readonly atMs: number;
+  readonly at: number;
   /** Items with the same time are returned in the order in which they were added. */
   readonly order: number;
   readonly item: Item;
 }
 
-/** A priority queue ordered by time. */
+/** A priority queue ordered by time, in any unit. Items with the same time keep their order. */
 export class Timetable<Item> {
   readonly #heap: Planned<Item>[] = [];
   #order = 0;
 
   /** Time of the next item; `Infinity` when there is none. */
-  get nextAtMs(): number {
-    return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
+  get nextAt(): number {
+    return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
   }
 
   /**
    * Schedules an item.
    *
-   * @param atMs - Its time.
+   * @param at - Its time.
    * @param item - The item.
    */
-  put(atMs: number, item: Item): void {
+  put(at: number, item: Item): void {
     const heap = this.#heap;
-    const planned = { atMs, order: this.#order++, item };
+    const planned = { at, order: this.#order++, item };
     let place = heap.length;
     heap.push(planned);
     while (place > 0) {
@@ -66,5 +66,5 @@ export class Timetable<Item> {
 }
 
 function comesBefore<Item>(left: Planned<Item>, right: Planned<Item>): boolean {
-  return left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order);
+  return left.at < right.at || (left.at === right.at && left.order < right.order);
 }
