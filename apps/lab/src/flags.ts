@@ -2,13 +2,31 @@
 import { InvalidArgumentError } from 'commander';
 
 /**
- * Parses an integer from 1.
+ * Creates a parser for integers.
  *
- * @param text - The argument from the command line.
- * @throws InvalidArgumentError for anything else.
+ * @param least - Minimum allowed value.
  */
-export function parseCount(text: string): number {
-  const count = Number(text);
-  if (Number.isSafeInteger(count) && count > 0) return count;
-  throw new InvalidArgumentError('It must be an integer from 1.');
+export function countFrom(least: number): (text: string) => number {
+  return (text) => {
+    const count = Number(text);
+    if (Number.isSafeInteger(count) && count >= least) return count;
+    throw new InvalidArgumentError(`It must be an integer from ${least}.`);
+  };
+}
+
+/** Parses an integer from 1. */
+export const parseCount = countFrom(1);
+
+/**
+ * Creates a parser for a comma-separated list.
+ *
+ * @param parts - The allowed items, in the order of the result.
+ */
+export function someOf<Part extends string>(parts: readonly Part[]): (text: string) => readonly Part[] {
+  return (text) => {
+    const wanted = text.split(',');
+    const known = parts.filter((part) => wanted.includes(part));
+    if (known.length !== wanted.length) throw new InvalidArgumentError(`Choose from: ${parts.join(', ')}.`);
+    return known;
+  };
 }

@@ -23,9 +23,9 @@ import {
   WeightedRandom,
 } from '@synod/balancer';
 import { Random } from '@synod/core';
+import { median } from '../measuring.js';
 import { allocatedBytes } from './allocation.js';
 import { balancerPeers } from './balancer-peers.js';
-import { median } from './quantile.js';
 
 /** Results of one load balancer. */
 export interface PickCost {

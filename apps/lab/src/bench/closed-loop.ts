@@ -1,5 +1,5 @@
 /** Closed-loop load: each client sends its next request when the previous one is answered. */
-import { quantile } from './quantile.js';
+import { quantile } from '../measuring.js';
 
 /** Throughput and latency as seen by the clients. */
 export interface LoadResult {

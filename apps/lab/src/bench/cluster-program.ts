@@ -3,10 +3,7 @@
  * persistent HTTP connections. Uses only public interfaces of the program.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import * as http from 'node:http';
-import { createRequire } from 'node:module';
-import * as path from 'node:path';
+import { HttpClient, programFile } from '../synod-program.js';
 
 /** The fields of a node's status that are read here. */
 export interface NodeStatus {
@@ -27,12 +24,6 @@ export interface NodeView {
   readonly reachable: boolean;
   readonly process?: { readonly pid?: number };
   readonly status?: NodeStatus;
-}
-
-/** A response. The status is 0 when there was none. */
-export interface Answer {
-  readonly status: number;
-  readonly body: string;
 }
 
 const startTimeoutMs = 60_000;
@@ -123,44 +114,6 @@ export class RunningCluster {
     if (status !== 200) throw new Error(`GET ${url} returned ${status}: ${body}`);
     return JSON.parse(body);
   }
-}
-
-/** Sends requests over persistent connections. */
-export class HttpClient {
-  readonly #agent: http.Agent;
-
-  /** @param connections - Maximum number of connections to one address. */
-  constructor(connections: number) {
-    this.#agent = new http.Agent({ keepAlive: true, maxSockets: connections, maxFreeSockets: connections });
-  }
-
-  /** Sends a request and reads the whole response. The status is 0 when there was none. */
-  async send(method: string, url: string, body?: Uint8Array, timeoutMs = 10_000): Promise<Answer> {
-    return await new Promise((resolve) => {
-      const headers = body === undefined ? {} : { 'content-length': body.length };
-      const outgoing = http.request(url, { agent: this.#agent, method, headers, timeout: timeoutMs });
-      outgoing.on('error', (error) => resolve({ status: 0, body: error.message }));
-      outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)));
-      outgoing.on('response', (incoming) => {
-        let text = '';
-        incoming.setEncoding('utf8').on('data', (part: string) => (text += part));
-        incoming.on('error', (error) => resolve({ status: 0, body: error.message }));
-        incoming.on('end', () => resolve({ status: incoming.statusCode ?? 0, body: text }));
-      });
-      outgoing.end(body);
-    });
-  }
-
-  /** Closes all connections. */
-  close(): void {
-    this.#agent.destroy();
-  }
-}
-
-function programFile(): string {
-  const manifest = createRequire(import.meta.url).resolve('@synod/cluster/package.json');
-  const { bin }: { readonly bin: { readonly synod: string } } = JSON.parse(readFileSync(manifest, 'utf8'));
-  return path.join(path.dirname(manifest), bin.synod);
 }
 
 async function gatewayOf(up: ChildProcess): Promise<string> {

@@ -5,8 +5,10 @@
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import * as path from 'node:path';
+import { ratio } from '../measuring.js';
+import { HttpClient } from '../synod-program.js';
 import { type LoadResult, runClosedLoop } from './closed-loop.js';
-import { HttpClient, type NodeView, RunningCluster } from './cluster-program.js';
+import { type NodeView, RunningCluster } from './cluster-program.js';
 
 /** Results for one number of clients. */
 export interface ClusterThroughput {
@@ -139,8 +141,4 @@ async function counts(cluster: RunningCluster, node: NodeView): Promise<Counts> 
 
 function keyOf(number: number): string {
   return `bench-${number % keys}`;
-}
-
-function ratio(part: number, whole: number): number {
-  return whole === 0 ? 0 : part / whole;
 }

@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
+import { someOf } from '../flags.js';
 import { alignedTable, type Row } from '../output/table.js';
 import { measurePicks } from './balancer-picks.js';
 import { measureCluster } from './cluster-throughput.js';
@@ -54,7 +55,7 @@ export const command = new Command('bench')
     'Measures Synod on this machine. All results come from the same run, so that they are comparable.',
   )
   .option('--seconds <n>', 'duration of each measurement', parseSeconds, 3)
-  .option('--only <parts>', `comma-separated: ${parts.join(', ')}`, parseParts, parts)
+  .option('--only <parts>', `comma-separated: ${parts.join(', ')}`, someOf(parts), parts)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--json <file>', 'also writes the results to a file')
   .option(
@@ -273,13 +274,6 @@ function parseSeconds(text: string): number {
   if (!(seconds > 0 && seconds <= 600))
     throw new InvalidArgumentError('It must be a number of seconds above 0 and at most 600.');
   return seconds;
-}
-
-function parseParts(text: string): readonly Part[] {
-  const wanted = text.split(',');
-  const known = parts.filter((part) => wanted.includes(part));
-  if (known.length !== wanted.length) throw new InvalidArgumentError(`Choose from: ${parts.join(', ')}.`);
-  return known;
 }
 
 function print(text: string): void {

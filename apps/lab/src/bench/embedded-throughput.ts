@@ -8,9 +8,9 @@ import { Random } from '@synod/core';
 import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
+import { median, quantile, ratio } from '../measuring.js';
 import { type LoadResult, runClosedLoop } from './closed-loop.js';
 import type { MeasuredEngine } from './measured-engines.js';
-import { median, quantile } from './quantile.js';
 
 /** Results of one engine for one number of clients: medians of the rounds. */
 export interface EmbeddedThroughput {
@@ -135,10 +135,6 @@ function summary(
     entriesPerSync: middle(({ entriesPerSync }) => entriesPerSync),
     entriesPerFrame: middle(({ entriesPerFrame }) => entriesPerFrame),
   };
-}
-
-function ratio(part: number, whole: number): number {
-  return whole === 0 ? 0 : part / whole;
 }
 
 function counts({ storage, transport }: Node): { entries: number; syncs: number; frames: number } {

@@ -2,12 +2,13 @@
  * Measures the commits per second of an engine alone: three nodes in one thread, without a disk, with every message
  * encoded and decoded as on the wire. Includes only the protocol and its codec.
  */
+
+import { median } from '../measuring.js';
 import { allocatedBytes } from './allocation.js';
 import { allocators } from './allocation-profile.js';
 import type { FunctionShare } from './function-shares.js';
 import type { DrivenCluster, MeasuredEngine } from './measured-engines.js';
 import { profile } from './processor-profile.js';
-import { median } from './quantile.js';
 
 /** Results of one case. */
 export interface EngineThroughput {

@@ -5,8 +5,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
-import { HttpClient, type NodeView, RunningCluster } from './cluster-program.js';
-import { median } from './quantile.js';
+import { median } from '../measuring.js';
+import { HttpClient } from '../synod-program.js';
+import { type NodeView, RunningCluster } from './cluster-program.js';
 
 /** Results. */
 export interface Failover {

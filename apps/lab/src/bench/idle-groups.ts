@@ -12,6 +12,7 @@ import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { openWalDirectory } from '@synod/storage-wal';
 import { createWebSocketTransport } from '@synod/transport-ws';
+import { processorMs } from '../measuring.js';
 import { CommandCounter } from './command-counter.js';
 
 /** One case. */
@@ -139,11 +140,6 @@ async function measureIdling(durationMs: number, environment: Environment) {
         : ((frames - framesBefore) * 1000) / elapsedMs,
     residentMiB: process.memoryUsage().rss / 2 ** 20,
   };
-}
-
-function processorMs(since: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(since);
-  return (user + system) / 1000;
 }
 
 function openGroups(host: ReplicaHost, groups: number): Node {

@@ -7,7 +7,7 @@ import type { Row } from '../output/table.js';
 import { runClosedLoop } from './closed-loop.js';
 import { leaderOf, startNodes } from './embedded-throughput.js';
 import type { MeasuredEngine } from './measured-engines.js';
-import { median, quantile } from './quantile.js';
+import { median, quantile } from '../measuring.js';
 
 /** Number of rounds for each case. Both clusters take turns, in reversed order every other round. */
 const rounds = 12;

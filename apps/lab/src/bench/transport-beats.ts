@@ -3,7 +3,7 @@
  * slices of 0.2 ms, and while a stream transfers 256 MiB over the same connection. The second case shows the cost of
  * waiting for a processor; the difference between the third and the second is caused by the stream.
  */
-import { quantile } from './quantile.js';
+import { quantile } from '../measuring.js';
 import { startNode } from './wire-synod.js';
 
 /** Results of {@link measureBeats}. */

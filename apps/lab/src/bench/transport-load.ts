@@ -3,7 +3,7 @@
  * byte of a message is its type.
  */
 
-import { quantile } from './quantile.js';
+import { quantile } from '../measuring.js';
 import type { OnMessage, Wire, WireKind } from './wire.js';
 import { grpcWire } from './wire-grpc.js';
 import { socketIoWire } from './wire-socket-io.js';

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { median } from './quantile.js';
+import { median } from '../measuring.js';
 import type { BeatFigures } from './transport-beats.js';
 import type { EchoFigures, FloodFigures } from './transport-load.js';
 

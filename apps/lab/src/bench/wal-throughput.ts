@@ -8,7 +8,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import * as path from 'node:path';
 import type { Entry } from '@synod/core';
 import { openWalDirectory, type WalSettings } from '@synod/storage-wal';
-import { median, quantile } from './quantile.js';
+import { median, quantile } from '../measuring.js';
 
 /** Length of a record, in bytes. */
 const recordBytes = 2048;

@@ -3,6 +3,8 @@
  * other load on the machine affects all of them equally. So the ratios are comparable between machines, the absolute
  * values are not.
  */
+
+import { median, processorMs } from '../measuring.js';
 import { type Candidate, familiesOfCandidates } from './candidates.js';
 
 /** Results of one function. */
@@ -89,14 +91,4 @@ function rateOf(run: Candidate['run'], input: Uint8Array, repeats: number): numb
   const start = processorMs();
   for (let call = 0; call < repeats; call++) run(input);
   return (repeats * input.length) / (processorMs() - start) / 1e6;
-}
-
-function processorMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
-}
-
-function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] ?? 0;
 }

@@ -1,11 +1,9 @@
 /** Runs the nodes of a cluster as processes of the built program, with the addresses that the network provides. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { HttpClient } from './http-client.js';
+import { HttpClient, programFile } from '../synod-program.js';
 import { type Network, nodeIds } from './network.js';
 
 /** The fields of a node's status that are read here. */
@@ -129,10 +127,4 @@ export class NodeProcesses {
 /** Waits for a number of milliseconds. */
 export async function sleep(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-function programFile(): string {
-  const manifest = createRequire(import.meta.url).resolve('@synod/cluster/package.json');
-  const { bin }: { readonly bin: { readonly synod: string } } = JSON.parse(readFileSync(manifest, 'utf8'));
-  return path.join(path.dirname(manifest), bin.synod);
 }

@@ -1,8 +1,8 @@
 /** `npm run lab -- queueing`: creates the tables and charts of the guide on load balancing. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
-import { parseCount } from '../flags.js';
+import { Command } from 'commander';
+import { parseCount, someOf } from '../flags.js';
 import { contestants } from './contestants.js';
 import { figuresOf } from './figures.js';
 import { ballsTable, hashTable } from './known-tables.js';
@@ -24,7 +24,7 @@ export const command = new Command('queueing')
   .description('Simulates the same requests with every load balancing strategy, and prints their latencies.')
   .option('--requests <count>', 'number of measured requests in each trial', parseCount, 200_000)
   .option('--seed <number>', 'the same seed gives the same results', parseCount, 1)
-  .option('--only <parts>', `comma-separated: ${parts.join(', ')}`, parseParts)
+  .option('--only <parts>', `comma-separated: ${parts.join(', ')}`, someOf(parts))
   .option('--out <folder>', 'also writes tables to its subfolder generated/ and charts to public/')
   .addHelpText('after', '\nExample:\n  $ npm run lab -- queueing --only antagonists --requests 50000')
   .action(run);
@@ -65,11 +65,4 @@ async function put(out: string, name: string, content: string): Promise<void> {
   const file = path.join(out, name);
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, content);
-}
-
-function parseParts(text: string): readonly string[] {
-  const wanted = text.split(',');
-  const known = parts.filter((part) => wanted.includes(part));
-  if (known.length !== wanted.length) throw new InvalidArgumentError(`Choose from: ${parts.join(', ')}.`);
-  return known;
 }

@@ -2,11 +2,9 @@
 import * as os from 'node:os';
 import { type FaultKind, faultKinds } from '@synod/simulator';
 import { Command, InvalidArgumentError } from 'commander';
-import { countFrom } from './parse-count.js';
+import { parseCount } from '../flags.js';
 import { type EngineName, engineNames } from './simulation-subject.js';
 import type { StorageName } from './wal-subject.js';
-
-const parseCount = countFrom(1);
 
 /** The parsed command line. */
 export interface Flags {

@@ -13,7 +13,7 @@ import {
   shrinkOnStorage,
   Tally,
 } from '@synod/simulator';
-import { cpuSeconds } from './cpu-seconds.js';
+import { cpuSeconds } from '../measuring.js';
 import type { Flags } from './flags.js';
 import { HistoryTally } from './history-tally.js';
 import { showLine, showProgress } from './progress.js';

@@ -1,6 +1,6 @@
 /** Measures how long fault injection runs take to find each planted bug. */
 import { drawScript, type RunReport, runScriptOnStorage, shrinkOnStorage } from '@synod/simulator';
-import { cpuSeconds } from '../cpu-seconds.js';
+import { cpuSeconds } from '../../measuring.js';
 import type { EngineName, SimulationSubject } from '../simulation-subject.js';
 import { subjectOn } from '../wal-subject.js';
 import type { PlantedBug } from './planted-bug.js';

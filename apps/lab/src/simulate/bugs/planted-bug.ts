@@ -36,7 +36,7 @@ export interface PlantedRaftBug extends PlantedBug {
  * @param bank - The bugs to search.
  * @throws Error listing all bugs when there is none with this name.
  */
-export function bugNamed<Bug extends PlantedBug>(name: string, bank: readonly Bug[]): Bug {
+export function bugNamed<Bug extends { readonly name: string }>(name: string, bank: readonly Bug[]): Bug {
   const bug = bank.find((candidate) => candidate.name === name);
   if (bug !== undefined) return bug;
   throw new Error(`unknown bug ${name}; choose from ${bank.map((known) => known.name).join(', ')}`);

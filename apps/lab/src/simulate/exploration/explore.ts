@@ -12,9 +12,9 @@ import {
   explore,
 } from '@synod/simulator';
 import { Command, Option } from 'commander';
+import { countFrom } from '../../flags.js';
+import { cpuSeconds } from '../../measuring.js';
 import { findBug } from '../bugs/bug-bank.js';
-import { cpuSeconds } from '../cpu-seconds.js';
-import { countFrom } from '../parse-count.js';
 import { raftSubject } from '../raft-subject.js';
 import { type ExploredBug, exploredBugs } from './explore-bugs.js';
 import { exploredRaft } from './explore-raft.js';

@@ -1,6 +1,5 @@
 /** Planted bugs for single-decree Paxos, each with a budget that is large enough to find it. */
-import type { SynodNode, SynodOptions } from '@synod/paxos';
-import { loadChanged, type SourceChange } from '../bugs/planted-bug.js';
+import { bugNamed, loadChanged, type SourceChange } from '../bugs/planted-bug.js';
 import type { SynodBudget } from './synod-model.js';
 import type { MakeSynodNode } from './synod-server.js';
 
@@ -152,9 +151,7 @@ export const synodBugs: readonly SynodBug[] = [
  * @throws Error when there is none with this name.
  */
 export function findSynodBug(name: string): SynodBug {
-  const bug = synodBugs.find((known) => known.name === name);
-  if (bug !== undefined) return bug;
-  throw new Error(`unknown bug ${name}; choose from ${synodBugs.map((known) => known.name).join(', ')}`);
+  return bugNamed(name, synodBugs);
 }
 
 /**
@@ -163,13 +160,6 @@ export function findSynodBug(name: string): SynodBug {
  * @param bug - The bug.
  */
 export async function loadSynodBug({ changes }: SynodBug): Promise<MakeSynodNode> {
-  const loaded = await loadChanged('@synod/paxos', 'index.ts', changes);
-  if (!isPaxos(loaded)) throw new Error('the changed package has no SynodNode');
+  const loaded = await loadChanged<typeof import('@synod/paxos')>('@synod/paxos', 'index.ts', changes);
   return (options) => new loaded.SynodNode(options);
-}
-
-function isPaxos(
-  loaded: unknown,
-): loaded is { readonly SynodNode: new (options: SynodOptions) => SynodNode } {
-  return typeof loaded === 'object' && loaded !== null && 'SynodNode' in loaded;
 }

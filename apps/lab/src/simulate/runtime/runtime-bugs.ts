@@ -10,8 +10,8 @@ import {
   type RuntimeReport,
   runtimeFaultKinds,
 } from '@synod/simulator';
+import { cpuSeconds } from '../../measuring.js';
 import { loadChanged, loadChangedRaft, loadChangedWal, type SourceChange } from '../bugs/planted-bug.js';
-import { cpuSeconds } from '../cpu-seconds.js';
 import type { EngineName } from '../simulation-subject.js';
 import { type RuntimeParts, runRuntimeOn, shippedParts } from './runtime-subject.js';
 

@@ -12,9 +12,9 @@ import {
   shrinkRuntime,
 } from '@synod/simulator';
 import { Command, InvalidArgumentError } from 'commander';
-import { cpuSeconds } from '../cpu-seconds.js';
+import { parseCount } from '../../flags.js';
+import { cpuSeconds } from '../../measuring.js';
 import { parseEngine, parseSeeds } from '../flags.js';
-import { countFrom } from '../parse-count.js';
 import { showLine, showProgress } from '../progress.js';
 import { runSeeds } from '../seed-pool.js';
 import type { EngineName } from '../simulation-subject.js';
@@ -37,8 +37,6 @@ interface Flags {
   readonly json?: string;
   readonly bugs?: true | string;
 }
-
-const parseCount = countFrom(1);
 
 /** Number of the slowest recoveries that the summary lists. */
 const slowestMax = 5;
