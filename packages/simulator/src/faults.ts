@@ -1,6 +1,5 @@
 /** Injects the faults of a script into a cluster. */
 import type { EngineEvent, EngineMessage, NodeId, StateMachine } from '@synod/core';
-import { triggerOf } from './fault-trigger.js';
 import { Operator } from './operator.js';
 import type { Fault, PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from './script.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
@@ -325,4 +324,36 @@ function withTarget(fault: PlainFault, it: NodeId): PlainFault {
   if ('side' in fault) return { ...fault, side: fault.side.map((id) => (id === 'it' ? it : id)) };
   if (!('from' in fault)) return fault;
   return { ...fault, from: fault.from === 'it' ? it : fault.from, to: fault.to === 'it' ? it : fault.to };
+}
+
+/**
+ * Returns the trigger that an event matches, if any: a situation in which a failure is likely to reveal a bug. Faults
+ * at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit them every time.
+ *
+ * @param event - An event of an engine.
+ * @param isLeader - Whether the node of this engine is the leader.
+ */
+function triggerOf(event: EngineEvent, isLeader: boolean): Trigger | undefined {
+  switch (event.type) {
+    case 'roleChanged':
+      return event.to === 'leader' ? 'leads' : undefined;
+    case 'entriesAppended':
+      return isLeader ? 'proposes' : 'appends';
+    case 'commitAdvanced':
+      return 'commits';
+    case 'campaignStarted':
+      return event.preVote ? 'canvasses' : 'campaigns';
+    case 'voteAnswered':
+      return event.granted && !event.preVote ? 'votes' : undefined;
+    case 'logTruncated':
+      return 'truncates';
+    case 'snapshotInstalled':
+      return 'installs';
+    case 'membershipChanged':
+      return 'changesMembers';
+    case 'logDiscarded':
+      return 'discards';
+    default:
+      return undefined;
+  }
 }

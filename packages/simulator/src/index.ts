@@ -51,7 +51,6 @@ export {
   valueCharactersMax,
 } from './register-workload.js';
 export { type Finding, type RunOptions, type RunReport, runScript } from './run-script.js';
-export { NoAnswerError } from './runtime/no-answer-error.js';
 export { type RuntimeReport, type RuntimeRunOptions, runRuntime } from './runtime/run-runtime.js';
 export {
   drawRuntimeScript,
@@ -74,6 +73,7 @@ export type {
   RuntimeWorkload,
   TransportEnvironment,
 } from './runtime/runtime-subject.js';
+export { NoAnswerError } from './runtime/runtime-subject.js';
 export { type ShrinkRuntimeOptions, shrinkRuntime } from './runtime/shrink-runtime.js';
 export type { LogListener, RuntimeFinding, RuntimeRule } from './runtime/world.js';
 export {
@@ -94,8 +94,8 @@ export {
 export { type ShrinkOptions, type ShrinkReport, shrink } from './shrink.js';
 export { type SimulationOptions, type SimulationReport, simulate } from './simulate.js';
 export type { InputListener } from './simulated-cluster.js';
-export { drawnWal } from './storage/drawn-wal.js';
 export type { OpenStorage, StorageOpening } from './storage/open-storage.js';
+export { drawnWal } from './storage/open-storage.js';
 export {
   type DrainOptions,
   runScriptOnStorage,

@@ -27,8 +27,8 @@ import { SafetyLedger } from './safety-ledger.js';
 import { allNodeIds, type Conditions, nodeIds, type Script, type Target } from './script.js';
 import type { StoredSnapshot } from './simulated-disk.js';
 import { SimulatedNode } from './simulated-node.js';
-import type { AsyncActivity } from './storage/async-activity.js';
 import { RealStore } from './storage/real-store.js';
+import type { AsyncActivity } from './storage/settle-promises.js';
 import type { ClientOperation, Subject } from './subject.js';
 import { engineFailure } from './violation.js';
 

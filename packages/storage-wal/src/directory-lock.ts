@@ -11,7 +11,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { link, open, readFile, realpath, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { StorageLockedError } from './errors.js';
+import { hasCode, StorageLockedError } from './errors.js';
 
 const lockName = 'lock';
 const takeoverName = 'lock.takeover';
@@ -205,8 +205,4 @@ function statOf(pid: number): readonly string[] {
   } catch {
     return [];
   }
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
 }

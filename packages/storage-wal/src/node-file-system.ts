@@ -2,7 +2,7 @@
 import { mkdir, type FileHandle as NodeFile, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { lacksDescriptors } from './errors.js';
+import { hasCode, lacksDescriptors } from './errors.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
 const descriptorWaitMs = 30_000;
@@ -99,10 +99,6 @@ async function createOne(path: string): Promise<void> {
     );
     if (!exists) throw error;
   }
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
 }
 
 /**

@@ -11,7 +11,15 @@ import {
   timerDelayMs,
 } from '@synod/core';
 import type { Callbacks } from './callbacks.js';
-import { platformClock } from './platform-clock.js';
+
+/** Monotonic time in milliseconds, and timers of the platform. */
+export const platformClock: Clock = {
+  now: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, timerDelayMs(delayMs));
+    return () => clearTimeout(timer);
+  },
+};
 
 /**
  * Guards the user's clock. If `now` returns something that is not a finite number, or a time before the latest one, the

@@ -19,10 +19,9 @@ import {
 import { Callbacks } from './callbacks.js';
 import type { TransportEvent } from './events.js';
 import { checkExchangeLimits, defaultExchangeLimits, type ExchangeLimits } from './exchange-limits.js';
-import { guardClock } from './guarded-sources.js';
+import { guardClock, platformClock } from './guarded-sources.js';
 import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake-frames.js';
 import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './handshake-rate.js';
-import { platformClock } from './platform-clock.js';
 import type { TransportTls } from './transport-tls.js';
 
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */

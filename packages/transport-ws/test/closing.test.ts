@@ -1,9 +1,9 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
+import { platformClock } from '../src/guarded-sources.js';
 import { sealHello } from '../src/handshake-frames.js';
 import { createWebSocketTransport, TransportListenError } from '../src/index.js';
-import { platformClock } from '../src/platform-clock.js';
 import { NetworkProxy } from './network-proxy.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Clock } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
+import { platformClock } from '../src/guarded-sources.js';
 import { sealHello, sealWelcome } from '../src/handshake-frames.js';
-import { platformClock } from '../src/platform-clock.js';
 import { NetworkProxy } from './network-proxy.js';
 import { helloOfA, listenAsRawPeer } from './raw-peer.js';
 import {

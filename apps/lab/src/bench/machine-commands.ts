@@ -2,12 +2,12 @@
 import * as path from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { machine, open } from 'synod';
+import { median, quantile } from '../measuring.js';
 import { freePort } from '../networks/proxied-network.js';
 import type { Row } from '../output/table.js';
 import { runClosedLoop } from './closed-loop.js';
 import { leaderOf, startNodes } from './embedded-throughput.js';
 import type { MeasuredEngine } from './measured-engines.js';
-import { median, quantile } from '../measuring.js';
 
 /** Number of rounds for each case. Both clusters take turns, in reversed order every other round. */
 const rounds = 12;

@@ -4,11 +4,10 @@ import * as path from 'node:path';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
 import { contestants } from './contestants.js';
-import { figuresOf } from './figures.js';
 import { ballsTable, hashTable } from './known-tables.js';
 import { chartOf, tableOf } from './report.js';
 import { type Scenario, scenarios } from './scenarios.js';
-import { runTrial } from './trial.js';
+import { figuresOf, runTrial } from './trial.js';
 
 interface Flags {
   readonly requests: number;

@@ -1,9 +1,8 @@
 /** Compares the simulation with results of queueing theory, and the strategies with the order in the literature. */
 import { describe, expect, it } from 'vitest';
 import { contestants } from './contestants.js';
-import { type Figures, figuresOf } from './figures.js';
 import { type Scenario, scenarios } from './scenarios.js';
-import { runTrial } from './trial.js';
+import { type Figures, figuresOf, runTrial } from './trial.js';
 
 function figures(scenario: Scenario | undefined, name: string, requests: number, seed = 1): Figures {
   const contestant = contestants.find((each) => each.name === name);

@@ -1,8 +1,8 @@
 /** The results of a scenario, as a table and as a chart. */
 import { colours, columns, dots, logarithmic, picture } from '../output/chart.js';
 import { table, threeDigits } from '../output/table.js';
-import type { Figures } from './figures.js';
 import type { Scenario } from './scenarios.js';
+import type { Figures } from './trial.js';
 
 /**
  * Returns the table of a scenario.

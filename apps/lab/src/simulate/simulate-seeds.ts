@@ -7,6 +7,7 @@ import {
   drawScript,
   type EngineSimulationReport,
   expectedSituations,
+  type FaultKind,
   faultKinds,
   type RunReport,
   runScriptOnStorage,
@@ -17,10 +18,11 @@ import { cpuSeconds } from '../measuring.js';
 import type { Flags } from './flags.js';
 import { HistoryTally } from './history-tally.js';
 import { showLine, showProgress } from './progress.js';
-import { runBatch } from './simulation-batch.js';
-import { impossibleSituations, type SimulationSubject } from './simulation-subject.js';
+import { runSeeds } from './seed-pool.js';
+import { type EngineName, impossibleSituations, type SimulationSubject } from './simulation-subject.js';
 import { summaryLines } from './summary.js';
-import { subjectOn, walSituations } from './wal-subject.js';
+import { type StorageName, subjectOn, walSituations } from './wal-subject.js';
+import type { SeedOrder, SeedResult } from './worker.js';
 
 /** Runs all seeds with the number of threads from the flags. */
 export async function simulateOnAllCores(flags: Flags): Promise<number> {
@@ -119,4 +121,33 @@ function explainFailure(
   console.log(
     `  npm run sim --${bug} --seeds ${failedSeed}..${failedSeed}${ticks} --faults ${faults}${nodes}`,
   );
+}
+
+/** Options of a batch. */
+interface Batch {
+  readonly first: number;
+  /** Last seed; `Infinity` when `onResult` decides when to stop. */
+  readonly last: number;
+  readonly ticks: number | undefined;
+  readonly faults: readonly FaultKind[];
+  readonly nodes: number | undefined;
+  readonly engine: EngineName;
+  readonly storage: StorageName;
+  readonly workers: number;
+}
+
+/**
+ * Runs all seeds, or stops at the first failure.
+ *
+ * @param batch - Options of the batch.
+ * @param onResult - Called with the result of every seed, in any order. Returns whether to continue.
+ * @returns The failed seed with the lowest number among those that were run, or `undefined`.
+ */
+function runBatch(
+  { first, last, workers, ticks, faults, nodes, engine, storage }: Batch,
+  onResult: (result: SeedResult) => boolean,
+): Promise<SeedResult | undefined> {
+  const worker = new URL('./simulate-worker.js', import.meta.url);
+  const orderOf = (seed: number): SeedOrder => ({ seed, ticks, faults, nodes, engine, storage });
+  return runSeeds({ first, last, workers, worker, orderOf }, onResult);
 }

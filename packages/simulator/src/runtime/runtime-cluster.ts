@@ -2,9 +2,9 @@
 import type { EngineMessage, GroupId, NodeId, Random, StateMachine } from '@synod/core';
 import { AppliedCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
-import { NoAnswerError } from './no-answer-error.js';
 import { type OpenReplica, RuntimeNode } from './runtime-node.js';
 import type { RuntimeClient, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
+import { NoAnswerError } from './runtime-subject.js';
 import { SimulatedNetwork } from './simulated-network.js';
 import { ThrowingCommands } from './throwing-commands.js';
 import type { World } from './world.js';

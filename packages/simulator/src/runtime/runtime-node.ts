@@ -15,7 +15,7 @@ import {
 } from '@synod/core';
 import { type HostEvent, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { pick } from '../drawing.js';
-import { drawnWal } from '../storage/drawn-wal.js';
+import { drawnWal } from '../storage/open-storage.js';
 import { AppliedCommands, type ReplicaWatch, WatchedStateMachine } from './applied-commands.js';
 import {
   type ClusterOptions,
@@ -24,8 +24,8 @@ import {
   drawMachinePace,
 } from './cluster-options.js';
 import { type Disk, Machine } from './machine.js';
-import { NoAnswerError } from './no-answer-error.js';
 import type { ClusterTiming, RuntimeEngine, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
+import { NoAnswerError } from './runtime-subject.js';
 import type { SimulatedNetwork } from './simulated-network.js';
 import type { ThrowingCommands } from './throwing-commands.js';
 import { describeError, type World } from './world.js';

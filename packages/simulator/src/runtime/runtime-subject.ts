@@ -12,6 +12,7 @@ import type {
   StateMachine,
   Transport,
 } from '@synod/core';
+import { type Effect, SynodError } from '@synod/core';
 import type { openReplicaHost, Replica } from '@synod/replica';
 import type { OpenStorage } from '../storage/open-storage.js';
 import type { RuntimeRule } from './world.js';
@@ -136,4 +137,15 @@ export interface RuntimeSubject<Message extends EngineMessage, Machine extends S
   readonly transport?: RuntimeTransport;
   /** Opens hosts. Default: `openReplicaHost`. */
   readonly openHost?: typeof openReplicaHost;
+}
+
+/** The node did not answer: it is down, or its process ended before it answered. */
+export class NoAnswerError extends SynodError {
+  /**
+   * @param node - The node that was called.
+   * @param effect - `none` if the node never received the call, otherwise `unknown`.
+   */
+  constructor(node: string, effect: Effect) {
+    super({ code: 'NO_ANSWER', message: `${node} did not answer`, effect, retryable: true });
+  }
 }

@@ -15,9 +15,9 @@ import { exponential } from '../drawing.js';
 import type { NodeStore, SnapshotOutcome, StopReason, StoreOwner, SyncOutcome } from '../node-store.js';
 import { SimulatedDisk, type StoredSnapshot } from '../simulated-disk.js';
 import { check } from '../violation.js';
-import type { AsyncActivity } from './async-activity.js';
 import { isSameSnapshot, matchRecovered } from './match-recovered.js';
 import type { OpenStorage } from './open-storage.js';
+import type { AsyncActivity } from './settle-promises.js';
 import { type Opening, openNodeStorage, readStored, writeSnapshot } from './storage-calls.js';
 
 interface Save {

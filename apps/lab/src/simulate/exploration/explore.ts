@@ -3,11 +3,14 @@
  * invariant.
  */
 import * as fs from 'node:fs/promises';
+import { type EngineStart, type NodeId, Random } from '@synod/core';
 import type { RaftMessage } from '@synod/raft';
+import { decodeHardState, encodeHardState, type RaftLimits } from '@synod/raft';
 import {
   type ClusterBudget,
   clusterModel,
   type EngineUnderTest,
+  type ExploredEngine,
   type ExploreProgress,
   explore,
 } from '@synod/simulator';
@@ -17,7 +20,6 @@ import { cpuSeconds } from '../../measuring.js';
 import { findBug } from '../bugs/bug-bank.js';
 import { raftSubject } from '../raft-subject.js';
 import { type ExploredBug, exploredBugs } from './explore-bugs.js';
-import { exploredRaft } from './explore-raft.js';
 import { describeExplored, type Explored, showProgress } from './explored.js';
 
 const parseCount = countFrom(0);
@@ -152,4 +154,36 @@ function describeBudget(budget: ClusterBudget): string {
     .filter(([, value]) => value !== 0)
     .map(([name, value]) => `${name} ${value}`)
     .join(', ');
+}
+
+/** No election timeouts, one entry per append and one append in flight. More would only multiply the states. */
+const limits: RaftLimits = {
+  electionTicks: 100_000,
+  heartbeatTicks: 1,
+  appendBytesMax: 1,
+  appendsInFlightMax: 1,
+};
+
+/**
+ * Adapts an engine to the explorer.
+ *
+ * @param engine - The engine as used in fault injection runs, with or without a planted bug. The options that the
+ * explorer sets take precedence over the limits that this engine draws.
+ */
+function exploredRaft(engine: EngineUnderTest<RaftMessage>): ExploredEngine<RaftMessage> {
+  return {
+    ...engine,
+    create: (start) => {
+      const limited: EngineStart & RaftLimits = { ...limits, ...start };
+      return engine.create(limited, new Random(0), { clockDriftMax: undefined });
+    },
+    renameHardState,
+  };
+}
+
+/** Renames the only node id in a hard state: the candidate that the node voted for. */
+function renameHardState(bytes: Uint8Array, rename: (id: NodeId) => string): Uint8Array {
+  const state = decodeHardState(bytes);
+  const { votedFor } = state;
+  return encodeHardState({ ...state, votedFor: votedFor === undefined ? undefined : rename(votedFor) });
 }

@@ -4,9 +4,10 @@
  * servers, and a network that reorders messages but does not duplicate them. Optional additions: lost and duplicate
  * messages, crashes, slow saves, and higher ballots.
  */
+
+import { formatBallot, type SynodMessage } from '@synod/paxos';
 import type { Model, Property, StateHash } from '@synod/simulator';
 import { getAnswered, isLinearizable, newClients, putAnswered, type SynodClients } from './synod-clients.js';
-import { describeEnvelope, type Envelope } from './synod-envelope.js';
 import { SynodChecker, type SynodRule, synodRules } from './synod-rules.js';
 import {
   isSpent,
@@ -21,6 +22,42 @@ import {
   serverSetting,
   stepped,
 } from './synod-server.js';
+
+/** A message between servers, or between a client and a server. */
+type Envelope =
+  | { readonly type: 'synod'; readonly to: number; readonly message: SynodMessage }
+  | { readonly type: 'put' | 'get'; readonly to: number; readonly client: number }
+  | { readonly type: 'putDone'; readonly client: number }
+  | { readonly type: 'getDone'; readonly client: number; readonly value: number };
+
+/**
+ * Describes a message.
+ *
+ * @param envelope - The message.
+ */
+function describeEnvelope(envelope: Envelope): string {
+  switch (envelope.type) {
+    case 'synod': {
+      const { from, to, type, ...rest } = envelope.message;
+      const parts = Object.entries(rest).map(([name, part]) => `${name} ${describePart(part)}`);
+      return `${type} from ${from} to ${to} (${parts.join(', ')})`;
+    }
+    case 'put':
+    case 'get':
+      return `${envelope.type} of client ${envelope.client} to n${envelope.to + 1}`;
+    case 'putDone':
+      return `response to the put of client ${envelope.client}`;
+    case 'getDone':
+      return `response to the get of client ${envelope.client}, value ${envelope.value},`;
+  }
+}
+
+function describePart(part: unknown): string {
+  if (part instanceof Uint8Array) return part.join();
+  if (typeof part === 'number') return formatBallot(part);
+  if (typeof part !== 'object' || part === null) return 'none';
+  return Object.values(part).map(describePart).join(' value ');
+}
 
 /** Limits of an exploration. */
 export interface SynodBudget {

@@ -1,9 +1,8 @@
 /** Cases about admitting and refusing peers. */
 import type { HelloRefusal } from '@synod/core';
 import { assert } from '../contract-check.js';
-import { incarnationOf, type TransportTrial } from './transport-trial.js';
+import { casesOf, incarnationOf, type TransportTrial } from './transport-trial.js';
 import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
-import { casesOf } from './trial-cases.js';
 
 /** Returns the cases about hellos. */
 export function admissionCases(underTest: TransportUnderTest): readonly TransportCase[] {

@@ -1,9 +1,8 @@
 /** Cases about disconnecting, reconnecting and closing. */
 import { isSynodError } from '@synod/core';
 import { assert } from '../contract-check.js';
-import { incarnationOf, RecordingNode } from './transport-trial.js';
+import { casesOf, incarnationOf, RecordingNode } from './transport-trial.js';
 import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
-import { casesOf } from './trial-cases.js';
 
 /** Returns the cases about connections. */
 export function connectionCases(underTest: TransportUnderTest): readonly TransportCase[] {

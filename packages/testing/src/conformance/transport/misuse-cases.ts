@@ -2,8 +2,8 @@
 import { isSynodError } from '@synod/core';
 import { assert } from '../contract-check.js';
 import type { RecordingNode } from './transport-trial.js';
+import { casesOf } from './transport-trial.js';
 import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
-import { casesOf } from './trial-cases.js';
 
 /** Returns the cases about misuse by the caller. */
 export function misuseCases(underTest: TransportUnderTest): readonly TransportCase[] {

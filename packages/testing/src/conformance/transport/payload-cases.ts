@@ -1,8 +1,7 @@
 /** Cases about payloads: integrity, sender and group, and limits of the send queues. */
 import { assert } from '../contract-check.js';
-import { assertBytes, type TransportTrial } from './transport-trial.js';
+import { assertBytes, casesOf, type TransportTrial } from './transport-trial.js';
 import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
-import { casesOf } from './trial-cases.js';
 
 const groupIdMax = 2 ** 32 - 1;
 const kibibyte = 1024;

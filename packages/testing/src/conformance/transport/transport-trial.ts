@@ -9,7 +9,7 @@ import type {
   TransportHandler,
 } from '@synod/core';
 import { assert } from '../contract-check.js';
-import type { TransportClusterUnderTest, TransportUnderTest } from './transport-under-test.js';
+import type { TransportCase, TransportClusterUnderTest, TransportUnderTest } from './transport-under-test.js';
 
 /** Number of pauses after which an expected event counts as missing. */
 const pausesMax = 5000;
@@ -236,4 +236,22 @@ export function assertBytes(found: Uint8Array, expected: Uint8Array, what: strin
   const equal =
     found.length === expected.length && found.every((byte, position) => byte === expected[position]);
   assert(equal, what);
+}
+
+/** Test functions by case name. */
+export type Trials = Readonly<Record<string, (trial: TransportTrial) => Promise<void>>>;
+
+/** Creates cases that always close their nodes, also after a failure. */
+export function casesOf(underTest: TransportUnderTest, trials: Trials): readonly TransportCase[] {
+  return Object.entries(trials).map(([name, attempt]) => ({
+    name,
+    run: async () => {
+      const trial = new TransportTrial(underTest);
+      try {
+        await attempt(trial);
+      } finally {
+        await trial.end();
+      }
+    },
+  }));
 }
