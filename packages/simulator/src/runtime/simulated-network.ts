@@ -186,7 +186,11 @@ class Connection {
     const delayUs = exponential(random, pace.delayUs) + (length / pace.bytesPerMs) * 1000;
     const atUs = Math.max(arrivesUs[lane], world.nowUs + delayUs);
     arrivesUs[lane] = atUs;
-    if (isCut) return;
+    if (isCut) {
+      // A handshake cannot complete without this frame, even if the cut ends before the heartbeat timeout.
+      if (!direction.isUp) world.after(silenceMs * 1000, () => this.break('the handshake timed out'));
+      return;
+    }
     this.#at(to, atUs - world.nowUs, () => {
       if (this.#isOpen) deliver();
     });
