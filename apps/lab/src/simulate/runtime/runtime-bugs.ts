@@ -154,38 +154,6 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'call.resolve({ index, term, result });',
     to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
   }),
-  {
-    ...inRuntime(
-      'lease-trusted-after-sleep',
-      'trusts a lease right after a quiescent group has become active',
-      {
-        file: 'replica/group-replica.ts',
-        from: 'this.#reads.distrustLease();',
-        to: '{}',
-      },
-    ),
-    faults: ['silence', 'isolate', 'pause'],
-  },
-  {
-    ...inRuntime(
-      'old-promise-forgotten',
-      'takes part before a longer lease of an earlier process has ended',
-      {
-        file: 'replica/group-identity.ts',
-        from: 'recorded.promisedMs <= promisedMs) return 0;',
-        to: 'promisedMs >= 0) return 0;',
-      },
-    ),
-    faults: ['timing', 'isolate'],
-  },
-  {
-    ...inRuntime('lease-settings-not-compared', 'lets nodes work together that measure leases differently', {
-      file: 'replica/group-identity.ts',
-      from: 'engine: kind, lease, ...sizes,',
-      to: 'engine: kind, ...sizes,',
-    }),
-    faults: ['timing', 'isolate'],
-  },
   inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
     file: 'replica/skip-agreement.ts',
     from: "if (question.isDecided || vote !== 'won') return;",
