@@ -1,6 +1,8 @@
 /**
  * One node of a simulated cluster: starts, crashes and closes the real host, and delivers the calls of clients to it.
  */
+
+import type { Transport } from '@synod/core';
 import {
   type EngineMessage,
   type GroupId,
@@ -13,7 +15,7 @@ import {
 } from '@synod/core';
 import { type HostEvent, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { pick } from '../drawing.js';
-import { drawnWal } from '../storage/drawn-wal.js';
+import { drawnWal } from '../storage/open-storage.js';
 import { AppliedCommands, type ReplicaWatch, WatchedStateMachine } from './applied-commands.js';
 import {
   type ClusterOptions,
@@ -22,8 +24,8 @@ import {
   drawMachinePace,
 } from './cluster-options.js';
 import { type Disk, Machine } from './machine.js';
-import { NoAnswerError } from './no-answer-error.js';
 import type { ClusterTiming, RuntimeEngine, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
+import { NoAnswerError } from './runtime-subject.js';
 import type { SimulatedNetwork } from './simulated-network.js';
 import type { ThrowingCommands } from './throwing-commands.js';
 import { describeError, type World } from './world.js';
@@ -316,7 +318,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   }
 
   async #open(process: number, { membershipIds, hasOtherEngine }: WrongStart): Promise<void> {
-    const { subject, options, network, world } = this.#parts;
+    const { subject, options, world } = this.#parts;
     const { machine } = this;
     const random = this.#random.fork(`process ${process}`);
     const openStorage = subject.storage ?? drawnWal();
@@ -332,7 +334,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       id: this.id,
       membershipIds: membershipIds ?? options.founders,
       storage,
-      transport: network.transport(machine),
+      transport: this.#createTransport(random),
       clock: machine.clock,
       defer: machine.defer,
       tickMs: options.tickMs,
@@ -347,6 +349,20 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     this.#timing = options.timing;
     for (let group = 0; group < options.groups; group++) this.openGroup(group, hasOtherEngine);
     this.#state = 'up';
+  }
+
+  #createTransport(random: Random): Transport {
+    const { subject, options, world } = this.#parts;
+    const network = this.#parts.network.transport(this.machine);
+    if (subject.transport === undefined) return network;
+    return subject.transport({
+      network,
+      nodes: [...options.founders, ...options.spares],
+      clock: this.machine.clock,
+      defer: this.machine.defer,
+      random: random.fork('transport'),
+      report: (rule, message) => world.fail(rule, `${this.id}: ${message}`),
+    });
   }
 
   #notStarted(error: unknown): void {
