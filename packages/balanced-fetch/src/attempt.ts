@@ -2,9 +2,11 @@
  * One attempt: a `fetch` from one server, which counts as in flight in the balancer until the response has arrived
  * completely.
  */
+
 import type { Pick } from '@synod/balancer';
 import { timerDelayMs } from '@synod/core';
 import { Exchange } from './exchange.js';
+import { followSignal } from './follow-signal.js';
 import { wasNeverSent } from './network-errors.js';
 import { FetchObserver } from './observed-dispatcher.js';
 import type { OutgoingRequest } from './outgoing-request.js';
@@ -68,6 +70,7 @@ export function startAttempt(
   const observer = new FetchObserver(exchange, origin);
   // If this attempt cannot be cancelled internally, `fetch` gets the caller's signal directly.
   const own = isHedging || attemptTimeoutMs !== undefined ? new AbortController() : undefined;
+  const followUntil = own && outgoing.signal && followSignal(outgoing.signal, own);
   const timer =
     attemptTimeoutMs === undefined
       ? undefined
@@ -98,6 +101,7 @@ export function startAttempt(
       };
     } finally {
       clearTimeout(timer);
+      followUntil?.(response?.body ?? undefined);
     }
   };
   return {
@@ -114,11 +118,8 @@ function initOf(
   observer: FetchObserver,
   own: AbortSignal | undefined,
 ): RequestInit {
-  const { signal } = outgoing;
   const dispatcher = observer.dispatcher(Reflect.get(outgoing.init, 'dispatcher'));
-  const init: RequestInit = { ...outgoing.init };
-  if (signal === undefined || own === undefined) Object.assign(init, { signal: signal ?? own ?? null });
-  else init.signal = AbortSignal.any([signal, own]);
+  const init: RequestInit = { ...outgoing.init, signal: own ?? outgoing.signal ?? null };
   return Object.assign(init, dispatcher === undefined ? {} : { dispatcher });
 }
 

@@ -59,11 +59,13 @@ export function readOutgoing(
   init: RequestInit | null | undefined,
 ): OutgoingRequest | Promise<OutgoingRequest> {
   if (isRequest(input)) return readRequest(input, init ?? undefined);
-  const url = new URL(String(input), placeholder);
+  // A path that starts with two slashes would be parsed as a host, and lose its first segment.
+  const url = new URL(String(input).replace(/^\//, `${placeholder}/`), placeholder);
   checkProtocol(url);
   if (typeof init !== 'object' && init !== undefined) new Request(url, init);
   const { signal, ...parts } = partsOf(init ?? {});
   if (parts.body !== undefined) Object.assign(parts, { body: copyBody(parts.body) });
+  if (parts.headers !== undefined) Object.assign(parts, { headers: copyHeaders(parts.headers) });
   // Throws the error with which `fetch` would reject. A valid signal is left out, because each `Request` adds a
   // listener to it.
   const isSignal = signal === undefined || signal instanceof AbortSignal;
@@ -72,7 +74,6 @@ export function readOutgoing(
     ...(isBinary(parts.body) ? { body: '' } : {}),
     ...(isSignal ? {} : { signal }),
   });
-  if (parts.headers !== undefined) parts.headers = copyHeaders(parts.headers);
   return describe(url, checked, parts, signal);
 }
 
@@ -82,9 +83,10 @@ function readRequest(
 ): OutgoingRequest | Promise<OutgoingRequest> {
   const url = new URL(input.url);
   checkProtocol(url);
-  // Merges both arguments as `fetch` does, and marks the body of the input as used. The input's own constructor is used
-  // because undici's `Request` is a different class than the global one.
-  const merged: Request = Reflect.construct(Reflect.get(input, 'constructor'), [input, init]);
+  // Merges both arguments as `fetch` does, and marks the body of the input as used. Undici's `Request` is a different
+  // class than the global one, and a subclass may have other parameters.
+  const base = input instanceof Request ? Request : Reflect.get(input, 'constructor');
+  const merged: Request = Reflect.construct(base, [input, init]);
   const signal = init?.signal === undefined ? input.signal : init.signal;
   const parts = { ...withoutBody(partsOf(init ?? {})), ...withoutBody(partsOf(merged)) };
   const withBody = (body: RequestInit['body']): OutgoingRequest => {
@@ -144,10 +146,16 @@ function withoutBody({ signal, body, duplex, ...parts }: RequestInit): RequestIn
   return parts;
 }
 
-/** Copies headers. It preserves the case of their names, which a `Headers` object would not. */
-function copyHeaders(headers: NonNullable<RequestInit['headers']>): NonNullable<RequestInit['headers']> {
+/**
+ * Copies headers, and reads iterators only once. It preserves the case of their names, which a `Headers` object would
+ * not. Invalid headers stay invalid.
+ */
+function copyHeaders(headers: unknown): unknown {
   if (headers instanceof Headers) return new Headers(headers);
-  // The elements are pairs: `fetch` has validated them.
-  if (Symbol.iterator in headers) return Array.from(headers, ([name = '', value = '']) => [name, value]);
-  return { ...headers };
+  if (isIterable(headers)) return Array.from(headers, (pair) => (isIterable(pair) ? [...pair] : pair));
+  return typeof headers === 'object' && headers !== null ? { ...headers } : headers;
+}
+
+function isIterable(value: unknown): value is Iterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.iterator in value;
 }

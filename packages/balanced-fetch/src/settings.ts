@@ -85,7 +85,12 @@ export function resolveBalancing(
       strategy: strategy ?? new PowerOfChoices({ random: new Random(crypto.randomUUID()) }),
       health: health ?? new EndpointHealth(),
     }),
-    nowMs,
+    nowMs: () => {
+      const now: unknown = nowMs();
+      if (typeof now === 'number') return now;
+      ignoreRejection(now);
+      throw new InvalidArgumentError(`nowMs returned ${describe(now)}: it must return a number`);
+    },
     isFailure: (status) => {
       const failed: unknown = isFailure(status);
       if (typeof failed === 'boolean') return failed;

@@ -1,5 +1,7 @@
 /** Requests that the caller aborts, in the form of `fetch-cases.ts`. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { collectGarbage } from './collect-garbage.js';
 import type { FetchCase } from './fetch-cases.js';
 
 const summaryOf = (error: unknown) =>
@@ -52,6 +54,14 @@ export const abortCases: Readonly<Record<string, FetchCase>> = {
     return [await response, request.signal.aborted];
   },
   'by a timeout signal': async (get, url) => await get(`${url}/silent`, { signal: AbortSignal.timeout(20) }),
+  'by a timeout signal, after a garbage collection': async (get, url) => {
+    const read = get(`${url}/endless`, { signal: AbortSignal.timeout(500) })
+      .then((response) => response.text())
+      .catch(summaryOf);
+    await sleep(100);
+    collectGarbage();
+    return await read;
+  },
   'after the status line, before the body is read': async (get, url) => {
     const stop = new AbortController();
     const response = await get(`${url}/endless`, { signal: stop.signal });

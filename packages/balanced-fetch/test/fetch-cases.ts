@@ -88,6 +88,16 @@ export const requestCases: Readonly<Record<string, FetchCase>> = {
     ];
     return await whole(await get(url, { headers }));
   },
+  'headers as an iterator': async (get, url) =>
+    await whole(await Reflect.apply(get, undefined, [url, { headers: new Map([['X-One', '1']]).entries() }])),
+  'a subclass of Request with other parameters': async (get, url) => {
+    class PathRequest extends Request {
+      constructor(path: string) {
+        super(`${url}${path}`);
+      }
+    }
+    return await whole(await get(new PathRequest('/a')));
+  },
   'headers as a Headers object': async (get, url) =>
     await whole(await get(url, { headers: new Headers({ 'X-One': '1' }) })),
   'a URL object, a fragment and an empty query': async (get, url) => [

@@ -1,0 +1,47 @@
+/**
+ * Passes the abort of a caller's signal to an attempt. `AbortSignal.any` is not used: in Node 20 it lets the garbage
+ * collector take a signal of `AbortSignal.timeout`, which then never aborts, and it leaves an entry for every request
+ * in a long-lived signal.
+ */
+
+/** Attempts that follow one signal. They share a listener, because Node.js warns about signals with many. */
+interface Followers {
+  readonly controllers: Set<AbortController>;
+  readonly listener: () => void;
+}
+
+const followersOf = new WeakMap<AbortSignal, Followers>();
+const bodies = new FinalizationRegistry<() => void>((release) => release());
+
+/**
+ * Aborts a controller when a signal aborts.
+ *
+ * @returns A function to call when the attempt has settled, with the body of its response if there is one. The
+ * controller then follows the signal until that body is garbage-collected.
+ */
+export function followSignal(
+  signal: AbortSignal,
+  controller: AbortController,
+): (body: object | undefined) => void {
+  if (signal.aborted) controller.abort(signal.reason);
+  const { controllers, listener } = followersOf.get(signal) ?? listenTo(signal);
+  controllers.add(controller);
+  const release = () => {
+    controllers.delete(controller);
+    if (controllers.size > 0) return;
+    signal.removeEventListener('abort', listener);
+    followersOf.delete(signal);
+  };
+  return (body) => (typeof body === 'object' ? bodies.register(body, release) : release());
+}
+
+function listenTo(signal: AbortSignal): Followers {
+  const controllers = new Set<AbortController>();
+  const listener = () => {
+    for (const controller of controllers) controller.abort(signal.reason);
+  };
+  signal.addEventListener('abort', listener);
+  const followers = { controllers, listener };
+  followersOf.set(signal, followers);
+  return followers;
+}
