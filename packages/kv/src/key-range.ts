@@ -1,5 +1,5 @@
 /** Key ranges with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
-import { encodeUtf8, InvalidArgumentError } from '@synod/core';
+import { encodeUtf8, InvalidArgumentError, isBytes } from '@synod/core';
 import { type KeyText, successorOf, textOf } from './key-text.js';
 import type { ByteSource } from './key-value.js';
 import type { KeyRange } from './transaction.js';
@@ -70,7 +70,7 @@ export function checkKey(source: ByteSource): ByteSource {
 
 /** Throws if a value is neither bytes nor a string, which is possible for callers without TypeScript. */
 export function checkSource(source: ByteSource): ByteSource {
-  if (typeof source === 'string' || source instanceof Uint8Array) return source;
+  if (typeof source === 'string' || isBytes(source)) return source;
   throw new InvalidArgumentError(
     `${String(source)} is neither bytes nor a string: pass a Uint8Array or a string`,
   );

@@ -3,8 +3,8 @@
  * commands are applied only once (Raft dissertation §6.3); everything else is in {@link KeyValueStore}.
  */
 import {
+  CallbackGuard,
   DecodeError,
-  describeAsyncValue,
   type Fingerprint,
   invariant,
   type LogIndex,
@@ -76,6 +76,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly hasLazySnapshots = true;
   readonly #limits: KvLimits;
   readonly #options: KvOptions;
+  readonly #guard = new CallbackGuard(({ error }) => this.#options.onListenerError?.(error));
   #store: KeyValueStore;
   #sessions: SessionTable;
 
@@ -268,18 +269,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Calls a listener. Its errors must not affect this node. */
   #notify(listener: () => unknown): void {
-    const failed = (error: unknown) => {
-      try {
-        this.#options.onListenerError?.(error);
-      } catch {
-        // The error listener itself failed, so the error cannot be reported.
-      }
-    };
-    try {
-      describeAsyncValue(listener(), failed);
-    } catch (error) {
-      failed(error);
-    }
+    this.#guard.run('listener', listener);
   }
 
   #refused(code: RefusalCode): RefusedResult {

@@ -147,7 +147,15 @@ export class Listener implements TransportListener {
     }
     if (onRequest !== undefined) {
       const named = this.#namedBy(request.socket);
-      void callbacks.guard.run('onRequest', () => onRequest(request, response, named));
+      void callbacks.guard.run('onRequest', async () => {
+        try {
+          await onRequest(request, response, named);
+        } catch (error) {
+          if (!response.headersSent) response.writeHead(500, { Connection: 'close' }).end();
+          else if (!response.writableEnded) response.destroy();
+          throw error;
+        }
+      });
       return;
     }
     this.#reject('NOT_WEBSOCKET', request.socket);

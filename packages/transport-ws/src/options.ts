@@ -157,7 +157,7 @@ export interface WebSocketTransportOptions {
    * which every server accepts; use it only in networks without such proxies. Default `true`.
    */
   readonly maskFrames?: boolean;
-  /** Answers HTTP requests. Default: they get status 426. */
+  /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: they get status 426. */
   readonly onRequest?: HttpHandler;
   /** Called with each event, for logs and metrics. Must not call the transport. */
   readonly onEvent?: (event: TransportEvent) => void;

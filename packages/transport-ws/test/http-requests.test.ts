@@ -15,3 +15,12 @@ it('HTTP requests are answered by the function of the user, except those of page
   const fromPage = await fetch(url, { method: 'POST', headers: { origin: 'https://example.org' } });
   expect(fromPage.status).toBe(403);
 });
+
+it('an HTTP request gets status 500 when the function of the user throws', async () => {
+  const node = await startNode('b', {
+    onRequest: () => {
+      throw new Error('a bug');
+    },
+  });
+  expect((await fetch(urlOf(node).replace('ws:', 'http:'))).status).toBe(500);
+});

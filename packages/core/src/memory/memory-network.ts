@@ -78,7 +78,7 @@ export class MemoryNetwork {
     if (onCallbackFailure !== undefined) parseFunction(onCallbackFailure, 'onCallbackFailure');
     this.#guard = new CallbackGuard((failure) => {
       this.#stats.callbackFailures++;
-      onCallbackFailure?.(failure);
+      return onCallbackFailure?.(failure);
     });
     parseFunction(defer, 'defer');
     this.#defer = (callback) => void this.#guard.run('defer', () => defer(callback));
