@@ -2,12 +2,14 @@
  * Calls a state machine and checks its results, so that a bug in it is found at the first occurrence, before anything
  * that depends on it is stored or discarded. Used by every runtime, in production and in simulation.
  */
+
 import { isBytes } from './arguments.js';
 import { ByteWriter } from './bytes.js';
 import { describeAsyncValue } from './callback-guard.js';
 import { describeThrown } from './describe-value.js';
 import type { Entry } from './entry.js';
 import { InvalidArgumentError, SynodError } from './errors.js';
+import { FingerprintBuilder } from './fingerprint.js';
 import { type LogPosition, logStart } from './ids.js';
 import type { StateMachine, StateMachineRestore } from './state-machine.js';
 
@@ -54,6 +56,9 @@ export class StateMachineError extends SynodError {
 /** Minimum size in bytes of the chunks in which a captured state is kept, except for the last one. */
 const capturedBytes = 64 * 1024;
 
+/** Fingerprint of the first snapshot of each state machine, to detect one that is used again with its old state. */
+const initialStates = new WeakMap<object, string>();
+
 /** Wraps a state machine and checks every call. */
 export class CheckedStateMachine<Result> {
   readonly #machine: StateMachine<Result>;
@@ -63,7 +68,7 @@ export class CheckedStateMachine<Result> {
    * error is ignored here.
    *
    * @param machine - The state machine, newly created and empty.
-   * @throws {@link InvalidArgumentError} when a method is missing.
+   * @throws {@link InvalidArgumentError} when a method is missing, or the state machine has state from an earlier use.
    * @throws {@link StateMachineError} when `snapshot` returns anything other than an iterable of `Uint8Array`.
    */
   constructor(machine: StateMachine<Result>) {
@@ -74,11 +79,20 @@ export class CheckedStateMachine<Result> {
       );
     }
     this.#machine = machine;
+    const fingerprint = new FingerprintBuilder();
     try {
-      for (const _ of piecesOf(machine, logStart));
+      for (const piece of piecesOf(machine, logStart)) fingerprint.bytes(piece);
     } catch (error) {
       if (!(error instanceof StateMachineError) || error.cause === undefined) throw error;
+      return;
     }
+    const state = fingerprint.digest();
+    if ((initialStates.get(machine) ?? state) !== state) {
+      throw new InvalidArgumentError(
+        'the state machine has state from an earlier use, so the log would be applied to it twice: create a new state machine',
+      );
+    }
+    initialStates.set(machine, state);
   }
 
   /**
@@ -257,7 +271,7 @@ function describe(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'string') return 'text';
   if (typeof value !== 'object') return `a ${typeof value}`;
-  if ('then' in value && typeof value.then === 'function') return 'a promise';
+  if (describeAsyncValue(value) === 'a promise') return 'a promise';
   if (Symbol.asyncIterator in value) return 'an async iterable';
   // For example "[object Float64Array]".
   return `a value of type ${Object.prototype.toString.call(value).slice(8, -1)}`;
