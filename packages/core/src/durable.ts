@@ -21,8 +21,8 @@ export interface SaveReceipt {
 }
 
 /**
- * Records which engine wrote a group's log, and the duration of its leases. Written with the first save of a
- * group, and again when `promisedMs` changes, so that a later start can compare it with its configuration.
+ * Records which engine wrote a group's log, and the settings that it depends on. Written with the first save of a
+ * group, and again when it changes, so that a later start can compare it with its configuration.
  */
 export interface GroupIdentity {
   /** Protocol that wrote the log. Never changes. */
@@ -32,6 +32,8 @@ export interface GroupIdentity {
    * node that restarts with other settings waits this long before it takes part.
    */
   readonly promisedMs: number;
+  /** Settings of the state machine that applies the log, as text; absent if it has none. */
+  readonly settings?: string;
 }
 
 /**

@@ -77,7 +77,8 @@ export interface StateMachine<Result> {
   /**
    * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
    * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
-   * group opens.
+   * group opens. A log with commands cannot be opened with other settings, because the commands would get other results
+   * than those that were acknowledged. Keep values that must change in the state, and change them with a command.
    */
   readonly settings?: Readonly<Record<string, number | string>>;
   /**

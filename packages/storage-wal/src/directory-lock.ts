@@ -7,10 +7,12 @@
  * namespace with the same host name (two containers that share a directory). In the first case the lock is refused. In
  * the second case the owner would be considered dead, so a directory must be used by one container only.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { link, open, readFile, realpath, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { threadId } from 'node:worker_threads';
 import { StorageLockedError } from './errors.js';
 
 const lockName = 'lock';
@@ -23,6 +25,8 @@ interface Holder {
   readonly host: string;
   /** Start time of the process, in a unit of the platform; empty where it is not available. */
   readonly started: string;
+  /** `performance.timeOrigin` of the process, which all its threads share. */
+  readonly origin?: number;
 }
 
 /**
@@ -87,10 +91,15 @@ function checkHolderEnded(holder: Holder | 'gone' | 'unknown', directory: string
       `${directory} is locked, but its file ${lockName} does not name the process: if you are certain that no process uses the directory, remove the file`,
     );
   }
-  const { pid, host, started } = holder;
+  const { pid, host, started, origin } = holder;
   if (host !== hostname()) {
     throw new StorageLockedError(
       `${directory} is locked by process ${pid} on host ${host}, but this host is ${hostname()}: if you are certain that the process has ended, remove the file ${lockName} in the directory`,
+    );
+  }
+  if (pid === process.pid && origin === performance.timeOrigin) {
+    throw new StorageLockedError(
+      `${directory} is open in another thread of this process, or in another copy of this package: close that storage first. If its thread has ended, remove the file ${lockName} in the directory`,
     );
   }
   if (pid === process.pid || !isAlive(pid) || isZombie(pid)) return;
@@ -106,8 +115,13 @@ function checkHolderEnded(holder: Holder | 'gone' | 'unknown', directory: string
  * exists.
  */
 async function create(path: string): Promise<boolean> {
-  const holder: Holder = { pid: process.pid, host: hostname(), started: startOf(process.pid) };
-  const temporaryPath = `${path}.${process.pid}`;
+  const holder: Holder = {
+    pid: process.pid,
+    host: hostname(),
+    started: startOf(process.pid),
+    origin: performance.timeOrigin,
+  };
+  const temporaryPath = `${path}.${process.pid}.${threadId}`;
   await rm(temporaryPath, { force: true });
   await writeSynced(temporaryPath, holder);
   try {

@@ -3,14 +3,14 @@
  *
  * ```text
  * write        u8 1 | group | u8 parts | [discard index, discard term] | [truncate from] | [hard state: bytes]
- *                   | [engine: u8 1 raft, 2 paxos | promised ms]
+ *                   | [engine: u8 1 raft, 2 paxos | promised ms | [settings: string]]
  *                   | entries: count, then each (index - previous index) | term | u8 kind | data: bytes
  * log begins   u8 2 | number of the first segment that is still needed
  * segment end  u8 3 | number of the segment that follows
  * ```
  *
- * `parts` is a bit mask: bit 0 for discard, bit 1 for truncate, bit 2 for hard state, bit 3 for the group's identity. A
- * write is recovered completely or not at all, because its batch is one frame.
+ * `parts` is a bit mask: bit 0 for discard, bit 1 for truncate, bit 2 for hard state, bit 3 for the group's identity, bit
+ * 4 for its settings. A write is recovered completely or not at all, because its batch is one frame.
  */
 import {
   type ByteReader,
@@ -24,6 +24,7 @@ import {
   type GroupId,
   type GroupIdentity,
   InvalidArgumentError,
+  parseBytes,
 } from '@synod/core';
 
 /**
@@ -48,7 +49,8 @@ const discardPart = 1;
 const truncatePart = 2;
 const hardStatePart = 4;
 const identityPart = 8;
-const allParts = discardPart | truncatePart | hardStatePart | identityPart;
+const settingsPart = 16;
+const allParts = discardPart | truncatePart | hardStatePart | identityPart | settingsPart;
 
 const engineNumbers: Readonly<Record<EngineKind, number>> = { raft: 1, paxos: 2 };
 
@@ -72,7 +74,8 @@ export function checkWrite(change: LogChange): number {
     checkNumber(discardThrough.term, 'discardThrough.term', 0);
   }
   if (truncateFrom !== undefined) checkNumber(truncateFrom, 'truncateFrom', 1);
-  let bytes = fixedBytesMax + (hardState?.length ?? 0);
+  if (hardState !== undefined) parseBytes(hardState, 'hardState');
+  let bytes = fixedBytesMax + (hardState?.length ?? 0) + 3 * (identity?.settings?.length ?? 0);
   let before = discardThrough?.index ?? 0;
   for (const entry of entries) {
     checkNumber(entry.index, 'entry index', 1);
@@ -82,6 +85,9 @@ export function checkWrite(change: LogChange): number {
         `entry ${entry.index} follows ${before} in one write: entries must be in ascending order and after discardThrough`,
       );
     }
+    if (!(entry.data instanceof Uint8Array)) parseBytes(entry.data, `data of entry ${entry.index}`);
+    if (kindNumber(entry.kind) < 0)
+      throw new InvalidArgumentError(`kind of entry ${entry.index} must be one of ${entryKinds.join(', ')}`);
     before = entry.index;
     bytes += entryFieldBytesMax + entry.data.length;
   }
@@ -104,7 +110,8 @@ export function encodeWrite(writer: ByteWriter, group: GroupId, change: LogChang
     (discardThrough === undefined ? 0 : discardPart) |
       (truncateFrom === undefined ? 0 : truncatePart) |
       (hardState === undefined ? 0 : hardStatePart) |
-      (identity === undefined ? 0 : identityPart),
+      (identity === undefined ? 0 : identityPart) |
+      (identity?.settings === undefined ? 0 : settingsPart),
   );
   if (discardThrough !== undefined) {
     writer.varint(discardThrough.index);
@@ -115,6 +122,7 @@ export function encodeWrite(writer: ByteWriter, group: GroupId, change: LogChang
   if (identity !== undefined) {
     writer.u8(engineNumbers[identity.engine]);
     writer.varint(identity.promisedMs);
+    if (identity.settings !== undefined) writer.string(identity.settings);
   }
   writer.varint(entries.length);
   let before = 0;
@@ -168,11 +176,12 @@ function decodeWrite(reader: ByteReader): LogRecord {
   const group = reader.varint();
   if (group > groupMax) throw new DecodeError(`group ${group} is above ${groupMax}`);
   const parts = reader.u8();
-  if (parts > allParts) throw new DecodeError(`unknown parts ${parts}`);
+  if (parts > allParts || (parts & (identityPart | settingsPart)) === settingsPart)
+    throw new DecodeError(`unknown parts ${parts}`);
   const discardThrough = parts & discardPart ? { index: reader.varint(), term: reader.varint() } : undefined;
   const truncateFrom = parts & truncatePart ? reader.varint() : undefined;
   const hardState = parts & hardStatePart ? reader.bytes() : undefined;
-  const identity = parts & identityPart ? readGroupIdentity(reader) : undefined;
+  const identity = parts & identityPart ? readGroupIdentity(reader, parts) : undefined;
   const count = reader.count(Number.MAX_SAFE_INTEGER, 'entries');
   const entries: Entry[] = [];
   let index = 0;
@@ -193,12 +202,16 @@ function decodeWrite(reader: ByteReader): LogRecord {
   return { type: 'write', group, change };
 }
 
-function readGroupIdentity(reader: ByteReader): GroupIdentity {
+function readGroupIdentity(reader: ByteReader, parts: number): GroupIdentity {
   const number = reader.u8();
   const engine =
     number === engineNumbers.raft ? 'raft' : number === engineNumbers.paxos ? 'paxos' : undefined;
   if (engine === undefined) throw new DecodeError(`unknown engine ${number}`);
-  return { engine, promisedMs: reader.varint() };
+  return {
+    engine,
+    promisedMs: reader.varint(),
+    ...(parts & settingsPart ? { settings: reader.string() } : {}),
+  };
 }
 
 function kindNumber(kind: EntryKind): number {

@@ -1,5 +1,6 @@
 /** Settings, limits and events of a storage. */
 import {
+  describeAsyncValue,
   type FileSystem,
   type GroupId,
   type Incarnation,
@@ -158,7 +159,7 @@ export function walLimits(options: WalOptions): WalLimits {
     ),
     emit: (event) => {
       try {
-        onEvent?.(event);
+        describeAsyncValue(onEvent?.(event));
       } catch {
         // An exception in the listener must not look like a storage failure. The option's documentation says so.
       }

@@ -5,7 +5,7 @@ import type { WalStorage } from '../src/index.js';
 import { entryOf, newDrive, openOn, rejectionOf, writeOf } from './test-storage.js';
 
 const node: NodeIdentity = { id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'orders' };
-const identity = { engine: 'raft', promisedMs: 500 } as const;
+const identity = { engine: 'raft', promisedMs: 500, settings: 'limit=5' } as const;
 
 /** The steps of a host at the first start of a node, in order. */
 async function startFirstTime(storage: WalStorage): Promise<void> {

@@ -19,6 +19,18 @@ afterEach(async () => {
 });
 
 describe('a storage on the real disk', () => {
+  it('continues after entries of wrong types, and with a listener that rejects', async () => {
+    const storage = await openWalDirectory(directory, {
+      onEvent: (): unknown => Promise.reject(new Error('late')),
+    });
+    for (const wrong of [{ data: 'text' }, { kind: 'put' }]) {
+      const saved = storage.group(0).save(writeOf([Object.assign(entryOf(1), wrong)]));
+      await expect(saved).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
+    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.close();
+  });
+
   it('recovers everything after a restart', async () => {
     const storage = await openWalDirectory(directory);
     await storage.group(0).save(writeOf([entryOf(1), entryOf(2)], { hardState: Uint8Array.of(9) }));
@@ -182,6 +194,15 @@ describe('the lock of a directory', () => {
       }
     },
   );
+
+  it('is not taken over by another instance of the module, as in a worker thread', async () => {
+    const storage = await openWalDirectory(directory);
+    vi.resetModules();
+    const { lockDirectory } = await import('../src/directory-lock.js');
+    await expect(lockDirectory(directory)).rejects.toThrow(/another thread of this process/);
+    await storage.close();
+    await (await lockDirectory(directory))();
+  });
 
   it('is taken over if the process id of the holder was reused', async () => {
     await writeFile(

@@ -93,6 +93,7 @@ export function isSameState(left: RecoveredState, right: RecoveredState): boolea
     left.snapshot?.index === right.snapshot?.index &&
     left.snapshot?.term === right.snapshot?.term &&
     left.identity?.engine === right.identity?.engine &&
+    left.identity?.settings === right.identity?.settings &&
     left.identity?.promisedMs === right.identity?.promisedMs
   );
 }

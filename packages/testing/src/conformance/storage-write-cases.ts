@@ -58,7 +58,7 @@ async function holdsEveryPart({ newDisk }: StorageUnderTest): Promise<void> {
       { ...entryAt(2, 2), kind: 'noop' as const, data: new Uint8Array(0) },
       { ...entryAt(3, 2), kind: 'membership' as const, data: membershipBytes() },
     ];
-    const identity = { engine: 'paxos', promisedMs: 500 } as const;
+    const identity = { engine: 'paxos', promisedMs: 500, settings: 'limit=5' } as const;
     await storage
       .group(0)
       .save(writeOf(entries, { hardState: bytesOf(1, 9), identity: { engine: 'paxos', promisedMs: 0 } }));
