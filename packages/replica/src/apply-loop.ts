@@ -2,6 +2,7 @@
  * Applies committed entries to the state machine, in order and exactly once. It regularly yields to the event loop, so
  * that a long backlog does not delay heartbeats.
  */
+
 import {
   ByteReader,
   type CheckedStateMachine,
@@ -16,6 +17,7 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
+import { copyMembership } from './copy-membership.js';
 import type { ReplicaSettings, SnapshotInterval } from './limits.js';
 import type { Proposals } from './proposals.js';
 import type { ReplicaStatus } from './replica.js';
@@ -111,7 +113,8 @@ export class ApplyLoop<Result> {
 
   /** Progress for a replica's status; `applied` is `undefined` while the state is changing. */
   get progress(): Pick<ReplicaStatus, 'appliedIndex' | 'applied'> {
-    return { appliedIndex: this.#index, applied: this.isReadable ? this.state : undefined };
+    const applied = { ...this.state, membership: copyMembership(this.#membership) };
+    return { appliedIndex: this.#index, applied: this.isReadable ? applied : undefined };
   }
 
   /** Whether the state can be read: it is not being restored, and no command is being applied. */

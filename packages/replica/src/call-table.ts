@@ -2,7 +2,7 @@
  * Pending calls by number, each with a deadline and an optional abort signal. Deadlines are counted in ticks and
  * grouped by tick, so a call needs neither a timer nor a closure.
  */
-import { describeValue, InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError, parseObject } from '@synod/core';
 import type { CallOptions } from './replica.js';
 
 /** A pending call. */
@@ -68,9 +68,10 @@ export class CallTable<Call extends PendingCall> {
    * Adds a call. If its options are invalid or its signal is already aborted, rejects it instead.
    *
    * @returns Number of the call, or `undefined` when it was rejected.
+   * @throws InvalidArgumentError when the options are not an object.
    */
   add(call: Call, options: CallOptions): number | undefined {
-    const { signal, timeoutMs = this.#timeoutMs } = options;
+    const { signal, timeoutMs = this.#timeoutMs } = parseObject(options, 'options');
     const problem = optionsProblem(signal, timeoutMs);
     if (problem !== undefined) {
       call.reject(new InvalidArgumentError(problem));

@@ -202,7 +202,7 @@ export class StateDivergedError extends SynodError {
 }
 
 /** Option that can differ between a node's storage and its configuration. */
-export type IdentityOption = 'id' | 'membershipIds' | 'clusterId' | 'engine';
+export type IdentityOption = 'id' | 'membershipIds' | 'clusterId' | 'engine' | 'stateMachine.settings';
 
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
   id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
@@ -210,6 +210,8 @@ const identityRemedies: Readonly<Record<IdentityOption, string>> = {
     'use the recorded ones, and change members with changeMembership. To create another cluster, start with an empty storage',
   clusterId: 'use the recorded one, or the storage of a node of the other cluster',
   engine: 'use the recorded one. A log can only be read by the engine that wrote it',
+  'stateMachine.settings':
+    'use the recorded ones. With others, acknowledged commands in the log could get other results',
 };
 
 /**

@@ -1,6 +1,13 @@
 /** Passes events to listeners. Errors of listeners do not affect the replica. */
 import { inspect } from 'node:util';
-import { type Clock, describeAsyncValue, type EngineEvent, type GroupId, type NodeId } from '@synod/core';
+import {
+  type Clock,
+  describeAsyncValue,
+  type EngineEvent,
+  type GroupId,
+  type NodeId,
+  parseFunction,
+} from '@synod/core';
 import type { HostEventListener, RuntimeEvent } from './events.js';
 
 /** Event stream of one host. */
@@ -21,9 +28,12 @@ export class EventStream {
     return this.#listeners.size > 0;
   }
 
-  subscribe(listener: HostEventListener): () => void {
+  /** Subscribes to all events, or to those of one group. */
+  subscribe(listener: HostEventListener, group?: GroupId): () => void {
+    parseFunction(listener, 'listener');
     // A new function for each subscription, so that the same listener can subscribe twice.
-    const own: HostEventListener = (event) => listener(event);
+    const own: HostEventListener = (event) =>
+      group === undefined || event.group === group ? listener(event) : undefined;
     this.#listeners.add(own);
     return () => {
       this.#listeners.delete(own);

@@ -5,6 +5,7 @@ import type {
   EngineMessage,
   EngineStatus,
   GroupIdentity,
+  RecoveredState,
   StateMachine,
 } from '@synod/core';
 import { describeAsyncValue, describeValue, FingerprintBuilder, InvalidArgumentError } from '@synod/core';
@@ -13,6 +14,9 @@ import type { SharedSettings } from './host-payload.js';
 
 /** Maximum number of settings of a state machine. */
 const machineSettingsMax = 64;
+
+/** Longest text of settings that is recorded unchanged. A longer one is hashed, so that it fits into every save. */
+const settingsLengthMax = 200;
 
 /**
  * Checks that the engine is of the kind that wrote the log.
@@ -26,12 +30,36 @@ export function checkEngine(recorded: GroupIdentity | undefined, engine: EngineK
   throw new IdentityMismatchError('engine', recorded.engine, engine);
 }
 
+/**
+ * Checks that the state machine has the settings with which the stored commands were applied. Settings can be corrected
+ * until the first command is stored.
+ *
+ * @throws IdentityMismatchError when they differ.
+ */
+export function checkSettings(
+  { identity, snapshot, entries }: RecoveredState,
+  { settings = 'none' }: GroupIdentity,
+): void {
+  if (identity?.settings === undefined || identity.settings === settings) return;
+  if (snapshot === undefined && !entries.some(({ kind }) => kind === 'command')) return;
+  throw new IdentityMismatchError('stateMachine.settings', identity.settings, settings);
+}
+
 /** Returns the identity that a group's storage must contain while an engine uses it. */
-export function identityOf(engine: ConsensusEngine<EngineMessage>, tickMs: number): GroupIdentity {
+export function identityOf(
+  engine: ConsensusEngine<EngineMessage>,
+  tickMs: number,
+  machine: StateMachine<unknown>,
+): GroupIdentity {
   const { leaseTerms } = engine.status();
+  const settings = Object.entries(machine.settings ?? {})
+    .map(([name, value]) => `${name}=${settingText(name, value)}`)
+    .sort()
+    .join(', ');
   return {
     engine: engine.kind,
     promisedMs: leaseTerms === undefined ? 0 : leaseTerms.electionTicks * tickMs,
+    ...(settings === '' ? {} : { settings: shortened(settings, settingsLengthMax) }),
   };
 }
 
@@ -55,7 +83,7 @@ export function identityToRecord(
   identity: GroupIdentity,
 ): GroupIdentity | undefined {
   const isRecorded = recorded?.engine === identity.engine && recorded.promisedMs === identity.promisedMs;
-  return isRecorded ? undefined : identity;
+  return isRecorded && recorded.settings === identity.settings ? undefined : identity;
 }
 
 /** Longest digest that is sent to peers unchanged; a longer one is hashed. */
@@ -73,7 +101,7 @@ export function digestOf(machine: StateMachine<unknown>): (() => string | undefi
   return () => {
     try {
       const digest: unknown = machine.digest?.();
-      if (isDigest(digest)) return shortened(String(digest));
+      if (isDigest(digest)) return shortened(String(digest), digestLengthMax);
       // A promise that rejects would end the process.
       describeAsyncValue(digest);
     } catch {}
@@ -99,9 +127,9 @@ function isDigest(value: unknown): value is number | bigint | string {
   return ['number', 'bigint', 'string'].includes(typeof value);
 }
 
-function shortened(digest: string): string {
-  const isShort = digest.length > 0 && digest.length <= digestLengthMax;
-  return isShort ? digest : new FingerprintBuilder().text(digest).digest();
+function shortened(text: string, lengthMax: number): string {
+  const isShort = text.length > 0 && text.length <= lengthMax;
+  return isShort ? text : new FingerprintBuilder().text(text).digest();
 }
 
 /**

@@ -2,6 +2,7 @@
  * The replica of one group. It accepts calls, runs the engine through the driver, and passes each kind of effect to the
  * component that executes it.
  */
+
 import type {
   Effects,
   EngineMessage,
@@ -12,7 +13,9 @@ import type {
   NodeId,
   SnapshotMeta,
 } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import { type ApplyHooks, ApplyLoop } from './apply-loop.js';
+import { copyMembership } from './copy-membership.js';
 import { EngineDriver, type TurnHooks } from './engine-driver.js';
 import {
   ClosedError,
@@ -67,6 +70,9 @@ export interface CurrentMembership {
  */
 const overdueFactorMax = 10;
 
+/** Number of ticks between two attempts of a diverged leader to transfer its leadership. */
+const transferRetryTicks = 20;
+
 /** The replica of one group on one node. */
 export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result>, PausableReplica {
   readonly id: NodeId;
@@ -89,6 +95,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #quiescence: QuiescenceState = 'awake';
   #currentMembership: CurrentMembership;
   #diverged: StateDivergedError | undefined;
+  /** Number of ticks for which this replica has been a diverged leader. */
+  #divergedLeaderTicks = 0;
   #isAdmitted = false;
   #ticksToWait: number;
   #idleTicks = 0;
@@ -128,8 +136,9 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       lastIndex: () => engine.status().lastIndex,
       sendState: parts.sendState,
       found: (difference) => this.#stateDiffers(difference),
+      confirmed: () => (this.#diverged = undefined),
     });
-    const applyHooks: ApplyHooks = {
+    const hooks: ApplyHooks = {
       restore: (meta) => this.#restore(meta),
       beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
       applied: (from, to) => this.#applied(from, to),
@@ -140,8 +149,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       resumed: () => this.#driver.schedule(),
       failed,
     };
-    const { membership } = parts;
-    this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, membership, settings, clock, applyHooks);
+    this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, parts.membership, settings, clock, hooks);
     this.#skips = new SkipAgreement({
       ...parts,
       applied: this.#applyLoop,
@@ -191,7 +199,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     const isDue = failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts, overdueFactorMax);
     // On a full disk, snapshots can fail until commands that free space have made the state smaller. So these commands
     // are accepted; the storage's reserve limits them.
-    if (isDue && !(options.freesSpace === true && this.#parts.room?.isFull === true)) {
+    if (isDue && !(options?.freesSpace === true && this.#parts.room?.isFull === true)) {
       const reason = `the log has reached its maximum size without a snapshot, and snapshots fail: ${failure}`;
       return Promise.reject(new OverloadedError(reason));
     }
@@ -217,6 +225,10 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    if (to !== undefined && typeof to !== 'string')
+      return Promise.reject(
+        new InvalidArgumentError(`to is ${describeValue(to)}: it must be the id of a node`),
+      );
     const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
     return this.#take('a leadership transfer was requested', () =>
       this.#leader.transfer(options, () => this.#driver.step(input)),
@@ -264,9 +276,10 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         skipWaitsFor: this.#skips.waitsFor,
         snapshotFailure: this.#taker.failure,
       }),
-      engine,
+      engine: { ...engine, membership: copyMembership(engine.membership) },
       ...this.#applyLoop.progress,
       diverged: this.#diverged !== undefined,
+      snapshotFailure: this.#taker.failure,
       asleep: this.#quiescence === 'asleep',
       pendingProposals: this.#proposals.pending,
       pendingReads: this.#reads.pending,
@@ -295,9 +308,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   onEvent(listener: HostEventListener): () => void {
-    return this.#parts.events.subscribe((event) => {
-      if (event.group === this.group) listener(event);
-    });
+    return this.#parts.events.subscribe(listener, this.group);
   }
 
   close(): Promise<void> {
@@ -332,6 +343,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (!this.#driver.isRunning) return;
     this.#idleTicks++;
     this.#check.tick();
+    this.#transferIfDiverged();
     this.#sender.tick();
     this.#receiver.tick();
     this.#skips.tick();
@@ -430,7 +442,11 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         if (this.#reads.trustsTime) this.#driver.reportTime();
         this.#reads.submit<Message>((input) => this.#parts.engine.step(input));
       },
-      sendSnapshot: (offer) => this.#sender.send(offer),
+      sendSnapshot: (offer) => {
+        // The stored snapshot may have been taken after the state diverged.
+        if (this.#diverged === undefined) this.#sender.send(offer);
+        else this.#driver.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
+      },
       install: (meta) => this.#applyLoop.install(meta),
       apply: (entries) => this.#applyLoop.commit(entries),
       answer: (reads) => {
@@ -467,14 +483,16 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #applied(from: LogIndex, to: LogIndex): void {
     if (this.#parts.events.isHeard) this.#parts.events.emit(this.group, { type: 'applied', from, to });
     this.#driver.step({ type: 'applied', through: to });
-    this.#check.applied(to);
+    // A restored snapshot can be newer than the one that the engine knows.
+    this.#check.applied(this.#applyLoop.index);
     this.#snapshotIfDue();
   }
 
   /** Restores the state from a snapshot. This also ends a divergence from the other replicas. */
   async #restore(meta: SnapshotMeta): Promise<SnapshotMeta> {
+    this.#check.restoring();
     const restored = await this.#taker.restore(meta, () => this.#driver.isRunning);
-    this.#check.restored();
+    this.#check.restored(restored.index);
     this.#diverged = undefined;
     return restored;
   }
@@ -488,7 +506,13 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (!isOwn || this.#diverged !== undefined) return;
     this.#diverged = new StateDivergedError(this.id, index, this.#parts.engine.kind);
     this.#reads.endAll(this.#diverged);
-    if (this.isLeader) this.#driver.step({ type: 'transferLeadership' });
+  }
+
+  /** A diverged replica can still win elections, and as leader it would refuse all writes of the group. */
+  #transferIfDiverged(): void {
+    if (this.#diverged === undefined || !this.isLeader) this.#divergedLeaderTicks = 0;
+    else if (this.#divergedLeaderTicks++ % transferRetryTicks === 0)
+      this.#driver.step({ type: 'transferLeadership' });
   }
 
   #snapshotIfDue(): void {

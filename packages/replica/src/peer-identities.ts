@@ -239,8 +239,8 @@ export class PeerIdentities {
     if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ${own.join(', ')}: they belong to ` +
-      'two clusters, even if both have the same name. Start the misconfigured node on an empty directory, with the members ' +
-      'of the other one'
+      'two clusters, even if both have the same name. Restart the misconfigured node on its directory with the members of the ' +
+      'other one. If that is refused, replace it with a node that has a new id and an empty directory'
     );
   }
 

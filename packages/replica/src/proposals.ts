@@ -3,6 +3,7 @@
  * until their entry is applied here or the engine refuses them. If a queued proposal is ended early, the error is
  * definite; if a pending one is, the outcome is unknown.
  */
+
 import {
   checkMembership,
   describeValue,
@@ -24,6 +25,7 @@ import {
   SynodError,
 } from '@synod/core';
 import { type CallEnd, CallTable } from './call-table.js';
+import { copyMembership } from './copy-membership.js';
 import {
   AbortedError,
   CommandTooLargeError,
@@ -99,7 +101,7 @@ export class Proposals<Result> {
       const problem = `the command is ${describeValue(command)}`;
       return Promise.reject(new InvalidArgumentError(`${problem}: it must be a Uint8Array`));
     }
-    const refusal = this.#refusal(command.length, options.freesSpace === true);
+    const refusal = this.#refusal(command.length, options?.freesSpace === true);
     if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       // The command is copied, because the caller may reuse its bytes: if they changed before every node has them, the
@@ -112,7 +114,7 @@ export class Proposals<Result> {
   }
 
   changeMembership(target: Membership, options: ChangeOptions): Promise<Applied<undefined>> {
-    const refusal = membershipError(target) ?? indexError(options) ?? this.#refusal(0, false);
+    const refusal = membershipError(target) ?? indexError(options ?? {}) ?? this.#refusal(0, false);
     if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       const proposal = this.#add({ type: 'change', bytes: 0, resolve, reject, submitted: false }, options);
@@ -244,7 +246,7 @@ function unknownEnd(error: SynodError): SynodError {
 
 function changeOf(target: Membership, { admitLagging, ifMembershipIndex }: ChangeOptions): MembershipChange {
   return {
-    target,
+    target: copyMembership(target),
     admitLagging: admitLagging === true,
     ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
   };

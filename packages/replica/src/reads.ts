@@ -14,6 +14,7 @@ import {
   type EngineMessage,
   InvalidArgumentError,
   type LogIndex,
+  parseFunction,
   type ReadContext,
   type ReadMode,
   type ReadReady,
@@ -93,7 +94,7 @@ export class Reads {
   }
 
   read<Value>(query: () => Value, options: ReadOptions): Promise<Value> {
-    const mode = options.mode ?? 'index';
+    const mode = options?.mode ?? 'index';
     if (!modes.includes(mode)) {
       return Promise.reject(
         new InvalidArgumentError(`the read mode is ${mode}: it must be ${modes.join(' or ')}`),
@@ -105,6 +106,7 @@ export class Reads {
       );
     }
     return new Promise((resolve, reject) => {
+      parseFunction(query, 'query');
       const answer = () => {
         try {
           resolve(answerOf(query));
@@ -126,7 +128,7 @@ export class Reads {
     options: BoundedReadOptions,
     state: ReadableState,
   ): Promise<BoundedAnswer<Value>> {
-    const { maxStalenessMs } = options;
+    const maxStalenessMs = options?.maxStalenessMs;
     if (typeof maxStalenessMs !== 'number' || !(maxStalenessMs >= 0)) {
       const reason = `maxStalenessMs is ${maxStalenessMs}: it must be a number of milliseconds from 0`;
       return Promise.reject(new InvalidArgumentError(reason));

@@ -43,6 +43,7 @@ import { EventStream } from './event-stream.js';
 import type { HostEventListener, RuntimeEvent } from './events.js';
 import {
   checkEngine,
+  checkSettings,
   digestOf,
   identityOf,
   identityToRecord,
@@ -246,7 +247,8 @@ class Host implements ReplicaHost, TransportHandler {
     const seed = `${this.#seed}/${group}`;
     const engine = options.createEngine({ id: this.id, group, membership, recovered, seed, limits });
     checkEngine(recovered.identity, engine.kind);
-    const identity = identityOf(engine, this.#tickMs);
+    const identity = identityOf(engine, this.#tickMs, options.stateMachine);
+    checkSettings(recovered, identity);
     const sizes = sharedSizes(limits, settings, longestRecovered);
     const shared = this.#shared(sharedSettings(engine.status(), this.#tickMs, options.stateMachine, sizes));
     checkSettingsFit(shared, externalLimits.payloadBytesMax);

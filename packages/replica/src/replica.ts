@@ -152,6 +152,8 @@ export interface ReplicaStatus {
    * has replaced its state.
    */
   readonly diverged: boolean;
+  /** Why the latest snapshot failed, if it did. */
+  readonly snapshotFailure?: string | undefined;
   /** Whether the group is quiescent here: nothing is pending, and its engine gets no ticks until something happens. */
   readonly asleep: boolean;
   /** Number of proposals without an outcome. */

@@ -47,9 +47,11 @@ export interface StateCheckParts {
   readonly lastIndex: () => LogIndex;
   readonly sendState: (to: NodeId, message: StateMessage) => void;
   readonly found: (difference: StateDifference) => void;
+  /** Called when the state of this replica equals that of a majority of the voters. */
+  readonly confirmed: () => void;
 }
 
-/** The comparison in progress, or the last one. */
+/** The comparison in progress, or a recent one. */
 interface Round {
   readonly index: LogIndex;
   readonly digests: Map<NodeId, string>;
@@ -64,13 +66,16 @@ export class StateCheck {
   readonly #everyTicks: number;
   #ticks = 0;
   #round: Round | undefined;
+  /** Index of the state; infinite during a restore, so that no comparison starts. */
   #applied: LogIndex = 0;
+  /** Window of the last command, or of the restored snapshot. */
+  #window = 0;
   /** Digest of the commands since the start of the window; `undefined` if some of them were not applied here. */
   #log: number | undefined = 0;
 
   constructor(parts: StateCheckParts) {
     this.#parts = parts;
-    this.#everyTicks = Math.ceil(compareEveryMs / parts.tickMs);
+    this.#everyTicks = Math.max(4, Math.ceil(compareEveryMs / parts.tickMs));
   }
 
   /** Must be called before a command is applied, while the state is still that of the previous entry. */
@@ -86,17 +91,27 @@ export class StateCheck {
     if (this.#round?.isTaken === false && through >= this.#round.index) this.#take(this.#round);
   }
 
-  /** Records that a snapshot has replaced the state. */
-  restored(): void {
-    this.#log = undefined;
+  /** Suspends comparisons until the next call of `applied`, because a snapshot is replacing the state. */
+  restoring(): void {
+    this.#applied = Number.POSITIVE_INFINITY;
     this.#round = undefined;
+  }
+
+  /** Records that the snapshot through an index has replaced the state. */
+  restored(index: LogIndex): void {
+    this.#log = undefined;
+    this.#window = Math.floor(index / windowEntries);
   }
 
   /** Advances the time by one tick. */
   tick(): void {
     const round = this.#round;
-    if (round?.isJudged === false && round.isTaken && ++round.ticks >= answerTicksMax)
-      this.#judge(round, true);
+    if (round?.isTaken === true) {
+      // A round ends before the next one starts, because an idle group compares the same index again.
+      const isOver = ++round.ticks >= this.#everyTicks / 2;
+      if (isOver || round.ticks >= answerTicksMax) this.#judge(round, true);
+      if (isOver) this.#round = undefined;
+    }
     if (++this.#ticks < this.#everyTicks) return;
     this.#ticks = 0;
     const { id, leader, lastIndex, members, sendState } = this.#parts;
@@ -132,9 +147,9 @@ export class StateCheck {
    * commands.
    */
   #addToLog(index: LogIndex, command: Uint8Array): void {
-    const isNewWindow = Math.floor(index / windowEntries) !== Math.floor(this.#applied / windowEntries);
-    if (isNewWindow) this.#log = 0;
-    this.#applied = index;
+    const window = Math.floor(index / windowEntries);
+    if (window !== this.#window) this.#log = 0;
+    this.#window = window;
     if (this.#log === undefined) return;
     let digest = Math.imul(this.#log ^ index, 0x01000193) ^ command.length;
     const step = Math.ceil(command.length / samplesMax);
@@ -169,6 +184,8 @@ export class StateCheck {
     if (!isComplete && !isLate) return;
     round.isJudged = true;
     const common = [...counts].find(([, count]) => count * 2 > voters.length)?.[0];
+    // Equal commands in one window do not show that the states are equal.
+    if (own === common && this.#parts.digest !== undefined) this.#parts.confirmed();
     const right = common ?? round.digests.get(leader() ?? id) ?? own;
     const differing = [...round.digests]
       .flatMap(([member, digest]) => (digest === right ? [] : [member]))

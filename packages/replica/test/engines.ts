@@ -17,6 +17,7 @@ export interface EngineUnderTest {
   open(
     host: ReplicaHost,
     limits?: EngineLimits,
+    counter?: Counter,
   ): { readonly replica: Replica<Count>; readonly counter: Counter };
 }
 
@@ -25,8 +26,7 @@ function engineUnderTest<Message extends EngineMessage>(
   codec: MessageCodec<Message>,
 ): EngineUnderTest {
   return {
-    open(host, limits = {}) {
-      const counter = new Counter();
+    open(host, limits = {}, counter = new Counter()) {
       const createEngine = (start: EngineStart) => create({ ...start, ...limits });
       return { counter, replica: host.openGroup({ createEngine, codec, stateMachine: counter }) };
     },

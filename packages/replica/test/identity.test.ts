@@ -2,7 +2,7 @@
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import { openReplicaHost } from '../src/index.js';
-import { add } from './counter.js';
+import { add, Counter } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';
 
@@ -35,6 +35,34 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
     const again = await nodes.start('n1', { membershipIds: ['n3', 'n1', 'n2'] });
     await again.host.admitted;
     await stop([again]);
+  });
+
+  it('cannot be opened with other settings of the state machine once it contains a command', async () => {
+    const nodes = new Nodes(engine);
+    const start = (settings: object) =>
+      nodes.start('n1', { membershipIds: ['n1'], counter: Object.assign(new Counter(), { settings }) });
+    const mistaken = await start({ limit: 1 });
+    await nodes.eventually(() => mistaken.replica.read(() => 0));
+    await stop([mistaken]);
+    const corrected = await start({ limit: 9, unit: 'm' });
+    await nodes.eventually(() => corrected.replica.propose(add(5)));
+    await stop([corrected]);
+    await expect(start({ limit: 1, unit: 'm' })).rejects.toMatchObject({
+      code: 'IDENTITY_MISMATCH',
+      recorded: 'limit=9, unit=m',
+      given: 'limit=1, unit=m',
+    });
+    await stop([await start({ unit: 'm', limit: 9 })]);
+  });
+
+  it('is not applied twice to one state machine', async () => {
+    const nodes = new Nodes(engine);
+    const options = { membershipIds: ['n1'], counter: new Counter() };
+    await stop([await nodes.start('n1', options)]);
+    const node = await nodes.start('n1', options);
+    await nodes.eventually(() => node.replica.propose(add(5)));
+    await stop([node]);
+    await expect(nodes.start('n1', options)).rejects.toThrow(/create a new state machine/);
   });
 
   it('cannot be opened with another node id, cluster id or engine', async () => {

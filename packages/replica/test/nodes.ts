@@ -1,7 +1,9 @@
 /** Nodes with either engine, in memory and with a manual clock, and with new options at each start. */
+
 import { isSynodError, type NodeId } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type HostOptions, openReplicaHost } from '../src/index.js';
+import type { Counter } from './counter.js';
 import { type EngineLimits, type engineNames, engines } from './engines.js';
 import { settled } from './scripted-engine.js';
 
@@ -19,11 +21,14 @@ export class Nodes {
     this.#engine = engine;
   }
 
-  async start(id: NodeId, options: Partial<HostOptions> & { readonly limits?: EngineLimits } = {}) {
+  async start(
+    id: NodeId,
+    options: Partial<HostOptions> & { readonly limits?: EngineLimits; readonly counter?: Counter } = {},
+  ) {
     const position = this.storages.size + 1;
     const storage = this.storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${position}`.repeat(32));
     this.storages.set(id, storage);
-    const { limits = {}, ...rest } = options;
+    const { limits = {}, counter, ...rest } = options;
     const transport = options.transport ?? this.network.transport(id);
     try {
       const host = await openReplicaHost({
@@ -35,7 +40,7 @@ export class Nodes {
         tickMs: 10,
         ...rest,
       });
-      return { id, host, ...engines[this.#engine].open(host, limits) };
+      return { id, host, ...engines[this.#engine].open(host, limits, counter) };
     } catch (error) {
       await transport.close();
       throw error;

@@ -50,3 +50,28 @@ it('openGroup names the first invalid option', async () => {
   await replica.waitForLeader();
   await node.close();
 });
+
+it('a replica rejects arguments of wrong types, and shares no membership with its caller', async () => {
+  const node = await openReplicaHost(host());
+  const replica = node.openGroup({
+    createEngine: createRaftEngine,
+    codec: raftMessageCodec,
+    stateMachine: new Counter(),
+  });
+  await replica.waitForLeader();
+  const command = Uint8Array.of(1);
+  for (const [method, values, message] of [
+    [replica.propose, [command, 500], /options is 500/],
+    [replica.propose, [command, null], /options is null/],
+    [replica.read, [], /query is undefined/],
+    [replica.readBounded, [() => 1], /maxStalenessMs is undefined/],
+    [replica.transferLeadership, [Symbol('n2')], /the id of a node/],
+  ] as const)
+    await expect(Reflect.apply(method, replica, values)).rejects.toMatchObject(invalid(message));
+  expect(() => Reflect.apply(replica.onEvent, replica, [5])).toThrow(/listener is 5/);
+  await replica.propose(command);
+  const memberships = () => [replica.status().engine.membership, replica.status().applied?.membership];
+  for (const membership of memberships()) Reflect.set(membership?.members ?? [], 'length', 0);
+  expect(memberships().map((membership) => membership?.members.length)).toEqual([1, 1]);
+  await node.close();
+});

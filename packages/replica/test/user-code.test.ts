@@ -1,6 +1,6 @@
 /** State machines and queries that violate their contract. */
 import { StorageFullError } from '@synod/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { add, Counter } from './counter.js';
 import { noteCodec, ScriptedEngine, settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
@@ -206,5 +206,17 @@ describe('a query', () => {
     }
     await expect(replica.read(() => JSON.parse('{'))).rejects.toThrow(/JSON/);
     expect(await replica.read(() => counter.total)).toBe(0);
+  });
+});
+
+describe('a listener of a replica that rejects', () => {
+  it('causes one warning and no unhandled rejection', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const { replica } = await openSolo();
+    replica.onEvent((): unknown => Promise.reject(new Error('late')));
+    await replica.propose(add(1));
+    await settled();
+    expect(warn).toHaveBeenCalledOnce();
+    warn.mockRestore();
   });
 });
