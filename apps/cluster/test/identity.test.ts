@@ -1,10 +1,12 @@
 /** Tests that real nodes refuse to start with wrong peers, cluster name, engine or directory, and say what to do. */
+
 import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
 import * as path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { choosePorts } from '../src/local/free-ports.js';
+import { joinCluster } from '../src/node/join-cluster.js';
 import { Program, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -103,6 +105,49 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
       await stop(id);
     }
     for (const id of ids) expect(await refused(start(id, engine))).toMatch(/--join/);
+    const url = await urlOf(start('n1', engine, { peers: ['n1'] }));
+    await put([url], 'again');
+    const listen = ['--listen', `127.0.0.1:${ports[1]}`, '--client-listen', `127.0.0.1:${ports[2]}`];
+    const joining = new Program([
+      'node',
+      '--id',
+      'n2',
+      '--join',
+      url,
+      '--data',
+      path.join(data, 'n2'),
+      ...listen,
+    ]);
+    running.set('n2', joining);
+    expect(await refused(joining)).toMatch(/created with n1, but .* created with n2: set --data to an empty/);
+    expect(await (await fetch(`${url}/v1/members`)).json()).toMatchObject({ members: [{ id: 'n1' }] });
+  });
+});
+
+describe('nodes that join at the same time', () => {
+  it('all become members', async () => {
+    const url = await urlOf(start('n1', 'raft', { peers: ['n1'] }));
+    await put([url], 'before');
+    const flags = {
+      join: url,
+      engine: 'raft',
+      tickMs: '50',
+      electionTicks: '10',
+      heartbeatTicks: '2',
+      snapshotEntries: '9',
+      retainedEntries: '9',
+      recordBytesMax: '4096',
+    };
+    const join = (id: string, at: number) =>
+      joinCluster({
+        ...flags,
+        id,
+        data: path.join(data, id),
+        listen: `127.0.0.1:${ports[at + 1]}`,
+        clientListen: `127.0.0.1:${at + 1}`,
+      });
+    await Promise.all(['n2', 'n3'].map(join));
+    expect(await (await fetch(`${url}/v1/members`)).json()).toHaveProperty('members.length', 3);
   });
 });
 

@@ -3,6 +3,7 @@
  * its owner since the node was first admitted, so swapped volumes, copied directories and mistyped lists are detected
  * before any message is sent.
  */
+
 import {
   type EngineKind,
   InvalidArgumentError,
@@ -12,6 +13,8 @@ import {
   type NodeIdentity,
   SynodError,
 } from '@synod/core';
+import { openWalDirectory } from '@synod/storage-wal';
+import type { MembersDocument } from '../rest/rest-documents.js';
 import type { NodeOptions } from './node-options.js';
 
 /** The data directory belongs to a different node or cluster than the command line says. Nothing was changed in it. */
@@ -49,6 +52,34 @@ export function foundersFor(
     );
   }
   return recorded.founders;
+}
+
+/**
+ * Checks a directory before its node is added to a cluster. On the directory of another cluster, the node would
+ * continue as a member of that one, and could acknowledge writes as its leader.
+ *
+ * @param id - Value of `--id`.
+ * @param data - The directory. It is created if it does not exist.
+ * @param joined - The cluster at the address of `--join`.
+ * @throws WrongDirectoryError when the directory belongs to another node or cluster.
+ */
+export async function checkJoiningDirectory(
+  id: NodeId,
+  data: string,
+  { cluster, founders }: MembersDocument,
+): Promise<void> {
+  const storage = await openWalDirectory(data).catch((error: unknown) => {
+    throw withDataOption(error, data);
+  });
+  const { identity } = storage.incarnations;
+  await storage.close();
+  if (identity === undefined) return;
+  const recorded = `${identity.id} of cluster ${identity.clusterId ?? cluster}, created with ${listOf(identity.founders)}`;
+  const given = `${id} of cluster ${cluster}, created with ${listOf(founders)}`;
+  if (recorded === given) return;
+  throw new WrongDirectoryError(
+    `--join would start ${given}, but ${data} is the directory of ${recorded}: set --data to an empty directory`,
+  );
 }
 
 /**

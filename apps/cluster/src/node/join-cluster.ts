@@ -4,8 +4,8 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { InvalidArgumentError, type NodeId, parseNodeId } from '@synod/core';
-import { createDirectory } from '@synod/storage-wal';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { InvalidArgumentError, isSynodError, type NodeId, parseNodeId } from '@synod/core';
 import { isWildcard, parseHostPort, parseUrl, urlOf } from '../addresses.js';
 import { RestClient } from '../client/rest-client.js';
 import type { NodeUrls } from '../members/node-addresses.js';
@@ -20,6 +20,7 @@ import {
   readPeerSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
+import { checkJoiningDirectory } from './directory-owner.js';
 import { parseEngineKind } from './engine-choice.js';
 import { describeReplacement } from './lost-disk.js';
 import { type EngineFlags, type NodeOptions, readEngineFlags } from './node-options.js';
@@ -75,7 +76,7 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
       flags.advertise,
     ),
   };
-  const { members } = await recordOf(id, own, flags);
+  const { members } = await retryConflicts(() => recordOf(id, own, flags));
   const urls = members.members.map((member): [NodeId, NodeUrls] => [
     member.id,
     {
@@ -101,6 +102,20 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
   };
 }
 
+/** Repeats a join for up to 30 seconds while other changes of members refuse it, as when several nodes start at once. */
+async function retryConflicts(join: () => Promise<JoinRecord>): Promise<JoinRecord> {
+  const deadline = performance.now() + 30_000;
+  for (;;) {
+    try {
+      return await join();
+    } catch (error) {
+      const isConflict = isSynodError(error) && ['CONFLICT', 'NOT_READY'].includes(error.code);
+      if (!isConflict || performance.now() > deadline) throw error;
+      await sleep(100);
+    }
+  }
+}
+
 /** Joins the cluster, unless the node has already joined with the same addresses. */
 async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<JoinRecord> {
   const file = path.join(flags.data, fileName);
@@ -112,9 +127,9 @@ async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<Jo
     const before = await client.members({ type: 'list' });
     if (stored === undefined && before.members.some((member) => member.id === id && member.role === 'voter'))
       throw voterWithoutDisk(flags);
+    await checkJoiningDirectory(id, flags.data, before);
     const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index });
     const record = { members, own };
-    await createDirectory(flags.data);
     await fs.writeFile(`${file}.new`, JSON.stringify(record), { flush: true });
     await fs.rename(`${file}.new`, file);
     return record;
