@@ -28,6 +28,6 @@ Example:
 async function resync(flags: EndpointFlags): Promise<void> {
   const node = await withClient(flags, (client) => client.resync());
   printLine(
-    `${node} has requested a snapshot from the leader; synod status shows when it is available again`,
+    `${node} has requested a snapshot from the leader, which sends it after the next write; synod status shows when it is available again`,
   );
 }

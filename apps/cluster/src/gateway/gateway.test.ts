@@ -18,6 +18,8 @@ class FakeNode {
   leader: string | undefined;
   term = 1;
   state = 'running';
+  /** Replaces fields of the status. */
+  overrides: object = {};
   /** Results of the next requests. The last one is repeated. */
   responses: ('ok' | 'reset' | RestError)[] = ['ok'];
   /** A request is answered after this promise has settled. */
@@ -88,6 +90,7 @@ class FakeNode {
         leader: role === 'leader' ? id : leader,
         ...(members === undefined ? {} : { membership: { members: members.map((each) => ({ id: each })) } }),
       },
+      ...this.overrides,
     };
   }
 }
@@ -149,6 +152,26 @@ const put = (value: string, headers: Record<string, string> = {}): RequestInit =
   headers,
 });
 const session = { 'synod-session': '5', 'synod-sequence': '7' };
+
+describe('the gateway sends no requests to', () => {
+  const engine = { id: 'n3', role: 'leader', term: 99 };
+  it.each([
+    ['another node', { id: 'n9', engine }, /n9 responds at its address/],
+    ['another cluster', { cluster: 'other', engine }, /n3 belongs to cluster other/],
+    ['another cluster of the same name', { founders: ['n3'], engine }, /founded by n3, but/],
+    ['a diverged node', { replica: { diverged: true }, reason: 'it differs' }, /it differs/],
+  ])('%s', async (_, overrides, reason) => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    nodes[2].overrides = overrides;
+    await expect.poll(() => gateway.directory.node('n3')?.reason, pollTimeout).toMatch(reason);
+    for (const init of [put('v'), {}, {}, {}])
+      expect((await send(gateway, '/v1/kv/a', init)).status).toBe(200);
+    expect(nodes[2].requests).toEqual([]);
+    nodes[2].overrides = {};
+    await expect.poll(() => gateway.directory.node('n3')?.healthy, pollTimeout).toBe(true);
+  });
+});
 
 describe('reads through the gateway', () => {
   it('are distributed evenly over the healthy nodes', async () => {

@@ -66,6 +66,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       balancer.mark(id, healthy);
       publish(healthy ? { type: 'nodeHealthy', peer: id } : { type: 'nodeUnhealthy', peer: id, reason });
     },
+    onMismatch: ({ id }, message) => publish({ type: 'nodeMismatch', peer: id, message }),
     // Members without a known address cannot be reached, so they are left out.
     onMembers: (members) => balancer.setMembers(members.filter((id) => directory.node(id) !== undefined)),
     onNode: (node, change) => {

@@ -3,14 +3,17 @@
  * node. A response makes a node healthy. It becomes unhealthy after a poll timeout, a failed request, or a silence that
  * is unusually long for this node (phi-accrual failure detector), until the next response.
  */
+
 import type { NodeId } from '@synod/core';
 import { PhiAccrualDetector } from '@synod/failure-detector';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient } from '../client/node-client.js';
 import { readAddress } from '../members/node-addresses.js';
+import { isServing } from '../rest/operator-notices.js';
 import type { LeaderHint, NodeStatusDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
+import { NodeIdentities } from './node-identities.js';
 
 /** State of one node. */
 export interface KnownNode {
@@ -18,7 +21,7 @@ export interface KnownNode {
   readonly id: NodeId;
   /** HTTP client for the node. */
   readonly client: NodeClient;
-  /** Whether the last poll succeeded. */
+  /** Whether the expected node answered the last poll. */
   reachable: boolean;
   /**
    * Whether reads may be sent to the node: it is reachable and running, and no request has failed since its last
@@ -45,6 +48,8 @@ export interface DirectoryOptions {
   readonly security?: ClientSecurity;
   /** Called when a node becomes healthy or unhealthy. */
   readonly onHealth?: (node: KnownNode) => void;
+  /** Called when an address leads to a node of another cluster. */
+  readonly onMismatch?: (node: KnownNode, reason: string) => void;
   /** Called when the known leader changes or is lost. */
   readonly onLeader?: (leader: NodeId | undefined, term: number) => void;
   /** Called with all members, including learners, whenever a leader has reported them. */
@@ -62,6 +67,7 @@ export class NodeDirectory {
   readonly #nodes: Map<NodeId, KnownNode>;
   /** Addresses from the configuration. They have precedence over those in the log. */
   readonly #configured: ReadonlyMap<NodeId, string>;
+  readonly #identities: NodeIdentities;
   #options: DirectoryOptions;
   readonly #timers = new Map<NodeId, NodeJS.Timeout>();
   readonly #waiting = new Set<() => void>();
@@ -86,6 +92,7 @@ export class NodeDirectory {
       verdictsEveryMs: 2 * detectorMs,
     });
     this.#configured = new Map(addresses.map(({ id, url }) => [id, url]));
+    this.#identities = new NodeIdentities(new Set(this.#configured.keys()));
     this.#nodes = new Map(addresses.map(({ id, url }) => [id, unknownNode(id, url, options)]));
   }
 
@@ -192,6 +199,7 @@ export class NodeDirectory {
       this.#handleStatus(node, readNodeStatus(response.body.toString('utf8')));
     } catch (error) {
       if (this.#closed || this.#nodes.get(node.id) !== node) return;
+      this.#identities.polled(node.id, undefined);
       this.#markUnreachable(node, error instanceof Error ? error.message : String(error));
     }
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
@@ -202,6 +210,10 @@ export class NodeDirectory {
 
   #handleStatus(node: KnownNode, status: NodeStatusDocument | undefined): void {
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
+    this.#identities.polled(node.id, status);
+    // This response may have changed which cluster is served.
+    for (const other of this.#nodes.values())
+      if (other !== node && other.reachable && other.status !== undefined) this.#accepts(other, other.status);
     if (status?.id !== node.id) {
       this.#markUnreachable(
         node,
@@ -211,16 +223,27 @@ export class NodeDirectory {
       );
       return;
     }
+    if (!this.#accepts(node, status)) return;
     node.reachable = true;
     node.status = status;
     node.lastAnswerMs = Date.now();
     this.#detector.heartbeat(node.id, performance.now());
-    const running = status.state === 'running';
+    const running = isServing(status);
     // A stopping node waits until its clients have disconnected. The gateway closes the idle connections, because only
     // the client's side can do so without losing a request.
     if (status.state === 'stopping') node.client.closeUnused();
     this.#setHealth(node, running, running ? undefined : (status.reason ?? `it is ${status.state}`));
     this.#updateLeader();
+  }
+
+  /** Returns whether a status is from the cluster that is served. If not, the node is no longer used. */
+  #accepts(node: KnownNode, status: NodeStatusDocument): boolean {
+    const mismatch = this.#identities.mismatchOf(node.id, status);
+    if (mismatch === undefined) return true;
+    if (this.#identities.isDecided && node.reason !== mismatch) this.#options.onMismatch?.(node, mismatch);
+    node.status = undefined;
+    this.#markUnreachable(node, mismatch);
+    return false;
   }
 
   /** A node that hangs keeps its connections open, so no error occurs and only the failure detector notices it. */

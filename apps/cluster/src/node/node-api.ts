@@ -1,4 +1,5 @@
 /** Routes of a node's REST interface. The JSON documents are described in rest-documents.ts. */
+
 import { parseInteger } from '@synod/core';
 import type { SessionSequence } from '@synod/kv';
 import type { TransportStats } from '@synod/transport-ws';
@@ -10,6 +11,7 @@ import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
 import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
+import { isServing } from '../rest/operator-notices.js';
 import type {
   LogDocument,
   MembersDocument,
@@ -221,8 +223,9 @@ function toOf(request: HttpRequest): { readonly to?: string } {
 }
 
 function health(parts: NodeParts): HttpAnswer {
-  const { id, state, engine, problems, reason } = parts.status(false);
-  const healthy = state === 'running' && engine?.leader !== undefined;
+  const status = parts.status(false);
+  const { id, state, engine, problems, reason } = status;
+  const healthy = isServing(status) && engine?.leader !== undefined;
   const document = { node: id, healthy, state, leader: engine?.leader, reason, problems };
   return json(document, healthy ? 200 : 503, noStore);
 }

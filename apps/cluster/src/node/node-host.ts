@@ -22,7 +22,7 @@ import { HttpServer } from '../http/http-server.js';
 import { withListenOption } from '../http/listen-error.js';
 import { MemberService } from '../members/member-service.js';
 import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
-import { storageFullProblem } from '../rest/operator-notices.js';
+import { snapshotFailedProblem, stateDivergedProblem, storageFullProblem } from '../rest/operator-notices.js';
 import type { EventDocument, NodeState, NodeStatusDocument, ResyncDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
@@ -395,9 +395,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const { version } = this.#options;
     const replica = this.#replica?.status();
     const reason = this.#state === 'failed' ? this.#reason : (this.#waitsFor() ?? this.#reason);
+    const founders = this.#host?.status().founders;
     return {
       id,
       cluster,
+      ...(founders === undefined ? {} : { founders }),
       version,
       pid: process.pid,
       uptimeMs: Math.round(performance.now() - this.#startedMs),
@@ -413,8 +415,13 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   #problems(): Pick<NodeStatusDocument, 'problems'> {
+    const { diverged, snapshotFailure } = this.#replica?.status() ?? {};
     const problems = [
       ...(this.#storage?.room.isFull === true ? [storageFullProblem] : []),
+      ...(diverged === true ? [stateDivergedProblem] : []),
+      ...(snapshotFailure === undefined || this.#storage?.room.isFull === true
+        ? []
+        : [snapshotFailedProblem(snapshotFailure)]),
       ...this.#certificates.problems(),
     ];
     return problems.length === 0 ? {} : { problems };

@@ -208,7 +208,10 @@ export class ReplicatedStore {
   }
 
   async #read<Value>(query: () => Value, consistency: Consistency, options: CallOptions): Promise<Value> {
-    return consistency === 'stale' ? query() : await this.#replica.read(query, options);
+    if (consistency === 'linearizable') return await this.#replica.read(query, options);
+    // Also through the replica, which refuses to read a state that has diverged.
+    const anyAge = { ...options, maxStalenessMs: Number.POSITIVE_INFINITY };
+    return (await this.#replica.readBounded(query, anyAge)).value;
   }
 
   /**

@@ -11,6 +11,10 @@ import type { TransportEvent } from '@synod/transport-ws';
  */
 const reportAfterMs = 3_000;
 
+const restoredSeparately =
+  'If "synod restore" was run on each machine, each run created a different cluster: run it once instead, and move ' +
+  'the directory of each node to its machine';
+
 /** Keeps the last problem with the connection to each peer. */
 export class PeerProblems {
   readonly #problems = new Map<NodeId, string>();
@@ -99,7 +103,10 @@ export function describeWaiting(
   const state = hasLeader
     ? `${host.id} is running, but has problems with some peers`
     : `${host.id} has no leader: ${explanation}`;
-  return [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
+  const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
+  // An admitted node has not lost its disk: its directory and that of the peer may come from two clusters.
+  const mayBeRestored = !hasLeader && host.admission.admitted && text.includes('INCARNATION_LOST');
+  return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
 }
 
 /** Explains a missing connection. Of two nodes, the one with the smaller id opens the connection, so the other one sees no failed attempt. */

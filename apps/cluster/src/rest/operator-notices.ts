@@ -2,7 +2,7 @@
  * Events that operators must know about. They are always printed on the console of a node or gateway. Conditions that
  * persist are also listed as problems in its status and health.
  */
-import type { ProblemDocument } from './rest-documents.js';
+import type { NodeStatusDocument, ProblemDocument } from './rest-documents.js';
 import { fieldOf } from './rest-errors.js';
 
 /** The disk of a node is full. */
@@ -11,6 +11,31 @@ export const storageFullProblem: ProblemDocument = {
   message:
     'the disk is full: only reads, elections and deletions are possible. Free some space or enlarge the disk; the node then accepts writes again without a restart',
 };
+
+/** The state of a node differs from that of the others. */
+export const stateDivergedProblem: ProblemDocument = {
+  code: 'STATE_DIVERGED',
+  message:
+    'the state differs from that of the other nodes, so clients are refused. "synod status" shows the remedy',
+};
+
+/**
+ * Returns the problem of a node whose last snapshot failed.
+ *
+ * @param reason - Why it failed.
+ */
+export function snapshotFailedProblem(reason: string): ProblemDocument {
+  return { code: 'SNAPSHOT_FAILED', message: `the log grows because snapshots fail: ${reason}` };
+}
+
+/**
+ * Returns whether a node answers requests for keys.
+ *
+ * @param status - Status of the node.
+ */
+export function isServing({ state, replica }: NodeStatusDocument): boolean {
+  return state === 'running' && replica?.diverged !== true;
+}
 
 /**
  * Returns the console line for an event that is always printed.
@@ -24,6 +49,11 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
       return `warning ${storageFullProblem.message}`;
     case 'storageHasRoom':
       return 'notice the disk has free space again';
+    case 'snapshotFailed':
+      return `warning ${snapshotFailedProblem(String(fieldOf(event, 'reason'))).message}`;
+    case 'stateDiverged':
+      return `warning the state of ${String(fieldOf(event, 'differing'))} differs from that of the other nodes. "synod status" shows the remedy`;
+    case 'nodeMismatch':
     case 'certificateExpires':
     case 'certificateExpired':
       return `warning ${String(fieldOf(event, 'message'))}`;

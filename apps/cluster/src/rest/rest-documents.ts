@@ -123,6 +123,8 @@ export interface NodeStatusDocument {
   readonly id: NodeId;
   /** Name of the cluster. */
   readonly cluster: string;
+  /** Founding members, which distinguish clusters of the same name; absent until the node knows them. */
+  readonly founders?: readonly NodeId[];
   /** Version of the program. */
   readonly version: string;
   /** Process id. */

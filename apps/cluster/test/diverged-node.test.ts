@@ -1,0 +1,58 @@
+/** What clients and operators see of a node whose state differs from the others. */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { KvStateMachine } from '@synod/kv';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { choosePorts } from '../src/local/free-ports.js';
+import { startNode } from '../src/node/node-host.js';
+import { readNodeOptions } from '../src/node/node-options.js';
+import { runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+
+it('a diverged node is unhealthy and refuses stale reads until "synod resync" has repaired it', async () => {
+  const ids = ['n1', 'n2', 'n3'];
+  const data = await temporaryDirectory('diverged');
+  const ports = (await choosePorts('127.0.0.1', ids.length, 0, false)).peers;
+  const flags = {
+    cluster: 'orders',
+    peers: ids.map((id, at) => `${id}=ws://127.0.0.1:${ports[at]}`).join(),
+    clientListen: '127.0.0.1:0',
+    engine: 'raft',
+    tickMs: '50',
+    electionTicks: '10',
+    heartbeatTicks: '2',
+    snapshotEntries: '1000',
+    retainedEntries: '1000',
+    recordBytesMax: '4096',
+  };
+  const nodes = await Promise.all(
+    ids.map((id) => startNode(readNodeOptions({ ...flags, id, data: path.join(data, id) }))),
+  );
+  onTestFinished(async () => {
+    vi.restoreAllMocks();
+    await Promise.all(nodes.map((node) => node.close()));
+    await fs.rm(data, { recursive: true });
+  });
+  const urlWhere = (target: string, pattern: RegExp, init?: RequestInit) =>
+    waitFor(`${pattern} at ${target}`, async () => {
+      for (const { clientUrl } of nodes)
+        if (pattern.test(await (await fetch(`${clientUrl}${target}`, init)).text())) return clientUrl;
+      return undefined;
+    });
+  const put = (key: string) => urlWhere(`/v1/kv/${key}`, /"revision"/, { method: 'PUT', body: 'value' });
+  // The first node that applies the command loses it.
+  const { apply } = KvStateMachine.prototype;
+  vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(apply.bind(new KvStateMachine()));
+  await put('lost');
+  const url = await urlWhere('/v1/health', /STATE_DIVERGED/);
+  const statuses = () =>
+    Promise.all(
+      ['health', 'kv/lost?consistency=stale'].map(
+        async (target) => (await fetch(`${url}/v1/${target}`)).status,
+      ),
+    );
+  expect(await statuses()).toEqual([503, 503]);
+  await put('meanwhile');
+  expect(await runSynod(['resync', '--endpoint', url])).toMatchObject({ code: 0 });
+  await put('next');
+  await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);
+}, 60_000);
