@@ -64,13 +64,15 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
     cluster = await ClusterProcess.start({ data, args });
     const value = new Uint8Array(200_000).fill(97);
     // Some disks may be full before others, and a write in between may have an unknown outcome. A snapshot that was in
-    // progress can free space again, so a small write must be refused too.
+    // progress can free space again, so a small write must be refused too, and the disks must still be full after it.
     await waitFor(
       'full disks',
       async () => {
         await request('PUT', `key-${keys++}`, value);
         if (!(await isEveryDiskFull())) return undefined;
-        return (await request('PUT', 'small', new Uint8Array(1))).status === 503 ? true : undefined;
+        return (await request('PUT', 'small', new Uint8Array(1))).status === 503
+          ? await isEveryDiskFull()
+          : undefined;
       },
       90_000,
     );
