@@ -225,8 +225,8 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
   inLog('listener-stops-log', 'fails when a listener of its events throws', {
     file: 'storage-wal/wal-options.ts',
-    from: 'onEvent?.(event);\n      } catch {',
-    to: 'onEvent?.(event);\n      } catch (error) { throw error;',
+    from: 'onEvent?.(event));\n      } catch {',
+    to: 'onEvent?.(event));\n      } catch (error) { throw error;',
   }),
   inLog('log-not-synced', 'confirms saves that the disk has not synced', {
     file: 'storage-wal/segment-chain.ts',
