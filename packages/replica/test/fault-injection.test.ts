@@ -51,7 +51,7 @@ interface Node {
   readonly journal: Journal;
 }
 
-class Storm {
+class FaultTrial {
   readonly ids: readonly NodeId[] = ['n1', 'n2', 'n3'];
   readonly network = new MemoryNetwork();
   readonly nodes = new Map<NodeId, Node>();
@@ -180,16 +180,16 @@ describe('a cluster under partitions, one-way message loss and restarts', () => 
   it.each([1, 2, 3])(
     'keeps every acknowledged write once and in the same order on all nodes (seed %i)',
     async (seed) => {
-      const storm = new Storm(seed);
-      await storm.run(2000, 51);
-      const [first] = [...storm.nodes.values()].map(({ journal }) => journal.commands);
+      const trial = new FaultTrial(seed);
+      await trial.run(2000, 51);
+      const [first] = [...trial.nodes.values()].map(({ journal }) => journal.commands);
       const applied = new Set(first);
       expect(applied.size).toBe(first?.length);
-      expect(storm.acknowledged.filter((command) => !applied.has(command))).toEqual([]);
-      expect(storm.refused.filter((command) => applied.has(command))).toEqual([]);
-      expect(storm.violations).toEqual([]);
-      expect(storm.acknowledged.length).toBeGreaterThan(50);
-      await storm.stop();
+      expect(trial.acknowledged.filter((command) => !applied.has(command))).toEqual([]);
+      expect(trial.refused.filter((command) => applied.has(command))).toEqual([]);
+      expect(trial.violations).toEqual([]);
+      expect(trial.acknowledged.length).toBeGreaterThan(50);
+      await trial.stop();
     },
   );
 });

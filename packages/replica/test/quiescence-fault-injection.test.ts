@@ -16,7 +16,7 @@ function newHistory() {
   return History.for(model);
 }
 
-class SleepyStorm {
+class QuiescenceTrial {
   readonly many: ManyGroups;
   readonly histories: readonly Calls[] = Array.from({ length: groups }, newHistory);
   answered = 0;
@@ -114,17 +114,17 @@ class SleepyStorm {
 
 describe('groups that are quiescent between calls', () => {
   it.each([1, 2, 3, 4, 5, 6])('return linearizable results under all faults (seed %i)', async (seed) => {
-    const storm = new SleepyStorm(seed);
+    const trial = new QuiescenceTrial(seed);
     try {
-      await storm.run(600);
-      expect(storm.answered).toBeGreaterThan(20);
-      expect(storm.many.events.filter(({ event }) => event.type === 'slept').length).toBeGreaterThan(30);
-      for (const history of storm.histories) {
+      await trial.run(600);
+      expect(trial.answered).toBeGreaterThan(20);
+      expect(trial.many.events.filter(({ event }) => event.type === 'slept').length).toBeGreaterThan(30);
+      for (const history of trial.histories) {
         const result = checkHistory(model, history.operations());
         expect(result.verdict).toBe('linearizable');
       }
     } finally {
-      await storm.many.stopAll();
+      await trial.many.stopAll();
     }
   });
 });

@@ -67,6 +67,7 @@ const second = 1_000_000;
  * @param options - Length, faults and size of the run.
  */
 export function drawScript(seed: number, options: ScriptOptions = {}): Script {
+  // The labels of the forks are part of the seed: renaming one changes every run.
   const root = new SeededRandom(seed);
   const shape = root.fork('shape');
   const drawnNodes = shape.chance(0.5) ? 3 : 5;
@@ -75,32 +76,32 @@ export function drawScript(seed: number, options: ScriptOptions = {}): Script {
   const nodes = options.nodes ?? drawnNodes;
   const ticks = options.ticks ?? drawnTicks;
   const clockDriftMax = root.fork('clocks').chance(0.3) ? 0.1 : undefined;
-  const weather = { ...drawConditions(root.fork('weather')), clockDriftMax };
+  const conditions = { ...drawConditions(root.fork('weather')), clockDriftMax };
   const allowed = options.faults ?? faultKinds;
   const drawnSpares = pick(root.fork('spares'), [0, 1, 1, 2, 3]);
   const spares = allowed.includes('changeMembers') || allowed.includes('replace') ? drawnSpares : 0;
   const ids = { founders: nodeIds(nodes), all: allNodeIds({ nodes, spares }) };
   const steps: ScriptStep[] = [];
   for (const kind of faultKinds) {
-    const random = root.fork(`fault ${kind}`);
+    const random = root.fork(`fault ${kind === 'triggered' ? 'ambush' : kind}`);
     if (!allowed.includes(kind)) continue;
-    const untilUs = ticks * weather.tickUs;
+    const untilUs = ticks * conditions.tickUs;
     const drawn =
-      kind === 'ambush'
+      kind === 'triggered'
         ? drawTriggeredFaults(random, ids.all, untilUs, profile.triggeredMax)
         : drawFaults(kind, random, ids, untilUs, profile);
     steps.push(...(clockDriftMax === undefined ? drawn : limitDrift(drawn, clockDriftMax)));
   }
-  const untilUs = ticks * weather.tickUs;
+  const untilUs = ticks * conditions.tickUs;
   const triggered = [
     ...(steps.some(({ fault }) => fault.type === 'changeMembers')
       ? drawMembershipFaults(root.fork('ambushes of members'), ids, untilUs)
       : []),
     ...(clockDriftMax === undefined ? [] : drawLeaseFaults(root.fork('ambushes of leases'), ids, untilUs)),
   ];
-  if (allowed.includes('ambush') && profile.triggeredMax > 0)
+  if (allowed.includes('triggered') && profile.triggeredMax > 0)
     steps.push(...triggered.filter(({ fault }) => allowed.includes(fault.fault.type)));
-  if (allowed.includes('ambush') && profile.triggeredMax > 0)
+  if (allowed.includes('triggered') && profile.triggeredMax > 0)
     steps.push(
       ...drawOldTerms(root.fork('old terms'), ids, untilUs).filter(({ fault }) =>
         allowed.includes(fault.type),
@@ -108,7 +109,7 @@ export function drawScript(seed: number, options: ScriptOptions = {}): Script {
     );
   steps.sort((left, right) => left.atUs - right.atUs);
   const requestsMax = options.requestsMax ?? Number.MAX_SAFE_INTEGER;
-  return { seed, nodes, spares, ticks, calm: true, requestsMax, weather, steps };
+  return { seed, nodes, spares, ticks, recovers: true, requestsMax, conditions, steps };
 }
 
 /** Limits clock drift to `driftMax`. */
@@ -123,7 +124,7 @@ function limitDrift(steps: readonly ScriptStep[], driftMax: number): readonly Sc
   };
   return steps.map(({ atUs, fault }) => ({
     atUs,
-    fault: fault.type === 'ambush' ? { ...fault, fault: limited(fault.fault) } : limited(fault),
+    fault: fault.type === 'triggered' ? { ...fault, fault: limited(fault.fault) } : limited(fault),
   }));
 }
 

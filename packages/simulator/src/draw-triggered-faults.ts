@@ -46,7 +46,7 @@ export function drawTriggeredFaults(
     const rules = random.chance(0.5) ? [drawFreely(random, ids)] : drawKnown(random, ids);
     for (const { when, afterUs, fault } of rules) {
       const triggered: TriggeredFault = {
-        type: 'ambush',
+        type: 'triggered',
         when,
         each: pick(random, eachOf[when]),
         times: pick(random, [1, 5, 30]),
@@ -80,7 +80,7 @@ export function drawMembershipFaults(
   const steps: TriggeredStep[] = [];
   for (let count = random.integer(0, 3); count > 0; count--) {
     const triggered: TriggeredFault = {
-      type: 'ambush',
+      type: 'triggered',
       when: 'changesMembers',
       each: pick(random, [1, 2, 3]),
       times: pick(random, [1, 3, 10]),
@@ -144,7 +144,7 @@ export function drawLeaseFaults(
   const add = (delayMaxUs: number, fault: PlainFault) => {
     afterUs += Math.floor(delayMaxUs * random.float());
     const triggered: TriggeredFault = {
-      type: 'ambush',
+      type: 'triggered',
       when: 'leads',
       each,
       times,

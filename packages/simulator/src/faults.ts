@@ -42,7 +42,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   plan(steps: readonly ScriptStep[]): void {
     for (const { atUs, fault } of steps) {
       this.#cluster.queue.after(atUs - this.#cluster.queue.nowUs, () => {
-        if (fault.type === 'ambush') this.#arm(fault);
+        if (fault.type === 'triggered') this.#arm(fault);
         else this.#injectAndCount(fault);
       });
     }
@@ -68,7 +68,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
       if (++armed.injected >= times) this.#armed.delete(armed);
       // Deferred to a separate event, because a node must not change while it executes its effects.
       this.#cluster.queue.after(afterUs, () => {
-        if (this.#injectAndCount(withTarget(fault, node))) this.#count('ambush');
+        if (this.#injectAndCount(withTarget(fault, node))) this.#count('triggered');
       });
     }
   }

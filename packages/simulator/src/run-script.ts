@@ -124,8 +124,8 @@ export function* runningScript<
   try {
     cluster.start();
     faults.plan(script.steps);
-    yield* untilTime(cluster, script.ticks * script.weather.tickUs);
-    if (script.calm) yield* recover(cluster, faults);
+    yield* untilTime(cluster, script.ticks * script.conditions.tickUs);
+    if (script.recovers) yield* recover(cluster, faults);
     checkHistory(cluster, subject);
   } catch (error) {
     if (!(error instanceof SimulationViolation)) throw error;
@@ -184,7 +184,7 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
   for (const node of candidates) if (node.state === 'down') node.start();
   const beganUs = queue.nowUs;
   const within = (ticks: number, reached: () => boolean): RunPart =>
-    untilTime(cluster, beganUs + ticks * script.weather.tickUs, reached);
+    untilTime(cluster, beganUs + ticks * script.conditions.tickUs, reached);
   check(
     yield* within(leaderTicksMax, () => cluster.nodeAt('leader') !== undefined),
     'liveness',
@@ -194,7 +194,7 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
   const { coverage } = cluster;
   const termBefore = cluster.nodeAt('leader')?.term;
   const campaignsBefore = coverage.count('removed node campaigned');
-  yield* within((queue.nowUs - beganUs) / script.weather.tickUs + workTicks, () => false);
+  yield* within((queue.nowUs - beganUs) / script.conditions.tickUs + workTicks, () => false);
   if (
     coverage.count('removed node campaigned') > campaignsBefore &&
     cluster.nodeAt('leader')?.term === termBefore

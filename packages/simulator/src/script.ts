@@ -139,7 +139,7 @@ export type PlainFault =
 /** A triggered fault: it occurs shortly after a given situation, instead of at a given time. */
 export interface TriggeredFault {
   /** Name of this kind of fault. */
-  readonly type: 'ambush';
+  readonly type: 'triggered';
   /** The situation that triggers the fault, on any node. */
   readonly when: Trigger;
   /** The fault occurs only at every n-th of these situations. */
@@ -193,7 +193,7 @@ export const faultKinds: readonly FaultKind[] = [
   'retime',
   'requestSnapshot',
   'snapshot',
-  'ambush',
+  'triggered',
 ];
 
 /** All situations that can trigger a fault. */
@@ -267,11 +267,11 @@ export interface Script {
   /** Duration of the fault injection phase in ticks, without the recovery phase. */
   readonly ticks: number;
   /** Whether the recovery phase follows, in which liveness is checked. */
-  readonly calm: boolean;
+  readonly recovers: boolean;
   /** Maximum number of client requests in the fault injection phase. */
   readonly requestsMax: number;
   /** Behaviour of the cluster without faults. */
-  readonly weather: Conditions;
+  readonly conditions: Conditions;
   /** The faults in the order of their times. */
   readonly steps: readonly ScriptStep[];
 }
@@ -301,7 +301,7 @@ export function parseScript(text: string): Script {
   }
   if (!isScript(value)) {
     throw new DecodeError(
-      'the script is invalid: it needs the numbers seed, nodes, ticks and requestsMax, the boolean calm, the object weather, and steps with known faults',
+      'the script is invalid: it needs the numbers seed, nodes, ticks and requestsMax, the boolean recovers, the object conditions, and steps with known faults',
     );
   }
   return value;
@@ -315,8 +315,8 @@ function isScript(value: unknown): value is Script {
   return (
     numbers.every((name) => Number.isSafeInteger(fields.get(name))) &&
     (fields.get('spares') === undefined || Number.isSafeInteger(fields.get('spares'))) &&
-    typeof fields.get('calm') === 'boolean' &&
-    typeof fields.get('weather') === 'object' &&
+    typeof fields.get('recovers') === 'boolean' &&
+    typeof fields.get('conditions') === 'object' &&
     Array.isArray(steps) &&
     steps.every((step: unknown) => isStep(step))
   );
@@ -327,7 +327,7 @@ function isStep(step: unknown): step is ScriptStep {
   const { atUs, fault } = step;
   if (typeof atUs !== 'number' || typeof fault !== 'object' || fault === null || !('type' in fault))
     return false;
-  if (fault.type === 'ambush') return isTriggeredFault(fault);
+  if (fault.type === 'triggered') return isTriggeredFault(fault);
   return faultKinds.some((kind) => kind === fault.type);
 }
 
@@ -340,7 +340,7 @@ function isTriggeredFault(triggered: object): boolean {
     typeof fault === 'object' &&
     fault !== null &&
     'type' in fault &&
-    fault.type !== 'ambush' &&
+    fault.type !== 'triggered' &&
     faultKinds.some((kind) => kind === fault.type)
   );
 }
@@ -351,10 +351,10 @@ function isTriggeredFault(triggered: object): boolean {
  * @param script - The script.
  */
 export function describeScript(script: Script): readonly string[] {
-  const { weather, spares = 0 } = script;
+  const { conditions, spares = 0 } = script;
   const lines = [
-    `seed ${script.seed}: ${script.nodes} nodes${spares === 0 ? '' : ` and ${spares} spare`}, ${weather.clients} clients, at most ${script.requestsMax} requests, ` +
-      `${script.ticks} ticks of ${weather.tickUs / 1000} ms${script.calm ? ', then the recovery phase' : ''}`,
+    `seed ${script.seed}: ${script.nodes} nodes${spares === 0 ? '' : ` and ${spares} spare`}, ${conditions.clients} clients, at most ${script.requestsMax} requests, ` +
+      `${script.ticks} ticks of ${conditions.tickUs / 1000} ms${script.recovers ? ', then the recovery phase' : ''}`,
   ];
   for (const { atUs, fault } of script.steps) {
     lines.push(`${(atUs / 1_000_000).toFixed(3).padStart(10)} s  ${describeFault(fault)}`);
@@ -363,12 +363,12 @@ export function describeScript(script: Script): readonly string[] {
 }
 
 function describeFault(fault: Fault): string {
-  const plain = fault.type === 'ambush' ? fault.fault : fault;
+  const plain = fault.type === 'triggered' ? fault.fault : fault;
   const details = Object.entries(plain)
     .filter(([name]) => name !== 'type')
     .map(([name, value]) => `${name} ${describeDetail(value)}`);
   const text = [plain.type, ...details].join('  ');
-  if (fault.type !== 'ambush') return text;
+  if (fault.type !== 'triggered') return text;
   const { when, each, times, afterUs, forUs } = fault;
   return (
     `triggered: ${afterUs / 1000} ms after a node ${when} (every ${each}, at most ${times} times, ` +

@@ -101,11 +101,11 @@ function weight({ script, requests }: RunReport): number {
 function* shorten(present: () => RunReport, accepts: (script: Script) => Trial): Trials {
   const { script, finding } = present();
   if (finding === undefined) return;
-  const { tickUs } = script.weather;
+  const { tickUs } = script.conditions;
   const ticks = Math.ceil(finding.atUs / tickUs) + 1;
   if (ticks >= script.ticks) return;
   const steps = script.steps.filter(({ atUs }) => atUs <= finding.atUs);
-  yield* accepts({ ...script, ticks, steps, calm: finding.invariant === 'liveness' });
+  yield* accepts({ ...script, ticks, steps, recovers: finding.invariant === 'liveness' });
 }
 
 function* minimiseSteps(present: () => Script, accepts: (script: Script) => Trial): Trials {
@@ -134,7 +134,7 @@ function* fewerNodes(script: Script, accepts: (script: Script) => Trial): Trials
 }
 
 function usesFirstThreeNodes({ fault }: ScriptStep): boolean {
-  const named = Object.values(fault.type === 'ambush' ? fault.fault : fault).flat();
+  const named = Object.values(fault.type === 'triggered' ? fault.fault : fault).flat();
   return !named.includes('n4') && !named.includes('n5');
 }
 
@@ -159,13 +159,13 @@ const simplest: Partial<Conditions> = {
 
 function* simplerConditions(present: () => Script, accepts: (script: Script) => Trial): Trials {
   for (const clients of [1, 2]) {
-    const { weather } = present();
-    if (clients >= weather.clients) continue;
-    if (yield* accepts({ ...present(), weather: { ...weather, clients } })) break;
+    const { conditions } = present();
+    if (clients >= conditions.clients) continue;
+    if (yield* accepts({ ...present(), conditions: { ...conditions, clients } })) break;
   }
   for (const [name, value] of Object.entries(simplest)) {
-    const { weather } = present();
-    if (new Map<string, unknown>(Object.entries(weather)).get(name) === value) continue;
-    yield* accepts({ ...present(), weather: { ...weather, [name]: value } });
+    const { conditions } = present();
+    if (new Map<string, unknown>(Object.entries(conditions)).get(name) === value) continue;
+    yield* accepts({ ...present(), conditions: { ...conditions, [name]: value } });
   }
 }

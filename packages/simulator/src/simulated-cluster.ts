@@ -100,7 +100,7 @@ export class SimulatedCluster<
     );
     this.#random = new Random(script.seed).fork('world');
     const { queue, coverage, ledger } = this;
-    this.conditions = { ...script.weather };
+    this.conditions = { ...script.conditions };
     const { conditions } = this;
     const ids = allNodeIds(script);
     for (const [position, id] of ids.entries()) this.#positions.set(id, position);
@@ -145,7 +145,7 @@ export class SimulatedCluster<
   start(): void {
     for (const node of this.nodes) {
       node.start();
-      this.#planTick(node, this.#random.fork(`clock ${node.id}`).integer(0, this.script.weather.tickUs));
+      this.#planTick(node, this.#random.fork(`clock ${node.id}`).integer(0, this.script.conditions.tickUs));
     }
     for (const client of this.clients) client.think();
   }
@@ -264,7 +264,7 @@ export class SimulatedCluster<
   #planTick(node: SimulatedNode<Message, Machine, Input, Output>, delayUs: number): void {
     this.queue.after(delayUs, () => {
       node.tick();
-      this.#planTick(node, this.script.weather.tickUs / node.tickRate);
+      this.#planTick(node, this.script.conditions.tickUs / node.tickRate);
     });
   }
 
@@ -278,7 +278,7 @@ export class SimulatedCluster<
     // Operators can name a node that does not exist.
     if (to === undefined) return this.coverage.reach('message to an unknown node');
     const from = this.position(message.from);
-    if (this.links.send(from, to, writer.view()) || !this.script.weather.tellsUnreachable) return;
+    if (this.links.send(from, to, writer.view()) || !this.script.conditions.tellsUnreachable) return;
     this.#reportUnreachable(from, message.to);
   }
 

@@ -41,8 +41,8 @@ const onHiddenLeases: typeof registersOnRaft = {
 /** Fast network, disks and clients, so that the only faults are those of the test. */
 function quiet(seed: number, more: Partial<Script>, faults: readonly PlainFault[]): Script {
   const drawn = drawScript(seed, { nodes: 3, ticks: 600, faults: [] });
-  const weather = {
-    ...drawn.weather,
+  const conditions = {
+    ...drawn.conditions,
     delayLeastUs: 500,
     delayMeanUs: 500,
     syncUs: 500,
@@ -54,7 +54,7 @@ function quiet(seed: number, more: Partial<Script>, faults: readonly PlainFault[
     clockDriftMax: 0.1,
   };
   const steps = faults.map((fault, position) => ({ atUs: 5_000_000 + position * 2_000_000, fault }));
-  return { ...drawn, ...more, weather, steps };
+  return { ...drawn, ...more, conditions, steps };
 }
 
 describe('operators', () => {
@@ -154,7 +154,7 @@ describe('operators', () => {
     const elections = (faults: readonly PlainFault[]): number => {
       const script = quiet(8, {}, []);
       const steps = faults.map((fault) => ({ atUs: 5_000_000, fault }));
-      const { finding, coverage } = runScript({ ...script, calm: false, steps }, registersOnRaft);
+      const { finding, coverage } = runScript({ ...script, recovers: false, steps }, registersOnRaft);
       expect(finding).toBeUndefined();
       return coverage['leader elected'] ?? 0;
     };
@@ -170,7 +170,7 @@ describe('operators', () => {
       ...onLeases,
       seeds: [1, 60],
       ticks: 400,
-      faults: ['changeMembers', 'replace', 'retime', 'transfer', 'crash', 'isolate', 'partition', 'ambush'],
+      faults: ['changeMembers', 'replace', 'retime', 'transfer', 'crash', 'isolate', 'partition', 'triggered'],
     });
     expect(failure).toBeUndefined();
     expect(coverage['membership change completed']).toBeGreaterThan(10);

@@ -7,7 +7,7 @@ import { registersOnRaft } from './raft-under-test.js';
 const drawn = drawScript(4, { ticks: 220, faults: ['loss', 'campaign'], nodes: 3 });
 const script: Script = {
   ...drawn,
-  calm: false,
+  recovers: false,
   steps: [
     ...drawn.steps,
     { atUs: 4_000_000, fault: { type: 'crash', node: 'n1', downUs: 500_000, whileSaving: false } },

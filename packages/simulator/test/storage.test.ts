@@ -47,7 +47,7 @@ describe('simulation with a storage', () => {
   it('passes and is deterministic with an in-memory storage, as long as no process ends', async () => {
     const script = {
       ...drawScript(3, { ticks: 800, faults: ['loss', 'cut', 'campaign', 'snapshot'] }),
-      calm: false,
+      recovers: false,
     };
     const subject = { ...registersOnRaft, storage: losingData };
     const runs = [await runScriptOnStorage(script, subject), await runScriptOnStorage(script, subject)];

@@ -13,7 +13,7 @@ const quiet: Script = { ...drawScript(3, { ticks: 400, nodes: 3, faults: [] }), 
 
 function withTriggeredFault(change: Partial<TriggeredFault>): Script {
   const fault: TriggeredFault = {
-    type: 'ambush',
+    type: 'triggered',
     when: 'leads',
     each: 1,
     times: 100,
@@ -30,17 +30,17 @@ describe('a triggered fault', () => {
     const withoutFault = runScript(quiet, registersOnRaft);
     const run = runScript(withTriggeredFault({}), registersOnRaft);
     expect(run.finding).toBeUndefined();
-    expect(run.faults.ambush).toBeGreaterThan(1);
-    expect(run.faults.isolate).toBe(run.faults.ambush);
+    expect(run.faults.triggered).toBeGreaterThan(1);
+    expect(run.faults.isolate).toBe(run.faults.triggered);
     expect(run.leaderTerms).toBeGreaterThan(withoutFault.leaderTerms);
   });
 
   it('occurs at most as often as specified, and only at every n-th situation', () => {
-    expect(runScript(withTriggeredFault({ times: 1 }), registersOnRaft).faults.ambush).toBe(1);
+    expect(runScript(withTriggeredFault({ times: 1 }), registersOnRaft).faults.triggered).toBe(1);
     const everyTime =
-      runScript(withTriggeredFault({ when: 'commits', times: 1000 }), registersOnRaft).faults.ambush ?? 0;
+      runScript(withTriggeredFault({ when: 'commits', times: 1000 }), registersOnRaft).faults.triggered ?? 0;
     const everyTenth =
-      runScript(withTriggeredFault({ when: 'commits', each: 10 }), registersOnRaft).faults.ambush ?? 0;
+      runScript(withTriggeredFault({ when: 'commits', each: 10 }), registersOnRaft).faults.triggered ?? 0;
     expect(everyTenth).toBeGreaterThan(0);
     expect(everyTenth).toBeLessThan(everyTime);
   });
@@ -61,7 +61,7 @@ describe('a triggered fault', () => {
   it('is refused if its trigger is unknown, or if its fault is a triggered fault itself', () => {
     const text = JSON.stringify(withTriggeredFault({}));
     expect(() => parseScript(text.replace('"leads"', '"unknown"'))).toThrow(/steps/);
-    expect(() => parseScript(text.replace('"isolate"', '"ambush"'))).toThrow(/steps/);
+    expect(() => parseScript(text.replace('"isolate"', '"triggered"'))).toThrow(/steps/);
   });
 });
 

@@ -12,7 +12,7 @@ it('a recorded run can be replayed with the limits that were drawn from the seed
   const folder = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-record-'));
   try {
     const file = path.join(folder, 'run.jsonl');
-    const script = { ...drawScript(5, { ticks: 200 }), calm: false };
+    const script = { ...drawScript(5, { ticks: 200 }), recovers: false };
     const { traceHash } = recordRun(script, raftSubject(), file);
     expect(traceHash).toBe(runScript(script, raftSubject()).traceHash);
     const replay = new RecordingReplay({

@@ -108,9 +108,9 @@ function scriptOf(slow: readonly NodeId[], seed: number, delayLeastUs: number): 
     seed,
     nodes: 5,
     ticks,
-    calm: false,
+    recovers: false,
     requestsMax: Number.MAX_SAFE_INTEGER,
-    weather: { ...conditions, delayLeastUs },
+    conditions: { ...conditions, delayLeastUs },
     steps: [
       { atUs: 2 * tickUs, fault: { type: 'campaign', node: leader } },
       ...slow.map(

@@ -173,9 +173,9 @@ function scriptOf(situation: PartialConnectivity, seed: number, cutUs: number): 
     seed,
     nodes,
     ticks,
-    calm: false,
+    recovers: false,
     requestsMax: Number.MAX_SAFE_INTEGER,
-    weather: conditions,
+    conditions,
     steps: [
       { atUs: 2 * tickUs, fault: { type: 'campaign', node: leader } },
       ...(behind === undefined
