@@ -129,6 +129,9 @@ export class SnapshotSender<Message extends EngineMessage> {
     }
     if (offset > transfer.read)
       return this.#end(peer, false, 'the peer acknowledged bytes that were never sent');
+    // The peer had abandoned this transfer, and took the repeated offer for a new one. The engine offers it again.
+    if (transfer.retries > 0 && offset < transfer.acknowledged)
+      return this.#end(peer, false, 'the peer no longer has the bytes that it acknowledged');
     if (!transfer.isWanted || offset > transfer.acknowledged) {
       transfer.ticksWithoutProgress = 0;
       transfer.retries = 0;
