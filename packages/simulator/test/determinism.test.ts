@@ -22,7 +22,8 @@ describe('determinism', () => {
     const kinds = [...new Set(all.steps.map(({ fault }) => fault.type))];
     for (const dropped of kinds) {
       const others = ({ steps }: Script) => steps.filter(({ fault }) => fault.type !== dropped);
-      const atFixedTimes = (script: Script) => others(script).filter(({ fault }) => fault.type !== 'triggered');
+      const atFixedTimes = (script: Script) =>
+        others(script).filter(({ fault }) => fault.type !== 'triggered');
       const fewer = drawScript(5, { ticks: 5000, faults: kinds.filter((kind) => kind !== dropped) });
       // Triggered faults contain faults of other kinds, which are removed with their kind.
       expect(others(all)).toEqual(expect.arrayContaining(others(fewer)));

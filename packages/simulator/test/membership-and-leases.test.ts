@@ -170,7 +170,16 @@ describe('operators', () => {
       ...onLeases,
       seeds: [1, 60],
       ticks: 400,
-      faults: ['changeMembers', 'replace', 'retime', 'transfer', 'crash', 'isolate', 'partition', 'triggered'],
+      faults: [
+        'changeMembers',
+        'replace',
+        'retime',
+        'transfer',
+        'crash',
+        'isolate',
+        'partition',
+        'triggered',
+      ],
     });
     expect(failure).toBeUndefined();
     expect(coverage['membership change completed']).toBeGreaterThan(10);

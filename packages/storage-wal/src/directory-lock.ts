@@ -12,8 +12,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { link, open, readFile, realpath, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { hasCode, StorageLockedError } from './errors.js';
 import { threadId } from 'node:worker_threads';
+import { hasCode, StorageLockedError } from './errors.js';
 
 const lockName = 'lock';
 const takeoverName = 'lock.takeover';

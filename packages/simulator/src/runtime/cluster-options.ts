@@ -28,15 +28,15 @@ export interface ClusterOptions {
   readonly clockDrift: number;
 }
 
-/** Draws the options that are the same on all nodes. */
-export function drawClusterOptions(random: Random): ClusterOptions {
-  const size = pick(random, [3, 3, 3, 3, 5, 1]);
+/** Draws the options that are the same on all nodes. With `nodes`, that many founders run one group. */
+export function drawClusterOptions(random: Random, nodes?: number): ClusterOptions {
+  const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
   const hasLeases = random.chance(0.4);
   const tickMs = pick(random, [10, 50, 50]);
   return {
     founders: Array.from({ length: size }, (_, position) => `n${position + 1}`),
     spares: Array.from({ length: 2 }, (_, position) => `n${size + position + 1}`),
-    groups: pick(random, [1, 1, 1, 2, 3]),
+    groups: nodes === undefined ? pick(random, [1, 1, 1, 2, 3]) : 1,
     clients: random.integer(1, 5),
     tickMs,
     quiesceAfterTicks: random.chance(0.4) ? random.integer(5, 40) : 0,

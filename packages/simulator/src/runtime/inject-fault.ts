@@ -86,10 +86,11 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     for (const node of cluster.nodes) empty(node);
   },
   diskError: async ({ cluster, node, durationMs }) => {
-    node.mayFail = true;
-    node.machine.drive.failFrom('dataSync', 1, 'EIO');
+    const { disk } = node.machine;
+    disk.mayFail = true;
+    disk.drive.failFrom('dataSync', 1, 'EIO');
     await cluster.pause(durationMs);
-    node.machine.drive.clearFailure();
+    disk.drive.clearFailure();
   },
   members: changeMembers,
   transfer: ({ cluster, group, durationMs }) =>
@@ -291,8 +292,12 @@ async function changeTiming<Message extends EngineMessage, State extends StateMa
   options.timing = timing;
   const leader = cluster.leaderOf(group)?.replica.id;
   const others = nodes.filter(({ id }) => id !== leader);
+  // An isolated leader trusts its lease while the others restart, so they must still respect its old length.
+  const isolated = hasLeases && random.chance(0.5) ? cluster.node(leader ?? '') : undefined;
+  const isolation = isolated === undefined ? undefined : isolate(cluster, isolated, durationMs);
   // The leader is restarted last, so that the leadership moves only once.
   for (const node of [...others, ...nodes.filter(({ id }) => id === leader)]) {
+    if (node === isolated) await isolation;
     if (node.isDown || options.timing !== timing) continue;
     await node.close();
     await node.start();

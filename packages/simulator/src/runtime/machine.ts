@@ -24,6 +24,8 @@ export interface MachinePace {
 export interface Disk {
   readonly drive: SimulatedDrive;
   machine: Machine;
+  /** Whether an injected error of this disk may stop its node. */
+  mayFail: boolean;
 }
 
 /** A simulated computer. */
@@ -79,7 +81,7 @@ export class Machine {
       blockBytes: this.random.chance(0.5) ? 512 : 4096,
       pace: (operation, done) => disk.machine.#runDisk(operation, done),
     });
-    const disk: Disk = { drive, machine: this };
+    const disk: Disk = { drive, machine: this, mayFail: false };
     return disk;
   }
 

@@ -39,9 +39,10 @@ export async function closeAll<Message extends EngineMessage, State extends Stat
   cluster: RuntimeCluster<Message, State, Result>,
 ): Promise<void> {
   const { nodes, world } = cluster;
-  for (const node of nodes) void node.close();
   const isOpen = (node: RuntimeNode<Message, State, Result>) => node.closing > 0 || !node.isDown;
   for (let waits = 0; nodes.some(isOpen); waits++) {
+    // Repeated, because a node that is not a member may still be starting.
+    for (const node of nodes) void node.close();
     if (waits * lookMs > recoveryMsMax) {
       const ids = nodes.filter(isOpen).map(({ id }) => id);
       return world.fail('closes end', `close() of ${ids.join(' ')} does not end`);

@@ -53,7 +53,7 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   options: RuntimeRunOptions = {},
 ): Promise<RuntimeReport> {
   const world = new World(promiseSettler(), options.log);
-  const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'));
+  const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'), script.nodes);
   const run = new RuntimeRun(script, cluster);
   await world.runUntil(run.run());
   return {
@@ -87,7 +87,8 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
 
   async run(): Promise<void> {
     const { world, founders, nodes } = this.#cluster;
-    if (this.#script.startsAlone) await this.#startAlone();
+    // For a single founder, starting alone is correct.
+    if (this.#script.startsAlone && founders.length > 1) await this.#startAlone();
     for (const node of founders) void node.start();
     this.#startClients();
     for (const fault of this.#script.faults) this.#plan(fault);

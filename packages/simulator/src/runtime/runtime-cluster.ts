@@ -24,9 +24,9 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   quietUntilMs = 0;
   readonly #faults = new Set<() => void>();
 
-  constructor(subject: RuntimeSubject<Message, State, Result>, world: World, random: Random) {
+  constructor(subject: RuntimeSubject<Message, State, Result>, world: World, random: Random, nodes?: number) {
     this.world = world;
-    this.options = drawClusterOptions(random.fork('options'));
+    this.options = drawClusterOptions(random.fork('options'), nodes);
     // A real transport runs on TCP, which hides the loss of single packets.
     const pace =
       subject.transport === undefined ? this.options.network : { ...this.options.network, lossRate: 0 };

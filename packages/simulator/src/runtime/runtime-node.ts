@@ -78,8 +78,6 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   readonly calls = new Set<() => void>();
   /** Number of calls of `close` that have not ended. */
   closing = 0;
-  /** Whether an injected disk error may stop it. */
-  mayFail = false;
   /** Whether it was started with wrong options, which it or its peers should refuse. */
   isMisconfigured = false;
   /** Command that an operator has mistakenly told this node to skip. */
@@ -156,7 +154,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     try {
       await host.close();
     } catch (error) {
-      if (!this.mayFail && process === this.machine.process) throw error;
+      if (!this.machine.disk.mayFail && process === this.machine.process) throw error;
     }
     if (process !== this.machine.process) return;
     await this.#checkAnswered(groups);
@@ -222,8 +220,8 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     const { machine } = this;
     machine.resume();
     machine.diskFactor = 1;
-    machine.drive.limitFreeSpace(Number.POSITIVE_INFINITY);
-    machine.drive.clearFailure();
+    this.#ownDisk.drive.limitFreeSpace(Number.POSITIVE_INFINITY);
+    this.#ownDisk.drive.clearFailure();
     const isOutdated = this.#timing !== this.#parts.options.timing;
     if (this.isMisconfigured || isOutdated || this.#wrongSkip !== undefined) this.crash('process');
     this.isMisconfigured = false;
@@ -374,7 +372,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     const isFull = code === 'STORAGE_FULL';
     if (code === 'STATE_MACHINE_FAILED') return world.fail('state machine contract', String(error));
-    if (!this.mayFail && !isFull)
+    if (!this.machine.disk.mayFail && !isFull)
       return world.fail('nodes start', `${this.id} does not start: ${describeError(error)}`);
     world.reach('start prevented by the disk');
     world.after(startRetryMs * 1000, () => void this.start());
@@ -423,7 +421,8 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     const isLost = isSynodError(error) && error.code === 'INCARNATION_LOST';
     world.say(this.id, () => `fails: ${String(error)}`);
     if (isLost && this.isMisconfigured) return world.reach('empty disk refused');
-    if (!this.mayFail) return world.fail('hosts keep running', `${this.id} failed: ${describeError(error)}`);
+    if (!this.machine.disk.mayFail)
+      return world.fail('hosts keep running', `${this.id} failed: ${describeError(error)}`);
     this.#restartSoon();
   }
 

@@ -83,6 +83,8 @@ export interface RuntimeScript {
   readonly durationMs: number;
   /** Whether every node is first started with itself as the only founding member. */
   readonly startsAlone: boolean;
+  /** Number of founding members, which then run one group. Default: both are drawn from the seed. */
+  readonly nodes?: number;
   /** The faults, in order of time. */
   readonly faults: readonly RuntimeFault[];
 }
@@ -91,6 +93,8 @@ export interface RuntimeScript {
 export interface RuntimeScriptOptions {
   /** Virtual milliseconds with faults. Default: 5000 to 30 000, drawn from the seed. */
   readonly durationMs?: number | undefined;
+  /** Number of founding members, which then run one group. Default: 1 to 5 members with 1 to 3 groups. */
+  readonly nodes?: number | undefined;
   /** Faults that may be drawn. Default: all of {@link runtimeFaultKinds}. */
   readonly faults?: readonly RuntimeFaultKind[] | undefined;
 }
@@ -122,7 +126,13 @@ export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = 
     });
     atMs += random.integer(0, 2 * meanMs);
   }
-  return { seed, durationMs, startsAlone, faults };
+  return {
+    seed,
+    durationMs,
+    startsAlone,
+    faults,
+    ...(options.nodes === undefined ? {} : { nodes: options.nodes }),
+  };
 }
 
 /**

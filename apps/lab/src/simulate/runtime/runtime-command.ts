@@ -27,6 +27,7 @@ interface Flags {
   readonly engine: EngineName;
   readonly seeds: readonly [number, number];
   readonly virtualSeconds?: number;
+  readonly nodes?: number;
   readonly duration?: number;
   readonly faults?: readonly RuntimeFaultKind[];
   readonly misconfigured?: boolean;
@@ -75,6 +76,11 @@ function readFlags(argv: readonly string[]): Flags {
       '--faults <list>',
       `a comma-separated list of: ${runtimeFaultKinds.join(',')}; none for no faults`,
       parseFaults,
+    )
+    .option(
+      '--nodes <count>',
+      'founding members, with one group; default: 1 to 5, with 1 to 3 groups',
+      parseCount,
     )
     .option('--misconfigured', `also starts nodes with wrong options: ${misconfigurationKinds.join(', ')}`)
     .option('--transport', 'also runs the real WebSocket transport, on simulated sockets', false)
@@ -209,9 +215,10 @@ function drawScript(seed: number, flags: Flags): RuntimeScript {
   return drawRuntimeScript(seed, scriptOptions(flags));
 }
 
-function scriptOptions({ duration, faults, misconfigured }: Flags) {
+function scriptOptions({ nodes, duration, faults, misconfigured }: Flags) {
   const kinds = faults ?? runtimeFaultKinds;
   return {
+    nodes,
     durationMs: duration === undefined ? undefined : duration * 1000,
     faults: misconfigured === true ? [...kinds, ...misconfigurationKinds] : kinds,
   };

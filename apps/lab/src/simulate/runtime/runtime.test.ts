@@ -2,7 +2,7 @@
  * Runs the real runtime, write-ahead log and key-value store in virtual time with faults: a short batch, and the search
  * for planted bugs.
  */
-import { drawRuntimeScript, misconfigurationKinds, shrinkRuntime } from '@synod/simulator';
+import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds, shrinkRuntime } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { huntRuntimeBug, runtimeBugs, runtimeKillRow } from './runtime-bugs.js';
 import { runRuntimeOn, shippedParts } from './runtime-subject.js';
@@ -53,6 +53,17 @@ describe('the real runtime in virtual time', () => {
     },
     60_000,
   );
+
+  // A seed can lose its effect when the random choices change.
+  it.each([
+    ['paxos', 156, 'a receiver abandons a snapshot transfer, and its sender continues'],
+    ['raft', 217, 'the only founder is started alone'],
+    ['paxos', 257, 'a failing disk is moved to another node'],
+    ['raft', 500_101, 'a node is still starting when all are closed'],
+  ] as const)('violates no rule with %s and seed %i, which once failed: %s', async (engine, seed, _) => {
+    const script = drawRuntimeScript(seed, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
+  });
 
   it('gives the same run for the same seed, whatever ran before it', async () => {
     const script = drawRuntimeScript(7, { durationMs: 3000 });
