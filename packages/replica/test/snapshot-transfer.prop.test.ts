@@ -106,6 +106,22 @@ describe('a snapshot transfer', () => {
     expect(cut.events).toContain('snapshotReceiveEnded the connection to the peer was lost');
   });
 
+  it('ends at its first retry if the receiver has discarded the bytes that it acknowledged', async () => {
+    const { line, receiver, offer, tick, events } = await openTransfer(bytesOf(5000));
+    offer(10);
+    await settled(8);
+    line.fate = () => 0;
+    await settled(8);
+    for (let count = 0; count < 200 * settings.snapshotRetryTicks; count++) {
+      receiver.tick();
+      await settled(1);
+    }
+    line.fate = () => 1;
+    await tick(settings.snapshotRetryTicks);
+    await settled(8);
+    expect(events).toContain('snapshotSendEnded the peer no longer has the bytes that it acknowledged');
+  });
+
   it('is refused while another peer sends a snapshot, unless that one has stopped sending', async () => {
     const { receiver, events, durable } = await openTransfer(undefined);
     const begin = (peer: string) =>

@@ -121,7 +121,8 @@ export async function loadChanged<Module>(
   });
   const missed = changes.find((change) => !applied.has(change));
   if (missed !== undefined) throw new Error(`${missed.file} is not part of the build of ${packageName}`);
-  const code = outputFiles[0]?.text ?? '';
+  // Without a name, each frame of a stack trace would contain the whole code as its URL.
+  const code = `${outputFiles[0]?.text ?? ''}\n//# sourceURL=planted-bug.js`;
   return import(/* @vite-ignore */ `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`);
 }
 

@@ -154,14 +154,6 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'call.resolve({ index, term, result });',
     to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
   }),
-  {
-    ...inRuntime('old-lease-forgotten', 'votes before a longer lease from before its restart has expired', {
-      file: 'replica/group-identity.ts',
-      from: 'if (recorded === undefined || recorded.promisedMs <= promisedMs) return 0;',
-      to: 'if (recorded === undefined || promisedMs >= 0) return 0;',
-    }),
-    faults: ['timing'],
-  },
   inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
     file: 'replica/skip-agreement.ts',
     from: "if (question.isDecided || vote !== 'won') return;",

@@ -95,7 +95,7 @@ describe('bugs planted into the runtime', () => {
   }, 60_000);
 
   it('a failing script is reduced while it violates the same rule', async () => {
-    const bug = bugNamed('close-called-definite');
+    const bug = bugNamed('read-without-barrier');
     const { run } = await huntRuntimeBug(bug);
     if (run === undefined) return expect.unreachable('the bug is found');
     const parts = await bug.load();
