@@ -169,11 +169,12 @@ async function resyncLastBatch(
   log: RecoveredLog,
   lastSegment: number,
 ): Promise<void> {
-  const { lastBatch, tornTail, unpublishedSegment } = log;
+  const { lastBatch, fileBytes, unpublishedSegment } = log;
   const file = await fileSystem.open(segmentPath(lastBatch?.sequence ?? lastSegment), 'existing');
   try {
-    // If the next segment already exists, this one must end with its last batch.
-    const end = unpublishedSegment === undefined ? tornTail?.offset : lastBatch?.end;
+    // If the next segment already exists, this one must end with its last batch. The length is set even if it
+    // looks right, because a failed sync may have lost an earlier truncation.
+    const end = unpublishedSegment === undefined ? fileBytes : lastBatch?.end;
     if (end !== undefined) await file.truncate(end);
     if (lastBatch !== undefined) {
       await file.write(

@@ -57,6 +57,7 @@ describe('the real runtime in virtual time', () => {
   // A seed can lose its effect when the random choices change.
   it.each([
     ['paxos', 156, 'a receiver abandons a snapshot transfer, and its sender continues'],
+    ['raft', 963, 'a failed sync loses the truncation of a segment'],
     ['raft', 217, 'the only founder is started alone'],
     ['paxos', 257, 'a failing disk is moved to another node'],
     ['raft', 500_101, 'a node is still starting when all are closed'],
