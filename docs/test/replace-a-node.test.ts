@@ -78,7 +78,7 @@ it('the commands replace a node of the program', async () => {
 
 it('the example replaces a node of the lock service, and restarts the new node', async () => {
   const addresses = new Map<string, string>();
-  for (const name of ['lock-service/locks', 'lock-service/node', 'replace-node']) {
+  for (const name of ['lock-service/locks', 'lock-service/node', 'lock-service/replace-node']) {
     const text = await read(`examples/${name}.ts`, addresses);
     const code = ts.transpile(text, { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext });
     await writeFile(new URL(`${name}.js`, project), code.replace("locks.ts'", "locks.js'"));
@@ -87,6 +87,6 @@ it('the example replaces a node of the lock service, and restarts the new node',
   const [n3] = await Promise.all([founder('n3'), founder('n2'), founder('n1')]);
   await stop(n3.child);
   const members = /^n1 voter, n2 voter, n4 voter$/m;
-  await stop((await start(['replace-node.js'], members)).child);
-  await start(['replace-node.js'], members);
+  await stop((await start(['lock-service/replace-node.js'], members)).child);
+  await start(['lock-service/replace-node.js'], members);
 });

@@ -1,5 +1,5 @@
 import { open } from 'synod';
-import { locks } from './lock-service/locks.js';
+import { locks } from './locks.ts';
 
 const node = await open({
   machine: locks,
