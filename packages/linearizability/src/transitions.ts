@@ -23,7 +23,7 @@ export class Transitions<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #examples: Operation<Input, Output>[] = [];
   readonly #behaviours: Behaviour[] = [];
-  /** For each kind that overwrites: the state after it, when it was first computed. */
+  /** Resulting state of each kind of operation that overwrites, to check that it is always the same. */
   readonly #left = new Map<number, number>();
   readonly #kinds = new Map<string, number>();
   readonly #states: { readonly state: State }[] = [];

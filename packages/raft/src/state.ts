@@ -267,9 +267,9 @@ function passiveRole(state: RaftState): Role {
 }
 
 /**
- * Whether this node may campaign: it is a voter, or it was one until a membership entry that is not known to be
- * committed. Such a node may be the only one that has this entry and can get it committed (dissertation §4.2.2). Its
- * own vote does not count then.
+ * Whether this node may campaign: it is a voter, or the entry that removed it from the voters is not known to
+ * be committed. Such a node may be the only one that has this entry and can get it committed (dissertation
+ * §4.2.2). Its own vote does not count then.
  */
 export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): boolean {
   if (quorum.isVoter(id)) return true;

@@ -233,7 +233,7 @@ class FaultRun {
     this.#isUp = false;
   }
 
-  /** Crashes the receiver. Its pending blocks are lost, or were saved without the acknowledgement being sent. */
+  /** Crashes the receiver. In half of the cases, its pending effects are executed first. */
   #crashReceiver(): void {
     this.#receiverRestarts++;
     if (this.#random.chance(0.5)) this.#settleReceiver();

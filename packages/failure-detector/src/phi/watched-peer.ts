@@ -15,10 +15,10 @@ export class WatchedPeer {
   readonly #name: string;
   readonly #settings: PhiSettings;
   readonly #window: ArrivalWindow;
-  /** Time of the last heartbeat, or of the start of watching before the first one. */
+  /** Time of the last heartbeat, or the time when watching began if none has arrived. */
   #lastHeartbeatMs: number;
   #heartbeats = 0;
-  /** Part of the silence since then during which this process was paused. */
+  /** How long this process has been paused since the last heartbeat. */
   #excludedMs = 0;
   /** Consecutive gaps that were not added to the window. */
   #gaps: number[] = [];

@@ -76,7 +76,7 @@ export function mayLead({ id, quorums }: PaxosState): boolean {
   return quorums.isVoter(id);
 }
 
-/** Makes a heartbeat due when effects are next taken, so that other nodes learn of the leader immediately. */
+/** Schedules a heartbeat for the next `takeEffects`, so that other nodes learn of the leader at once. */
 export function scheduleHeartbeat(state: PaxosState): void {
   state.heartbeatElapsed = state.settings.heartbeatTicks;
 }

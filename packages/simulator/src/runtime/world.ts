@@ -49,7 +49,7 @@ export type RuntimeRule =
 /** Receives one line of the log of a run. */
 export type LogListener = (line: string) => void;
 
-/** Event queue with virtual time, log and coverage of a run, and the first violated rule. */
+/** Holds the state of a run: its event queue, virtual time, log, coverage and first violated rule. */
 export class World {
   /** Number of times that each situation was reached. */
   readonly coverage = new Map<string, number>();
