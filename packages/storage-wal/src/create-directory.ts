@@ -15,9 +15,12 @@ export async function createDirectory(directory: string): Promise<void> {
     if (await isDirectory(directory)) return;
     const parent = dirname(directory);
     const isParentMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    if (!isParentMissing || (await isDirectory(parent))) throw error;
+    if (!isParentMissing || parent === directory) throw error;
     await createDirectory(parent);
-    await createDirectory(directory);
+    // Another process may be creating the same directories.
+    await mkdir(directory).catch(async (cause: unknown) => {
+      if (!(await isDirectory(directory))) throw cause;
+    });
   }
 }
 
