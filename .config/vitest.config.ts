@@ -28,6 +28,9 @@ const processes = {
   sequence: { groupOrder: 1 },
 };
 
+// Tests connect to no other machine, and loading additional certificates takes 100 ms in each process that they start.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 export default defineConfig({
   root,
   cacheDir: '.config/.cache/vite',

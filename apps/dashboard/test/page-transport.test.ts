@@ -13,7 +13,7 @@ import { launchBrowser } from './browser.js';
 const packages = fileURLToPath(new URL('../../../packages', import.meta.url));
 const importMap = {
   imports: {
-    '@noble/hashes/sha2.js': '/integrity/node_modules/@noble/hashes/sha2.js',
+    '@noble/hashes/': '/integrity/node_modules/@noble/hashes/',
     '@synod/core': '/core/dist/index.js',
     '@synod/integrity': '/integrity/dist/index.js',
     '@synod/transport-ws/browser': '/transport-ws/dist/browser.js',

@@ -46,6 +46,6 @@ export function withoutClocks<Value>(run: () => Value): Value {
 
 function refuse(used: string, instead: string): never {
   throw new NotDeterministicError(
-    `a handler used ${used}, which differs between the nodes: use ${instead} with the value from its context`,
+    `a handler used ${used}, which differs between the nodes: use ${instead} from the context, the handler's third argument`,
   );
 }
