@@ -15,6 +15,7 @@ const unitTests = [
   'run',
   '--config=.config/vitest.config.ts',
   '--project=unit',
+  '--project=simulations',
 ];
 const libraries = workspaces().filter(
   ({ manifest }) => manifest.private !== true && manifest.exports?.['.'] !== undefined,

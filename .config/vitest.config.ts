@@ -1,5 +1,5 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
-// only `e2e` (whole programs as real processes) uses the build output.
+// `simulations` and `e2e` (whole programs as real processes) use the build output.
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
@@ -12,6 +12,7 @@ const wholePrograms = [
   'docs/test/**/*.test.ts',
 ];
 
+const simulations = ['apps/lab/src/simulate/*/*.test.ts'];
 const timed = ['apps/cluster/test/balancing.test.ts', 'apps/lab/test/*.test.ts'];
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
@@ -59,7 +60,19 @@ export default defineConfig({
           // Files share a process, because loading and optimizing the packages again for each takes longer than its tests.
           isolate: false,
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
-          exclude: [...never, ...wholePrograms],
+          exclude: [...never, ...wholePrograms, ...simulations],
+        },
+      },
+      {
+        // Long simulations run on the built packages, because vitest makes every call between source files slower.
+        test: {
+          name: 'simulations',
+          root,
+          server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
+          testTimeout: 60_000,
+          maxWorkers: 2,
+          isolate: false,
+          include: simulations,
         },
       },
       {
