@@ -33,6 +33,11 @@ export class AppliedCommands {
     return !this.#skipped.has(index);
   }
 
+  /** Returns whether any replica has applied the command at an index. */
+  wasApplied(index: LogIndex): boolean {
+    return this.#applied.has(index);
+  }
+
   /** Records that a replica has skipped a command. Returns whether no other replica has applied it. */
   skipped(index: LogIndex): boolean {
     this.#skipped.add(index);

@@ -127,6 +127,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     const leader = cluster.leaderOf(group)?.replica;
     if (leader === undefined) return;
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
+    // A deposed leader can be far behind the other nodes.
+    if (cluster.commands[group]?.wasApplied(index) === true) return;
     if (random.chance(0.5)) return cluster.throwing.add(group, index);
     // If this node were a majority by itself, it could skip a command that no other node skips.
     const isSafe = cluster.options.founders.length > 2 && cluster.lastOrdinal === 0;

@@ -17,6 +17,8 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   readonly nodes: readonly RuntimeNode<Message, State, Result>[];
   /** One workload for each group. */
   readonly workloads: readonly RuntimeWorkload<State, Result>[];
+  /** The commands that were applied in each group. */
+  readonly commands: readonly AppliedCommands[];
   readonly throwing = new ThrowingCommands();
   /** Highest ordinal that was assigned to a member; 0 before the first membership change. Ordinals are never reused. */
   lastOrdinal = 0;
@@ -32,6 +34,7 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
       subject.transport === undefined ? this.options.network : { ...this.options.network, lossRate: 0 };
     this.network = new SimulatedNetwork(world, random.fork('network'), pace);
     const { founders, spares, groups } = this.options;
+    this.commands = Array.from({ length: groups }, () => new AppliedCommands());
     this.workloads = Array.from({ length: groups }, (_, group) =>
       subject.createWorkload((rule, message) => world.fail(rule, `group ${group}: ${message}`)),
     );
@@ -41,7 +44,7 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
       options: this.options,
       network: this.network,
       workloads: this.workloads,
-      commands: this.workloads.map(() => new AppliedCommands()),
+      commands: this.commands,
       throwing: this.throwing,
     };
     this.nodes = [...founders, ...spares].map((id) => new RuntimeNode(id, random.fork(id), parts));

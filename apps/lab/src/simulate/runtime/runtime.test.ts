@@ -58,6 +58,7 @@ describe('the real runtime in virtual time', () => {
   it.each([
     ['paxos', 156, 'a receiver abandons a snapshot transfer, and its sender continues'],
     ['raft', 963, 'a failed sync loses the truncation of a segment'],
+    ['raft', 2332, 'a command is made to throw after it was applied'],
     ['raft', 217, 'the only founder is started alone'],
     ['paxos', 257, 'a failing disk is moved to another node'],
     ['raft', 500_101, 'a node is still starting when all are closed'],
