@@ -43,12 +43,19 @@ export interface SnapshotFileWriterInit {
   readonly onClosed: () => void;
 }
 
+/**
+ * Number of written bytes after which the file is synced. A sync of the log can have to wait for this one, so a single
+ * sync at the end of a large snapshot would delay commands.
+ */
+const unsyncedBytesMax = 2 * 1024 * 1024;
+
 /** Writes the bytes of one snapshot. */
 export class SnapshotFileWriter implements SnapshotWriter {
   readonly #init: SnapshotFileWriterInit;
   readonly #headerBytes: Uint8Array;
   readonly #chunk: ByteWriter;
   #position = 0;
+  #syncedPosition = 0;
   #bytesTotal = 0;
   #chunks = 0;
   #inChunk = 0;
@@ -143,6 +150,9 @@ export class SnapshotFileWriter implements SnapshotWriter {
     this.#bytesTotal += this.#inChunk;
     this.#chunks++;
     this.#beginChunk();
+    if (this.#position - this.#syncedPosition < unsyncedBytesMax) return;
+    await this.#init.file.dataSync();
+    this.#syncedPosition = this.#position;
   }
 
   async #write(parts: readonly Uint8Array[]): Promise<void> {
