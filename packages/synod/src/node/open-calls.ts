@@ -7,7 +7,7 @@ import { type Clock, type NodeId, SynodError } from '@synod/core';
 import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
-import { type Command, encodeRequest } from '../machine/log-format.js';
+import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
 import type { Outcome } from '../machine/machine-state.js';
 import type { Answer } from '../machine/sessions.js';
 import { copyPlain } from '../state/plain-data.js';
@@ -250,11 +250,15 @@ export class OpenCalls {
 
   #sendBatch(session: number, numbers: readonly number[]): void {
     while (!this.#calls.has(this.#lowest)) this.#lowest++;
-    const open = numbers.flatMap((number) => {
+    const open: OpenCall[] = [];
+    const calls: NumberedCommand[] = [];
+    for (const number of numbers) {
       const call = this.#calls.get(number);
-      return call === undefined ? [] : [{ number, call }];
-    });
-    const calls = open.map(({ number, call }) => ({ number, ...call.command }));
+      if (call === undefined) continue;
+      const { name, input, key } = call.command;
+      open.push(call);
+      calls.push({ number, name, input, key });
+    }
     const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, calls });
     if (request.length > batchBytesMax && numbers.length > 1) {
       const half = numbers.length >> 1;
@@ -265,10 +269,10 @@ export class OpenCalls {
     const attempt = ++this.#attempts;
     // Recorded first, so that a refusal is counted whenever it arrives.
     this.#batches.set(attempt, { numbers, open: open.length });
-    for (const { call } of open) call.attempts = [...call.attempts, attempt];
+    for (const call of open) call.attempts = [...call.attempts, attempt];
     const sentTo = this.#parts.send(attempt, request);
     const nowMs = this.#parts.clock.now();
-    for (const { call } of open) {
+    for (const call of open) {
       call.sentTo = sentTo;
       call.againMs = nowMs + againMs * 2 ** Math.min(++call.count, 6);
     }

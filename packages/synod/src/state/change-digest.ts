@@ -7,6 +7,13 @@ import { isContainer, type Key } from './container.js';
 /** Number of elements at each end of a changed array that are compared. */
 const elementsMax = 16;
 
+/** Length above which a text is encoded first, because reading four bytes at a time is then faster. */
+const shortTextMax = 32;
+/** Number of characters that are encoded at a time. Each takes at most three bytes. */
+const sliceLength = 4096;
+const encoded = Buffer.alloc(3 * sliceLength + 4);
+const words = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
+
 /** Computes the digest, a 32-bit number. */
 export class ChangeDigest {
   /** The digest. */
@@ -34,6 +41,7 @@ export class ChangeDigest {
   #add(value: unknown): void {
     if (typeof value === 'string') this.#addText(value);
     else if (typeof value === 'number') this.#addNumber(value);
+    else if (value === undefined) this.#mix(4);
     else if (isContainer(value)) this.#addContainer(value);
     else if (value instanceof Uint8Array) for (const byte of value) this.#mix(byte);
     else this.#addText(value instanceof Date ? `${value.getTime()}` : String(value));
@@ -51,8 +59,18 @@ export class ChangeDigest {
   }
 
   #addText(text: string): void {
-    for (let position = 0; position < text.length; position++) this.#mix(text.charCodeAt(position));
-    this.#mix(3);
+    let digest = this.value;
+    if (text.length <= shortTextMax) {
+      for (let at = 0; at < text.length; at++) digest = mix(digest, text.charCodeAt(at));
+    } else {
+      for (let start = 0; start < text.length; start += sliceLength) {
+        const length = encoded.write(text.slice(start, start + sliceLength));
+        // The last word must not include bytes of an earlier text.
+        words.setInt32(length, 0);
+        for (let at = 0; at < length; at += 4) digest = mix(digest, words.getInt32(at, true));
+      }
+    }
+    this.value = mix(digest, ~text.length);
   }
 
   #addNumber(value: number): void {
@@ -62,9 +80,13 @@ export class ChangeDigest {
     } else this.#addText(String(value));
   }
 
-  /** FNV-1a with 32-bit words instead of bytes. */
   #mix(word: number): void {
-    const mixed = Math.imul(this.value ^ word, 0x01000193);
-    this.value = mixed ^ (mixed >>> 15);
+    this.value = mix(this.value, word);
   }
+}
+
+/** FNV-1a with 32-bit words instead of bytes. */
+function mix(digest: number, word: number): number {
+  const mixed = Math.imul(digest ^ word, 0x01000193);
+  return mixed ^ (mixed >>> 15);
 }
