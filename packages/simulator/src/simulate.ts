@@ -31,7 +31,9 @@ export interface SimulationOptions<
 > {
   /** The engine, such as `{ create: createRaftEngine, codec: raftMessageCodec }`. */
   readonly engine: {
+    /** Creates the engine of one replica. It may draw its options from `settings`. */
     create(start: EngineStart, settings: Random, clocks: ClockGuarantee): ConsensusEngine<Message>;
+    /** Codec of its messages. */
     readonly codec: MessageCodec<Message>;
   };
   /** The state machine, and what clients request. */

@@ -1,6 +1,6 @@
 /** Interface for opening a real storage under a simulated node. */
 import type { FileSystem, NodeId, NodeStorage, Random } from '@synod/core';
-import { openWal } from '@synod/storage-wal/portable';
+import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '../drawing.js';
 
 /** Parameters for opening a storage. */
@@ -33,7 +33,7 @@ export type OpenStorage = (opening: StorageOpening) => Promise<NodeStorage>;
  *
  * @param open - Opens the log. Default: `openWal` of `@synod/storage-wal`.
  */
-export function drawnWal(open: typeof openWal = openWal): OpenStorage {
+export function drawnWal(open: (options: WalOptions) => Promise<NodeStorage> = openWal): OpenStorage {
   return ({ fileSystem, settings, reach }) =>
     open({
       fileSystem,
