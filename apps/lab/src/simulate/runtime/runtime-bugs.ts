@@ -109,6 +109,11 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#tell(incoming.peer, incoming.transfer, 0, 'refused');",
       to: 'this.#emitEnd(incoming.peer, cause.message);',
     },
+    {
+      file: 'replica/snapshot-sender.ts',
+      from: 'transfer.retries > 0 && offset < transfer.acknowledged',
+      to: 'false',
+    },
   ),
   inRuntime('transfer-end-untold', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'replica/snapshot-sender.ts',
