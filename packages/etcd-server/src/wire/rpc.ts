@@ -1,0 +1,84 @@
+/** The contract between the protocols (gRPC and JSON) and the handlers of methods. */
+
+/** The status codes of gRPC. */
+export const status = {
+  ok: 0,
+  canceled: 1,
+  unknown: 2,
+  invalidArgument: 3,
+  deadlineExceeded: 4,
+  notFound: 5,
+  alreadyExists: 6,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
+  aborted: 10,
+  outOfRange: 11,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+  dataLoss: 15,
+  unauthenticated: 16,
+} as const;
+
+/** A failed call. The client receives the code and the message. */
+export class RpcError extends Error {
+  override readonly name = 'RpcError';
+  /** The gRPC status code. */
+  readonly code: number;
+
+  /**
+   * @param code - The gRPC status code.
+   * @param message - The text for the client.
+   */
+  constructor(code: number, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** The context of one call. */
+export interface Call {
+  /** Returns a metadata value by its name in lower case. For JSON requests, `token` is the `Authorization` header. */
+  metadata(name: string): string | undefined;
+  /** Common name of the client's verified certificate. Always undefined for JSON requests. */
+  readonly commonName: string | undefined;
+  /** Time that the client allows for the call, in milliseconds. */
+  readonly timeoutMs: number | undefined;
+  /** Size of the latest request message in the protobuf encoding. */
+  readonly requestBytes: number;
+  /** Aborted, with an {@link RpcError} as reason, when the client cancels or disconnects, or its deadline passes. */
+  readonly signal: AbortSignal;
+}
+
+/** Handles a call with one request and one response. Errors other than {@link RpcError} get the status `unknown`. */
+export type Unary<Request, Response> = (request: Request, call: Call) => Response | Promise<Response>;
+
+/** Starts a call with a stream of responses, and one request or a stream of them. */
+export type Streaming<Request, Response> = (sink: Sink<Response>, call: Call) => StreamListener<Request>;
+
+/** The responses of a streaming call. Both methods do nothing once the call has ended. */
+export interface Sink<Response> {
+  /** Sends a message. Returns false when the buffer is full: then wait for `onDrain` before sending more. */
+  write(message: Response): boolean;
+  /** Ends the call, successfully unless an error is given. */
+  end(error?: RpcError): void;
+}
+
+/** Receives the events of a streaming call. An exception or a rejection ends the call with that error. */
+export interface StreamListener<Request> {
+  /** Handles a request. The next one waits until the returned promise has settled and the sink is not full. */
+  onMessage(request: Request): void | Promise<void>;
+  /** Called after the last request has been handled. The call stays open until {@link Sink.end}. */
+  onHalfClose?(): void;
+  /** Called when a full sink has room again. */
+  onDrain?(): void;
+  /** Called exactly once, when the call has ended for any reason. */
+  onClose?(): void;
+}
+
+/** Converts what a handler has thrown to the error for the client. */
+export function rpcErrorOf(thrown: unknown, code: number = status.unknown): RpcError {
+  if (thrown instanceof RpcError) return thrown;
+  return new RpcError(code, thrown instanceof Error ? thrown.message : String(thrown));
+}
