@@ -10,7 +10,17 @@ export const commandKinds = {
   closeSession: 2,
   transaction: 3,
   sessionTransaction: 4,
+  tagged: 5,
+  compact: 6,
+  setHistoryLimit: 7,
+  grantLease: 8,
+  revokeLease: 9,
+  setAlarm: 10,
+  setMetadata: 11,
 } as const;
+
+/** Alarm types in the order of their number. */
+export const alarmTypes = ['NOSPACE', 'CORRUPT'] as const;
 
 /** First byte of every operation. */
 export const operationTypes = { range: 1, put: 2, deleteRange: 3, transaction: 4 } as const;
@@ -37,7 +47,15 @@ export const putFlags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } 
 export const deleteRangeFlags = { rangeEnd: 1, prevKv: 2 } as const;
 
 /** Flags of a range operation. */
-export const rangeFlags = { rangeEnd: 1, keysOnly: 2, countOnly: 4, limit: 8, sort: 16, filter: 32 } as const;
+export const rangeFlags = {
+  rangeEnd: 1,
+  keysOnly: 2,
+  countOnly: 4,
+  limit: 8,
+  sort: 16,
+  filter: 32,
+  revision: 64,
+} as const;
 
 /** Sort targets in the order of their number, which is stored in the low three bits of a byte. */
 export const sortTargets: readonly SortTarget[] = [

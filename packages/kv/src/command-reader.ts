@@ -2,6 +2,7 @@
  * Decodes commands. A command comes from a client, so every limit is checked before anything is allocated. Errors have
  * a refusal code, so that the result is the same on every node.
  */
+
 import { ByteReader, DecodeError } from '@synod/core';
 import {
   commandFormat,
@@ -18,13 +19,16 @@ import {
   rangeSortFlags,
   sortTargets,
 } from './command-format.js';
+import { type ControlCommand, readControlCommand } from './control-command.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
+import { readLease } from './key-value-codec.js';
 import type { KvLimits } from './limits.js';
 import { type RefusalCode, refusalReason } from './refusal.js';
 import type {
-  Command,
+  CloseSessionCommand,
   Compare,
   DeleteRangeOperation,
+  OpenSessionCommand,
   Operation,
   PutOperation,
   RangeOperation,
@@ -32,6 +36,9 @@ import type {
   Transaction,
   TransactionCommand,
 } from './transaction.js';
+
+/** A command as returned by {@link decodeCommand}. */
+export type Command = OpenSessionCommand | CloseSessionCommand | TransactionCommand | ControlCommand;
 
 /** A command can be decoded, but violates a limit or a rule that does not depend on the state. */
 export class CommandRefusal extends DecodeError {
@@ -88,7 +95,7 @@ class CommandReader extends ByteReader {
       case commandKinds.closeSession:
         return { type: 'closeSession', session: this.#positive('session') };
       default:
-        throw new DecodeError(`command kind ${kind} is unknown`);
+        return readControlCommand(this, kind);
     }
   }
 
@@ -134,10 +141,14 @@ class CommandReader extends ByteReader {
     const range = this.#range((bits & compareFlags.rangeEnd) !== 0);
     if (target === 'value') {
       if ((bits & compareFlags.negative) !== 0) throw new DecodeError('a compared value is negative');
-      return { ...range, target, result, value: this.bytes() };
+      return { target, result, ...range, value: this.bytes() };
+    }
+    if (target === 'lease') {
+      const id = readLease(this);
+      return { target, result, ...range, value: (bits & compareFlags.negative) === 0 ? id : -id };
     }
     const magnitude = this.varint();
-    return { ...range, target, result, value: (bits & compareFlags.negative) === 0 ? magnitude : -magnitude };
+    return { target, result, ...range, value: (bits & compareFlags.negative) === 0 ? magnitude : -magnitude };
   }
 
   #operation(nestedListMax: number, depth: number): Operation<Uint8Array> {
@@ -163,8 +174,10 @@ class CommandReader extends ByteReader {
     const prevKv = (bits & putFlags.prevKv) !== 0;
     const key = this.#key();
     const value = ignoreValue ? undefined : this.#value();
-    const lease = (bits & putFlags.lease) === 0 ? 0 : this.#positive('lease');
-    if (lease !== 0 && ignoreLease) throw new DecodeError('a put has both a lease and ignoreLease');
+    const lease = (bits & putFlags.lease) === 0 ? 0n : readLease(this);
+    if (lease === 0n && (bits & putFlags.lease) !== 0)
+      throw new DecodeError('the lease flag is set, but the lease is 0');
+    if (lease !== 0n && ignoreLease) throw new DecodeError('a put has both a lease and ignoreLease');
     if (value === undefined) return { type: 'put', key, lease, prevKv, ignoreValue, ignoreLease };
     return { type: 'put', key, value, lease, prevKv, ignoreValue, ignoreLease };
   }
@@ -176,8 +189,8 @@ class CommandReader extends ByteReader {
   }
 
   #rangeOperation(): RangeOperation<Uint8Array> {
-    const { rangeEnd, keysOnly, countOnly, limit, sort, filter } = rangeFlags;
-    const bits = this.#flags(rangeEnd + keysOnly + countOnly + limit + sort + filter);
+    const { rangeEnd, keysOnly, countOnly, limit, sort, filter, revision } = rangeFlags;
+    const bits = this.#flags(rangeEnd + keysOnly + countOnly + limit + sort + filter + revision);
     const range = this.#range((bits & rangeEnd) !== 0);
     return {
       type: 'range',
@@ -187,6 +200,7 @@ class CommandReader extends ByteReader {
       limit: (bits & limit) === 0 ? 0 : this.#positive('limit'),
       ...((bits & sort) === 0 ? undefined : { sort: this.#sort() }),
       ...((bits & filter) === 0 ? undefined : this.#filter()),
+      ...((bits & revision) === 0 ? undefined : { revision: this.#positive('revision') }),
     };
   }
 

@@ -3,6 +3,7 @@
  * then the body of a transaction. Integers are varints, and byte strings are preceded by their length. The lengths of a
  * transaction's three lists come first, then the lists. Unused flag bits must be 0; the decoder checks this.
  */
+
 import { ByteWriter, InvalidArgumentError, parseInteger } from '@synod/core';
 import {
   commandFormat,
@@ -20,6 +21,7 @@ import {
 } from './command-format.js';
 import { checkKey, checkSource } from './key-range.js';
 import type { ByteSource } from './key-value.js';
+import { writeLease } from './key-value-codec.js';
 import { resolveSort } from './range-query.js';
 import type {
   Compare,
@@ -84,7 +86,7 @@ function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: n
 }
 
 function writeCompare(writer: ByteWriter, compare: Compare): void {
-  const negative = compare.target !== 'value' && compare.value < 0;
+  const negative = compare.target !== 'value' && compare.target !== 'lease' && compare.value < 0;
   writer.u8(numberOf(compareTargets, compare.target, 'compare target'));
   writer.u8(
     numberOf(compareResults, compare.result, 'compare result') |
@@ -94,6 +96,7 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
   writeKey(writer, compare.key);
   if (hasRangeEnd(compare.rangeEnd)) writeSource(writer, compare.rangeEnd);
   if (compare.target === 'value') writeSource(writer, compare.value);
+  else if (compare.target === 'lease') writeLease(writer, compare.value);
   else writer.varint(Math.abs(parseInteger(compare.value, 'compare value', -Number.MAX_SAFE_INTEGER)));
 }
 
@@ -121,23 +124,23 @@ function writeOperation(writer: ByteWriter, operation: Operation, depth: number)
 }
 
 function writePut(writer: ByteWriter, request: PutRequest): void {
-  const { value, lease = 0, ignoreValue = false, ignoreLease = false } = request;
+  const { value, lease = 0n, ignoreValue = false, ignoreLease = false } = request;
   if (ignoreValue && value !== undefined) {
     throw new InvalidArgumentError('a put has both a value and ignoreValue: omit one of them');
   }
-  if (ignoreLease && lease !== 0) {
+  if (ignoreLease && lease !== 0n) {
     throw new InvalidArgumentError('a put has both a lease and ignoreLease: omit one of them');
   }
   writer.u8(
     flag(request.prevKv, putFlags.prevKv) |
       flag(ignoreValue, putFlags.ignoreValue) |
       flag(ignoreLease, putFlags.ignoreLease) |
-      flag(lease !== 0, putFlags.lease),
+      flag(lease !== 0n, putFlags.lease),
   );
   writeKey(writer, request.key);
   if (value !== undefined) writeSource(writer, value);
   else if (!ignoreValue) throw new InvalidArgumentError('a put has no value: pass one, or set ignoreValue');
-  if (lease !== 0) writer.varint(parseInteger(lease, 'lease', 1));
+  if (lease !== 0n) writeLease(writer, lease);
 }
 
 function writeDeleteRange(writer: ByteWriter, request: DeleteRangeRequest): void {
@@ -152,22 +155,24 @@ function writeDeleteRange(writer: ByteWriter, request: DeleteRangeRequest): void
 function writeRange(writer: ByteWriter, request: RangeRequest): void {
   const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = request;
   const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
-  const isFiltered = filters.some((revision) => revision !== 0);
+  const isFiltered = filters.some((filter) => filter !== 0);
   const limit = parseInteger(request.limit ?? 0, 'limit', 0);
+  const revision = parseInteger(request.revision ?? 0, 'revision', 0);
   writer.u8(
     flag(hasRangeEnd(request.rangeEnd), rangeFlags.rangeEnd) |
       flag(request.keysOnly, rangeFlags.keysOnly) |
       flag(request.countOnly, rangeFlags.countOnly) |
       flag(limit > 0, rangeFlags.limit) |
       flag(request.sort !== undefined, rangeFlags.sort) |
-      flag(isFiltered, rangeFlags.filter),
+      flag(isFiltered, rangeFlags.filter) |
+      flag(revision > 0, rangeFlags.revision),
   );
   writeKey(writer, request.key);
   if (hasRangeEnd(request.rangeEnd)) writeSource(writer, request.rangeEnd);
   if (limit > 0) writer.varint(limit);
   if (request.sort !== undefined) writeSort(writer, request.sort);
-  if (!isFiltered) return;
-  for (const revision of filters) writer.varint(parseInteger(revision, 'revision filter', 0));
+  if (isFiltered) for (const filter of filters) writer.varint(parseInteger(filter, 'revision filter', 0));
+  if (revision > 0) writer.varint(revision);
 }
 
 function writeSort(writer: ByteWriter, sort: RangeSort): void {

@@ -22,7 +22,7 @@ describe('commands', () => {
     expect(hex(encodeCloseSession(300))).toBe('0102ac02');
     expect(hex(encodePut({ key: 'k', value: 'v' }))).toBe('01030001000200016b0176');
     expect(
-      hex(encodePut({ key: 'k', value: '', lease: 5, prevKv: true }, { session: 7, sequence: 200 })),
+      hex(encodePut({ key: 'k', value: '', lease: 5n, prevKv: true }, { session: 7, sequence: 200 })),
     ).toBe('010407c8010001000209016b0005');
     expect(hex(encodePut({ key: 'k', ignoreValue: true, ignoreLease: true }))).toBe('01030001000206016b');
     expect(hex(encodeDeleteRange({ key: 'a', rangeEnd: 'c', prevKv: true }))).toBe(
@@ -70,7 +70,7 @@ describe('commands', () => {
     const command = decodeCommand(
       encodeTransaction(
         {
-          compares: [{ key: 'a', target: 'lease', result: 'greater', value: 4 }],
+          compares: [{ key: 'a', target: 'lease', result: 'greater', value: 4n }],
           success: [{ type: 'put', key: 'ключ', value: Uint8Array.of(0, 255) }],
           failure: [{ type: 'deleteRange', key: 'a', rangeEnd: Uint8Array.of(0) }],
         },
@@ -81,8 +81,8 @@ describe('commands', () => {
       type: 'transaction',
       sequence: { session: 3, sequence: 9 },
       transaction: {
-        compares: [{ target: 'lease', result: 'greater', value: 4 }],
-        success: [{ type: 'put', value: Uint8Array.of(0, 255), lease: 0, ignoreValue: false }],
+        compares: [{ target: 'lease', result: 'greater', value: 4n }],
+        success: [{ type: 'put', value: Uint8Array.of(0, 255), lease: 0n, ignoreValue: false }],
         failure: [{ type: 'deleteRange', rangeEnd: Uint8Array.of(0), prevKv: false }],
       },
     });
@@ -101,8 +101,8 @@ describe('commands', () => {
       () => encodePut({ key: '', value: 'v' }),
       () => encodePut({ key: 'k' }),
       () => encodePut({ key: 'k', value: 'v', ignoreValue: true }),
-      () => encodePut({ key: 'k', value: 'v', lease: 3, ignoreLease: true }),
-      () => encodePut({ key: 'k', value: 'v', lease: -3 }),
+      () => encodePut({ key: 'k', value: 'v', lease: 3n, ignoreLease: true }),
+      () => encodePut({ key: 'k', value: 'v', lease: 2n ** 63n }),
       () => encodePut({ key: 'k', value: 'v' }, { session: 0, sequence: 1 }),
       () => encodePut({ key: 'k', value: 'v' }, { session: 1, sequence: 0.5 }),
       () => encodeDeleteRange({ key: new Uint8Array(0) }),
@@ -134,7 +134,7 @@ describe('commands', () => {
     const cases: [Uint8Array, RegExp][] = [
       [new Uint8Array(0), /1 bytes are expected/],
       [Uint8Array.of(2, 1), /command format 2 is unknown/],
-      [Uint8Array.of(1, 9), /command kind 9 is unknown/],
+      [Uint8Array.of(1, 99), /command kind 99 is unknown/],
       [Uint8Array.of(1, 2, 0), /session is 0/],
       [put.subarray(0, -1), /are expected at offset/],
       [Uint8Array.of(...put, 0), /1 unexpected bytes at the end/],

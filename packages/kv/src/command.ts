@@ -1,17 +1,12 @@
 /** Encodes commands, to be passed to a replica's `propose`. */
+
 import { InvalidArgumentError } from '@synod/core';
-import { readCommand } from './command-reader.js';
+import { type Command, readCommand } from './command-reader.js';
+import { splitTag } from './command-tag.js';
 import { writeCloseSession, writeOpenSession, writeTransactionCommand } from './command-writer.js';
 import type { ByteSource } from './key-value.js';
 import { type KvLimits, resolveLimits } from './limits.js';
-import type {
-  Command,
-  Compare,
-  DeleteRangeRequest,
-  PutRequest,
-  SessionSequence,
-  Transaction,
-} from './transaction.js';
+import type { Compare, DeleteRangeRequest, PutRequest, SessionSequence, Transaction } from './transaction.js';
 
 /** Sets a key only if it has not changed. Exactly one of `expectedModRevision` and `expectedValue` must be given. */
 export interface CompareAndSetRequest {
@@ -20,7 +15,7 @@ export interface CompareAndSetRequest {
   /** The value to set. */
   readonly value: ByteSource;
   /** Lease to attach the key to; default 0, none. */
-  readonly lease?: number;
+  readonly lease?: bigint;
   /** The expected `modRevision` of the key; 0 if it must not exist. */
   readonly expectedModRevision?: number;
   /** The expected value of the key. */
@@ -41,7 +36,7 @@ export interface CompareAndSetRequest {
  * ```
  */
 export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [{ ...request, type: 'put' }] }, sequence);
+  return writeTransactionCommand({ success: [{ type: 'put', ...request }] }, sequence);
 }
 
 /**
@@ -53,7 +48,7 @@ export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint
  * @throws InvalidArgumentError when the key is empty.
  */
 export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [{ ...request, type: 'deleteRange' }] }, sequence);
+  return writeTransactionCommand({ success: [{ type: 'deleteRange', ...request }] }, sequence);
 }
 
 /**
@@ -86,7 +81,7 @@ export function encodeTransaction(transaction: Transaction, sequence?: SessionSe
  * @throws InvalidArgumentError unless exactly one of `expectedModRevision` and `expectedValue` is given.
  */
 export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Uint8Array {
-  const { key, value, lease = 0 } = request;
+  const { key, value, lease = 0n } = request;
   return writeTransactionCommand(
     {
       compares: [expectationOf(request)],
@@ -123,12 +118,12 @@ export function encodeCloseSession(session: number): Uint8Array {
  *
  * @param command - A command encoded by this package.
  * @param limits - Limits to check; defaults apply to omitted ones.
- * @returns The command. Its keys and values are views into the input.
+ * @returns The command, without its tag. Its keys and values are views into the input.
  * @throws DecodeError when the bytes are not a valid command, or violate a limit or a rule that does not depend on the
  * state.
  */
 export function decodeCommand(command: Uint8Array, limits: Partial<KvLimits> = {}): Command {
-  return readCommand(command, resolveLimits(limits));
+  return readCommand(splitTag(command).body, resolveLimits(limits));
 }
 
 function expectationOf(request: CompareAndSetRequest): Compare {

@@ -5,18 +5,18 @@
 import { compareBytes, unreachable } from '@synod/core';
 import { intervalOf, isOneKey } from './key-range.js';
 import { textOf } from './key-text.js';
-import type { KeyTree } from './key-tree.js';
 import type { KeyValue } from './key-value.js';
 import type { Compare, CompareResult, NumberCompare } from './transaction.js';
+import type { KeyView } from './versions/versioned-keys.js';
 
-/** Returns whether a compare is true for the keys in a tree. */
-export function isTrue(tree: KeyTree, compare: Compare<Uint8Array>): boolean {
-  if (isOneKey(compare)) return isTrueFor(tree.get(textOf(compare.key)), compare);
+/** Returns whether a compare is true for the keys in a view. */
+export function isTrue(keys: KeyView, compare: Compare<Uint8Array>): boolean {
+  if (isOneKey(compare)) return isTrueFor(keys.get(textOf(compare.key)), compare);
   const interval = intervalOf(compare);
   // If the range contains no keys, compare an absent key instead, like etcd.
-  if (tree.count(interval) === 0) return isTrueFor(undefined, compare);
+  if (keys.count(interval) === 0) return isTrueFor(undefined, compare);
   let all = true;
-  tree.visit(interval, (kv) => {
+  keys.visit(interval, (kv) => {
     all = isTrueFor(kv, compare);
     return all;
   });
@@ -24,6 +24,7 @@ export function isTrue(tree: KeyTree, compare: Compare<Uint8Array>): boolean {
 }
 
 function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
+  if (compare.target === 'lease') return isResult(Number((kv?.lease ?? 0n) - compare.value), compare.result);
   if (compare.target !== 'value')
     return isResult(numberOf(kv, compare.target) - compare.value, compare.result);
   return kv !== undefined && isResult(compareBytes(kv.value, compare.value), compare.result);

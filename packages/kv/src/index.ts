@@ -1,8 +1,8 @@
 /**
  * A replicated key-value store with etcd's semantics, as a state machine for any Synod engine. Keys and values are
  * binary, keys are sorted byte-wise, and every change gets a revision. Supports transactions with conditions, range
- * queries, and client sessions in which a retried command is applied only once. Uses no clock and no I/O. All data is
- * kept in memory, which suits about a million keys.
+ * queries, reads of past revisions, compaction, leases, and client sessions in which a retried command is applied only
+ * once. Uses no clock and no I/O.
  *
  * @example On one machine, without a cluster.
  * ```ts
@@ -26,13 +26,35 @@ export {
   encodePut,
   encodeTransaction,
 } from './command.js';
-export { prefixRangeEnd } from './key-range.js';
-export type { ByteSource, Change, DeleteChange, KeyValue, PutChange } from './key-value.js';
-export { type KvOptions, KvStateMachine, type KvStats } from './kv-state-machine.js';
-export { defaultKvLimits, type KvLimits, LimitsDifferError } from './limits.js';
+export type { Command } from './command-reader.js';
+export { type CommandTag, encodeTagged } from './command-tag.js';
+export {
+  type Alarm,
+  type ControlCommand,
+  encodeCompact,
+  encodeGrantLease,
+  encodeRevokeLease,
+  encodeSetAlarm,
+  encodeSetHistoryLimit,
+  encodeSetMetadata,
+  type Lease,
+  type MetadataEntry,
+} from './control-command.js';
+export { intervalOf, type KeyInterval, prefixRangeEnd } from './key-range.js';
+export { type KeyText, textOf as keyText } from './key-text.js';
+export type { ByteSource, Change, DeleteChange, KeyValue, PutChange, RevisionChanges } from './key-value.js';
+export {
+  type KvListener,
+  type KvOptions,
+  KvStateMachine,
+  type KvStats,
+  type RevisionHash,
+} from './kv-state-machine.js';
+export { defaultKvLimits, type KvLimits, LimitsDifferError, widestKvLimits } from './limits.js';
 export type { RefusalCode } from './refusal.js';
 export type {
   DeleteRangeResponse,
+  DoneResult,
   KvResult,
   OperationResponse,
   PutResponse,
@@ -52,15 +74,16 @@ export {
   readSession,
   readTransaction,
 } from './result-reader.js';
+export type { KvContents } from './store-builder.js';
 export type {
   CloseSessionCommand,
-  Command,
   Compare,
   CompareResult,
   CompareTarget,
   DeleteRangeOperation,
   DeleteRangeRequest,
   KeyRange,
+  LeaseCompare,
   NumberCompare,
   OpenSessionCommand,
   Operation,
@@ -76,3 +99,4 @@ export type {
   TransactionOperation,
   ValueCompare,
 } from './transaction.js';
+export type { Block, BlockStore } from './versions/block-store.js';

@@ -6,7 +6,9 @@ import type { KeyRange } from './transaction.js';
 
 /** Keys from `first` (included) to `end` (excluded). If `end` is `undefined`, there is no upper bound. */
 export interface KeyInterval {
+  /** The lowest key. */
   readonly first: KeyText;
+  /** The lowest key above the interval. */
   readonly end: KeyText | undefined;
 }
 
@@ -26,7 +28,7 @@ export function prefixRangeEnd(prefix: ByteSource): Uint8Array {
   for (let last = bytes.length - 1; last >= 0; last--) {
     const byte = bytes[last] ?? 0;
     if (byte === 0xff) continue;
-    const end = bytes.slice(0, last + 1);
+    const end = new Uint8Array(bytes.subarray(0, last + 1));
     end[last] = byte + 1;
     return end;
   }

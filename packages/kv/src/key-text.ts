@@ -11,7 +11,7 @@ export type KeyText = string;
 // number of arguments.
 const pieceBytes = 4096;
 
-/** Converts a key to a string. */
+/** Converts a key to a string with one character per byte. Such strings have the same order as their keys. */
 export function textOf(key: Uint8Array): KeyText {
   if (key.length <= pieceBytes) return textOfPiece(key);
   let text = '';
@@ -19,6 +19,11 @@ export function textOf(key: Uint8Array): KeyText {
     text += textOfPiece(key.subarray(start, start + pieceBytes));
   }
   return text;
+}
+
+/** Converts a string from {@link textOf} back to the key. */
+export function keyOfText(text: KeyText): Uint8Array {
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
 /** Returns the direct successor of a key: there is no key between them. */

@@ -1,14 +1,15 @@
 /**
- * The store: keys with revisions, changed only by transactions. A transaction is fully checked before its first change,
+ * The store: keys with their history, leases, alarms and metadata. A command is fully checked before its first change,
  * so it cannot fail halfway.
  */
 import { invariant, unreachable } from '@synod/core';
-import { ContentDigest } from './content-digest.js';
-import { intervalOf, isOneKey } from './key-range.js';
-import { textOf } from './key-text.js';
-import { KeyTree } from './key-tree.js';
-import type { Change, KeyValue } from './key-value.js';
+import type { Alarm, ControlCommand } from './control-command.js';
+import { intervalOf } from './key-range.js';
+import { type KeyText, textOf } from './key-text.js';
+import type { KeyValue } from './key-value.js';
+import { LeaseTable } from './lease-table.js';
 import type { KvLimits } from './limits.js';
+import { MetadataTable } from './metadata-table.js';
 import { executeRange } from './range-query.js';
 import type { RefusalCode } from './refusal.js';
 import type { DeleteRangeResponse, OperationResponse, PutResponse, TransactionResult } from './result.js';
@@ -19,77 +20,128 @@ import type {
   Transaction,
   TransactionOperation,
 } from './transaction.js';
-import { type Choices, chosen, planTransaction } from './transaction-plan.js';
+import { type Choices, chosen, hasOperation, planTransaction } from './transaction-plan.js';
+import type { BlockStore } from './versions/block-store.js';
+import { VersionedKeys } from './versions/versioned-keys.js';
 
 /** Revision of an empty store, as in etcd. */
 export const firstRevision = 1;
 
 const emptyValue = new Uint8Array(0);
-const noKvs: readonly KeyValue[] = [];
+const defaultHistoryLimit = 16 * 1024 * 1024;
+// Estimated memory of one lease in bytes.
+const leaseBytes = 128;
 
-/** Keys with revisions. */
+/** Number of bytes that one call reads to reclaim space: a few tens of milliseconds of work. */
+export const reclaimStepBytes = 4 * 1024 * 1024;
+
+/** The state of a state machine, except for its sessions. */
 export class KeyValueStore {
-  readonly tree = new KeyTree();
-  /** Digest of all keys, updated with every change. */
-  readonly digest = new ContentDigest();
-  #revision = firstRevision;
-  #bytes = 0;
+  readonly keys: VersionedKeys;
+  readonly leases = new LeaseTable();
+  readonly metadata = new MetadataTable();
+  /** Active alarms. Replaced, not modified. */
+  alarms: readonly Alarm[] = [];
+  historyLimit = defaultHistoryLimit;
+  /** Revision of the last change. */
+  revision = firstRevision;
   #changed = false;
-  #changes: Change[] = [];
-  readonly #recordsChanges: boolean;
   readonly #scannedKeysMax: number;
   #choices: Choices = [];
   #choicesRead = 0;
 
-  /**
-   * @param limits - Limits for transactions.
-   * @param recordsChanges - Whether to record changes for {@link takeChanges}.
-   */
-  constructor(limits: KvLimits, recordsChanges: boolean) {
+  constructor(limits: KvLimits, blocks: BlockStore) {
     this.#scannedKeysMax = limits.scannedKeysMax;
-    this.#recordsChanges = recordsChanges;
+    this.keys = new VersionedKeys(blocks);
   }
 
-  /** Revision of the last change. */
-  get revision(): number {
-    return this.#revision;
-  }
-
-  /** Total size of all keys and values in bytes. */
-  get bytes(): number {
-    return this.#bytes;
+  /** Size of all kept versions, leases and metadata. The same on every node. */
+  get totalBytes(): number {
+    return this.keys.log.bytes + this.leases.granted.size * leaseBytes + this.metadata.length;
   }
 
   /** Executes a transaction, or returns the reason to refuse it. */
   execute(transaction: Required<Transaction<Uint8Array>>): TransactionResult | RefusalCode {
-    const choices = planTransaction(this.tree, transaction, this.#scannedKeysMax);
+    if (this.#hasAlarm('CORRUPT')) return 'CORRUPT';
+    if (this.#hasAlarm('NOSPACE') && hasOperation(transaction, 'put')) return 'NO_SPACE';
+    const choices = planTransaction(this, transaction, this.#scannedKeysMax);
     if (typeof choices === 'string') return choices;
     this.#choices = choices;
     this.#choicesRead = 0;
     this.#changed = false;
     const { succeeded, responses } = this.#executeTransaction(transaction);
-    if (this.#changed) this.#revision++;
-    return { type: 'transaction', succeeded, revision: this.#revision, responses, responsesOmitted: false };
+    if (this.#changed) this.revision++;
+    return { type: 'transaction', succeeded, revision: this.revision, responses, responsesOmitted: false };
   }
 
-  /** Returns the changes of the last transaction, in the order of its operations. */
-  takeChanges(): readonly Change[] {
-    const changes = this.#changes;
-    if (changes.length > 0) this.#changes = [];
-    return changes;
+  /** Executes a control command, or returns the reason to refuse it. */
+  control(command: ControlCommand): RefusalCode | undefined {
+    switch (command.type) {
+      case 'compact':
+        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#compact(command.revision);
+      case 'setHistoryLimit':
+        this.historyLimit = command.bytes;
+        return undefined;
+      case 'grantLease':
+        if (this.alarms.length > 0) return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : 'NO_SPACE';
+        return this.leases.grant(command.lease) ? undefined : 'LEASE_EXISTS';
+      case 'revokeLease':
+        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#revoke(command.id);
+      case 'setAlarm': {
+        const { alarm, active } = command;
+        const others = this.alarms.filter(
+          ({ member, type }) => member !== alarm.member || type !== alarm.type,
+        );
+        this.alarms = active ? [...others, alarm] : others;
+        return undefined;
+      }
+      case 'setMetadata':
+        for (const entry of command.entries) this.metadata.set(entry);
+        this.metadata.version++;
+        return undefined;
+      default:
+        return unreachable(command);
+    }
   }
 
-  /** Adds a key from a snapshot. Keys must be added in ascending order. */
-  restoreKey(kv: KeyValue): void {
-    const before = this.tree.put(textOf(kv.key), () => kv);
-    invariant(before === undefined, 'a snapshot contains each key once');
-    this.#bytes += kv.key.length + kv.value.length;
-    this.digest.add(kv);
+  /**
+   * Enforces the history limit and reclaims some space. Called after every command.
+   *
+   * @param writtenBytes - Size of the versions that the command added. Reclaiming must keep up with them.
+   */
+  maintain(writtenBytes: number): void {
+    const { log } = this.keys;
+    while (log.historyBytes > this.historyLimit && log.compactRevision < this.revision) {
+      this.keys.compact(log.compactRevision + Math.ceil((this.revision - log.compactRevision) / 2));
+    }
+    this.keys.reclaim(Math.max(1, 4 * writtenBytes));
   }
 
-  /** Sets the revision from a snapshot. */
-  restoreRevision(revision: number): void {
-    this.#revision = revision;
+  /** Returns the reason why a revision cannot be read, if there is one. 0 is the current revision. */
+  refusalOfRead(revision: number): RefusalCode | undefined {
+    if (revision > this.revision) return 'FUTURE_REVISION';
+    return revision > 0 && revision < this.keys.log.compactRevision ? 'COMPACTED' : undefined;
+  }
+
+  #hasAlarm(type: Alarm['type']): boolean {
+    return this.alarms.length > 0 && this.alarms.some((alarm) => alarm.type === type);
+  }
+
+  #compact(revision: number): RefusalCode | undefined {
+    const { compactRevision } = this.keys.log;
+    if (compactRevision > 0 && revision <= compactRevision) return 'COMPACTED';
+    if (revision > this.revision) return 'FUTURE_REVISION';
+    this.keys.compact(revision);
+    this.keys.reclaim(reclaimStepBytes);
+    return undefined;
+  }
+
+  #revoke(id: bigint): RefusalCode | undefined {
+    const keys = this.leases.keysOf(id);
+    if (!this.leases.revoke(id)) return 'LEASE_NOT_FOUND';
+    for (const key of keys) this.#delete(key);
+    if (keys.length > 0) this.revision++;
+    return undefined;
   }
 
   #executeTransaction(transaction: Transaction<Uint8Array>): {
@@ -110,7 +162,7 @@ export class KeyValueStore {
       case 'deleteRange':
         return this.#deleteRange(operation);
       case 'range':
-        return executeRange(this.tree, operation, this.#currentRevision());
+        return executeRange(this.keys.at(operation.revision ?? 0), operation, this.#currentRevision());
       case 'transaction':
         return this.#nested(operation);
       default:
@@ -119,35 +171,23 @@ export class KeyValueStore {
   }
 
   #put(put: PutOperation<Uint8Array>): PutResponse {
-    const revision = this.#revision + 1;
-    let kv: KeyValue | undefined;
-    const prevKv = this.tree.put(textOf(put.key), (before) => {
-      kv = entryAfter(before, put, revision);
-      return kv;
-    });
-    invariant(kv !== undefined, 'a put creates an entry');
-    this.#bytes += kv.value.length + (prevKv === undefined ? kv.key.length : -prevKv.value.length);
-    if (prevKv !== undefined) this.digest.remove(prevKv);
-    this.digest.add(kv);
+    const revision = this.revision + 1;
+    const key = textOf(put.key);
+    const prevKv = this.keys.put(key, (before) => versionAfter(before, put, revision));
+    if (put.ignoreLease !== true) this.leases.move(key, prevKv?.lease ?? 0n, put.lease ?? 0n);
     this.#changed = true;
-    if (this.#recordsChanges) this.#changes.push({ type: 'put', kv, prevKv });
     return { type: 'put', revision, prevKv: put.prevKv === true ? prevKv : undefined };
   }
 
   #deleteRange(operation: DeleteRangeOperation<Uint8Array>): DeleteRangeResponse {
-    const removed = this.#remove(operation);
-    for (const kv of removed) {
-      this.#bytes -= kv.key.length + kv.value.length;
-      this.digest.remove(kv);
-      if (this.#recordsChanges) this.#changes.push({ type: 'delete', key: kv.key, prevKv: kv });
+    const keys = this.keys.keysIn(intervalOf(operation));
+    const prevKvs: KeyValue[] = [];
+    for (const key of keys) {
+      const prevKv = this.#delete(key);
+      if (operation.prevKv === true) prevKvs.push(prevKv);
     }
-    if (removed.length > 0) this.#changed = true;
-    return {
-      type: 'deleteRange',
-      revision: this.#currentRevision(),
-      deleted: removed.length,
-      prevKvs: operation.prevKv === true ? removed : noKvs,
-    };
+    if (keys.length > 0) this.#changed = true;
+    return { type: 'deleteRange', revision: this.#currentRevision(), deleted: keys.length, prevKvs };
   }
 
   #nested(operation: TransactionOperation<Uint8Array>): OperationResponse {
@@ -155,31 +195,29 @@ export class KeyValueStore {
     return { type: 'transaction', revision: this.#currentRevision(), succeeded, responses };
   }
 
-  #remove(operation: DeleteRangeOperation<Uint8Array>): readonly KeyValue[] {
-    if (!isOneKey(operation)) return this.tree.deleteInterval(intervalOf(operation));
-    const kv = this.tree.delete(textOf(operation.key));
-    return kv === undefined ? noKvs : [kv];
+  #delete(key: KeyText): KeyValue {
+    const prevKv = this.keys.delete(key, this.revision + 1);
+    invariant(prevKv !== undefined, 'only existing keys are deleted');
+    this.leases.move(key, prevKv.lease, 0n);
+    return prevKv;
   }
 
   #currentRevision(): number {
-    return this.#changed ? this.#revision + 1 : this.#revision;
+    return this.#changed ? this.revision + 1 : this.revision;
   }
 }
 
-function entryAfter(before: KeyValue | undefined, put: PutOperation<Uint8Array>, revision: number): KeyValue {
-  // Copy the value: a view would keep the whole command in memory.
-  const value = put.value === undefined ? (before?.value ?? emptyValue) : put.value.slice();
-  const lease = put.ignoreLease === true ? (before?.lease ?? 0) : (put.lease ?? 0);
-  if (before === undefined) {
-    return {
-      key: put.key.slice(),
-      value,
-      createRevision: revision,
-      modRevision: revision,
-      version: 1,
-      lease,
-    };
-  }
-  const { key, createRevision, version } = before;
-  return { key, value, createRevision, modRevision: revision, version: version + 1, lease };
+function versionAfter(
+  before: KeyValue | undefined,
+  put: PutOperation<Uint8Array>,
+  revision: number,
+): KeyValue {
+  return {
+    key: put.key,
+    value: put.value ?? before?.value ?? emptyValue,
+    createRevision: before?.createRevision ?? revision,
+    modRevision: revision,
+    version: (before?.version ?? 0) + 1,
+    lease: (put.ignoreLease === true ? before?.lease : put.lease) ?? 0n,
+  };
 }

@@ -1,4 +1,4 @@
-/** Data model of the store: one value per key, with the same revisions and version as in etcd (mvccpb.KeyValue). */
+/** Data model of the store: versions of keys, with the same revisions as in etcd (mvccpb.KeyValue). */
 
 /** Bytes given by a caller. A string is encoded as UTF-8. */
 export type ByteSource = Uint8Array | string;
@@ -6,7 +6,8 @@ export type ByteSource = Uint8Array | string;
 /**
  * A key with its value, revisions and version. Immutable: a later put creates a new object.
  *
- * @remarks The byte arrays are shared with the store: do not modify them.
+ * @remarks The byte arrays are shared with the store: do not modify them. They are views into blocks of 64 KiB,
+ * so copy those that you keep for long.
  */
 export interface KeyValue {
   /** The key: at least 1 byte. */
@@ -17,13 +18,13 @@ export interface KeyValue {
   readonly createRevision: number;
   /** Revision of the last put of the key. */
   readonly modRevision: number;
-  /** Number of puts since the creation: 1 for a new key. */
+  /** Number of puts since the creation: 1 for a new key. 0 for a tombstone, which records a deletion in the history. */
   readonly version: number;
-  /** Lease that the key is attached to; 0 for none. */
-  readonly lease: number;
+  /** Lease that the key is attached to: a signed 64-bit integer, 0 for none. */
+  readonly lease: bigint;
 }
 
-/** A change of one key, as reported to {@link KvOptions.onChange}. A key changes at most once per revision. */
+/** A change of one key, as reported to {@link KvListener.onChange}. A key changes at most once per revision. */
 export type Change = PutChange | DeleteChange;
 
 /** A key was created or updated. */
@@ -32,7 +33,7 @@ export interface PutChange {
   readonly type: 'put';
   /** The key after the change; its `modRevision` is the revision of the change. */
   readonly kv: KeyValue;
-  /** The key before the change; `undefined` if it did not exist. */
+  /** The key before the change; `undefined` if it did not exist, or if that version is compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 
@@ -42,6 +43,14 @@ export interface DeleteChange {
   readonly type: 'delete';
   /** The key. */
   readonly key: Uint8Array;
-  /** The key before its deletion. */
-  readonly prevKv: KeyValue;
+  /** The key before its deletion; `undefined` if that version is compacted. */
+  readonly prevKv: KeyValue | undefined;
+}
+
+/** The changes of one revision. */
+export interface RevisionChanges {
+  /** The revision. */
+  readonly revision: number;
+  /** At least one change, in the order of the operations. */
+  readonly changes: readonly Change[];
 }

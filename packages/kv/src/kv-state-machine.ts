@@ -2,46 +2,75 @@
  * The state machine: applies commands and returns the same results on every node. Handles sessions, so that retried
  * commands are applied only once (Raft dissertation §6.3); everything else is in {@link KeyValueStore}.
  */
+
 import {
+  ByteReader,
   CallbackGuard,
   DecodeError,
   type Fingerprint,
+  InvalidArgumentError,
   invariant,
   type LogIndex,
   parseInteger,
   type StateMachine,
   type StateMachineRestore,
-  unreachable,
 } from '@synod/core';
-import { CommandRefusal, readCommand } from './command-reader.js';
+import { type Command, CommandRefusal, readCommand } from './command-reader.js';
+import { type CommandTag, splitTag } from './command-tag.js';
+import { writeTransactionCommand } from './command-writer.js';
+import type { Alarm, ControlCommand } from './control-command.js';
 import { bytesOf, keyOf } from './key-range.js';
-import { textOf } from './key-text.js';
-import type { ByteSource, Change, KeyValue } from './key-value.js';
-import { KeyValueStore } from './key-value-store.js';
+import { keyOfText, textOf } from './key-text.js';
+import type { ByteSource, Change, KeyValue, RevisionChanges } from './key-value.js';
+import { readKeyValue } from './key-value-codec.js';
+import { KeyValueStore, reclaimStepBytes } from './key-value-store.js';
 import { type KvLimits, resolveLimits } from './limits.js';
 import { executeRange, resolveSort } from './range-query.js';
 import { type RefusalCode, refusalReason } from './refusal.js';
-import type { KvResult, RangeResponse, RefusedResult, SessionResult } from './result.js';
+import type { KvResult, RangeResponse, RefusedResult, SessionResult, TransactionResult } from './result.js';
+import { CommandRefusedError, readTransaction } from './result-reader.js';
 import { SessionTable, type StoredResult } from './session-table.js';
 import { digestOf, type State, snapshotOf } from './snapshot-format.js';
-import { SnapshotReader } from './snapshot-reader.js';
+import { type RestoredState, SnapshotReader } from './snapshot-reader.js';
+import { type KvContents, StoreBuilder, setupCommands } from './store-builder.js';
 import { resultToStore } from './stored-result-codec.js';
-import type { Command, RangeRequest, SessionSequence, TransactionCommand } from './transaction.js';
+import type { RangeRequest, SessionSequence, Transaction, TransactionCommand } from './transaction.js';
+import { hasOperation } from './transaction-plan.js';
+import { type BlockStore, memoryBlocks } from './versions/block-store.js';
 
-/** Options of a store: limits and listeners. */
+/** Options of a store. */
 export interface KvOptions extends Partial<KvLimits> {
+  /** Where the versions are kept. Nodes of one group may differ in this. Default: in memory. */
+  readonly blocks?: BlockStore | undefined;
   /**
-   * Called at the end of each `apply` that changed something, with the new revision and the changes in the order of the
-   * operations. Called synchronously, on every node. Must not call `apply`.
-   */
-  readonly onChange?: (revision: number, changes: readonly Change[]) => void;
-  /** Called when a snapshot has replaced the whole state. {@link KvOptions.onChange} does not report these changes. */
-  readonly onRestore?: (revision: number) => void;
-  /**
-   * Called with errors that the other listeners throw. Without it they are ignored: a listener on one node must not
-   * affect a command that all nodes apply.
+   * Called with errors that listeners throw. Without it they are ignored: a listener on one node must not affect a
+   * command that all nodes apply.
    */
   readonly onListenerError?: (error: unknown) => void;
+}
+
+/** Callbacks for {@link KvStateMachine.subscribe}. Called synchronously on every node; they must not call `apply`. */
+export interface KvListener {
+  /** Called for each new revision, with the changes in the order of the operations. */
+  onChange?(revision: number, changes: readonly Change[]): void;
+  /** Called when the whole state has been replaced. The other callbacks do not report these changes. */
+  onRestore?(): void;
+  /** Called with the result of a command from {@link encodeTagged}, after the other callbacks. */
+  onResult?(origin: number, request: number, result: KvResult): void;
+  /** Called when a lease was granted, or with `undefined` when it was revoked. */
+  onLease?(id: bigint, ttlSeconds: number | undefined): void;
+  /** Called after each command that sets metadata. */
+  onMetadata?(): void;
+}
+
+/** Result of {@link KvStateMachine.hashAt}. */
+export interface RevisionHash {
+  /** Unsigned 32-bit hash of the keys that existed at the requested revision. */
+  readonly hash: number;
+  /** Current revision of the store. */
+  readonly revision: number;
+  /** Revision of the last compaction; 0 if there was none. */
+  readonly compactRevision: number;
 }
 
 /** Statistics of a store, for monitoring. */
@@ -52,6 +81,8 @@ export interface KvStats {
   readonly keys: number;
   /** Total size of all keys and values in bytes. */
   readonly bytes: number;
+  /** Size including history, leases, metadata and about 65 bytes per version. The same on every node. */
+  readonly totalBytes: number;
   /** Number of open sessions. */
   readonly sessions: number;
 }
@@ -64,7 +95,8 @@ export interface KvStats {
  * adds exactly 1.
  * @example
  * ```ts
- * const machine = new KvStateMachine({ onChange: (revision, changes) => console.log(revision, changes.length) });
+ * const machine = new KvStateMachine();
+ * machine.subscribe({ onChange: (revision, changes) => console.log(revision, changes.length) });
  * const result = await replica.propose(encodePut({ key: 'colour', value: 'green' }));
  * await replica.read(() => machine.get('colour'));
  * ```
@@ -72,28 +104,67 @@ export interface KvStats {
 export class KvStateMachine implements StateMachine<KvResult> {
   /** Commands are not modified, and the parts that are kept are copied. */
   readonly readsCommandsInPlace = true;
-  /** The key tree is copy-on-write, so a snapshot can be read while commands are applied. */
+  /** Versions are immutable, so a snapshot can be read while commands are applied. */
   readonly hasLazySnapshots = true;
   readonly #limits: KvLimits;
   readonly #options: KvOptions;
   readonly #guard = new CallbackGuard(({ error }) => this.#options.onListenerError?.(error));
+  #listeners: readonly KvListener[] = [];
   #store: KeyValueStore;
   #sessions: SessionTable;
 
   /**
-   * @param options - Limits, which must be the same on every node, and listeners.
+   * @param options - Limits, which must be the same on every node, and local options.
    * @throws InvalidArgumentError when a limit is out of range.
    */
   constructor(options: KvOptions = {}) {
     this.#limits = resolveLimits(options);
     this.#options = options;
-    this.#store = new KeyValueStore(this.#limits, options.onChange !== undefined);
+    this.#store = this.#emptyStore();
     this.#sessions = new SessionTable(this.#limits.sessionsMax);
   }
 
   /** Revision of the last change; 1 if there was none. */
   get revision(): number {
     return this.#store.revision;
+  }
+
+  /** Revision of the last compaction, which is the oldest readable one; 0 if there was none. */
+  get compactRevision(): number {
+    return this.#store.keys.log.compactRevision;
+  }
+
+  /** Maximum size of the history in bytes: see {@link encodeSetHistoryLimit}. */
+  get historyLimit(): number {
+    return this.#store.historyLimit;
+  }
+
+  /** A small replicated table outside the keys and revisions, for data such as users. A restore replaces the map. */
+  get metadata(): ReadonlyMap<string, string> {
+    return this.#store.metadata.entries;
+  }
+
+  /** Grows by 1 with each command from {@link encodeSetMetadata}. */
+  get metadataVersion(): number {
+    return this.#store.metadata.version;
+  }
+
+  /** The active alarms. */
+  get alarms(): readonly Alarm[] {
+    return this.#store.alarms;
+  }
+
+  /**
+   * Adds a listener.
+   *
+   * @param listener - The callbacks.
+   * @returns A function that removes it.
+   */
+  subscribe(listener: KvListener): () => void {
+    this.#listeners = [...this.#listeners, listener];
+    return () => {
+      this.#listeners = this.#listeners.filter((other) => other !== listener);
+    };
   }
 
   /**
@@ -104,21 +175,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @returns The result, the same on every node. An invalid command gives a result too: `refused`.
    */
   apply(index: LogIndex, command: Uint8Array): KvResult {
-    const read = this.#read(command);
-    switch (read.type) {
-      case 'refused':
-        return read;
-      case 'openSession':
-        return this.#openSession(index);
-      case 'closeSession':
-        return this.#sessions.close(read.session)
-          ? { type: 'session', id: read.session }
-          : this.#refused('SESSION_EXPIRED');
-      case 'transaction':
-        return read.sequence === undefined ? this.#run(read) : this.#runInSession(read, read.sequence);
-      default:
-        return unreachable(read);
-    }
+    const { revision, keys } = this.#store;
+    const bytesBefore = keys.log.bytes;
+    const { tag, read } = this.#read(command, this.#limits);
+    const isOutdated = tag?.ifMetadataVersion !== undefined && tag.ifMetadataVersion !== this.metadataVersion;
+    const result = isOutdated ? this.#refused('METADATA_CHANGED') : this.#execute(index, read);
+    // Before the history limit is enforced, which may discard the previous versions.
+    if (this.revision > revision) this.#reportChanges();
+    this.#store.maintain(keys.log.bytes - bytesBefore);
+    if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
+    return result;
   }
 
   /**
@@ -126,10 +192,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * twice. Changes nothing. Use it to refuse a command before proposing it.
    *
    * @param command - A command encoded by this package.
+   * @param limits - Limits to check instead of the store's own.
    * @returns The refusal, or `undefined` if the result depends on the state.
    */
-  check(command: Uint8Array): RefusedResult | undefined {
-    const read = this.#read(command);
+  check(command: Uint8Array, limits?: Partial<KvLimits>): RefusedResult | undefined {
+    const { read } = this.#read(
+      command,
+      limits === undefined ? this.#limits : resolveLimits(limits, this.#limits),
+    );
     return read.type === 'refused' ? read : undefined;
   }
 
@@ -141,14 +211,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when the key is empty.
    */
   get(key: ByteSource): KeyValue | undefined {
-    return this.#store.tree.get(textOf(keyOf(key)));
+    return this.#store.keys.get(textOf(keyOf(key)));
   }
 
   /**
    * Reads keys from this node's state.
    *
-   * @param request - Range, limit, filters and order.
-   * @returns The keys and their number, at the current revision.
+   * @param request - Range, revision, limit, filters and order.
+   * @returns The keys and their number.
+   * @throws {@link CommandRefusedError} `COMPACTED` or `FUTURE_REVISION` when the store does not have the revision.
    * @throws InvalidArgumentError when the key is empty or a number is out of range.
    * @example All keys that begin with user/, newest first.
    * ```ts
@@ -160,7 +231,93 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * ```
    */
   range(request: RangeRequest): RangeResponse {
-    return executeRange(this.#store.tree, checkedRange(request), this.#store.revision);
+    const keys = this.#store.keys.at(this.#readable(request.revision ?? 0));
+    return executeRange(keys, checkedRange(request), this.revision);
+  }
+
+  /**
+   * Runs a transaction without writes on this node's state.
+   *
+   * @param transaction - Compares, ranges and nested transactions.
+   * @throws {@link CommandRefusedError} when it would be refused as a command.
+   * @throws InvalidArgumentError when it contains a write, or {@link encodeTransaction} would throw.
+   */
+  query(transaction: Transaction): TransactionResult {
+    const { read } = this.#read(writeTransactionCommand(transaction, undefined), this.#limits);
+    if (read.type === 'refused') throw this.#error(read.code);
+    invariant(read.type === 'transaction', 'an encoded transaction is decoded as a transaction');
+    if (hasOperation(read.transaction, 'put') || hasOperation(read.transaction, 'deleteRange')) {
+      throw new InvalidArgumentError('a query contains a put or a deletion: propose it as a command instead');
+    }
+    return readTransaction(this.#run(read));
+  }
+
+  /**
+   * Iterates lazily over past changes, in the order of their revisions. Do not continue after the next `apply`.
+   *
+   * @param revision - The first revision; may be in the future.
+   * @throws {@link CommandRefusedError} `COMPACTED` when it is below {@link compactRevision}.
+   */
+  changesSince(revision: number): Iterable<RevisionChanges> {
+    if (parseInteger(revision, 'revision', 0) < this.compactRevision) throw this.#error('COMPACTED');
+    return this.#store.keys.changesSince(revision);
+  }
+
+  /**
+   * Iterates lazily over the kept versions and tombstones of a key, newest first. Do not continue after the next `apply`.
+   *
+   * @param key - The key: at least 1 byte.
+   * @throws InvalidArgumentError when the key is empty.
+   */
+  history(key: ByteSource): Iterable<KeyValue> {
+    return this.#store.keys.historyOf(textOf(keyOf(key)));
+  }
+
+  /** Returns all kept versions and tombstones in the order of their revisions. Later commands do not affect them. */
+  versions(): Iterable<KeyValue> {
+    const frozen = this.#store.keys.log.freeze();
+    return {
+      *[Symbol.iterator]() {
+        for (const encoded of frozen) yield readKeyValue(new ByteReader(encoded));
+      },
+    };
+  }
+
+  /** Returns the ids of all leases, in the order of their grants. */
+  leaseIds(): Iterable<bigint> {
+    return this.#store.leases.granted.keys();
+  }
+
+  /** Returns the granted time to live of a lease in seconds, or `undefined` if it does not exist. */
+  leaseTtl(id: bigint): number | undefined {
+    return this.#store.leases.granted.get(id)?.ttlSeconds;
+  }
+
+  /** Returns the keys that are attached to a lease, in ascending order. */
+  leaseKeys(id: bigint): Uint8Array[] {
+    return this.#store.leases.keysOf(id).map(keyOfText);
+  }
+
+  /**
+   * Returns a hash of all keys, values and their revisions as they were at one revision. It is equal on all nodes, does
+   * not change with a compaction, and takes O(log n).
+   *
+   * @param revision - The revision; 0 for the current one.
+   * @throws {@link CommandRefusedError} `COMPACTED` or `FUTURE_REVISION` when the store does not have the revision.
+   */
+  hashAt(revision = 0): RevisionHash {
+    const hash = this.#store.keys.hashAt(this.#readable(revision) || this.revision);
+    return { hash, revision: this.revision, compactRevision: this.compactRevision };
+  }
+
+  /**
+   * Frees more of the space that compactions have left unused, for some tens of milliseconds. Every command also frees
+   * some, so this is needed only for an idle store. Local: it does not change the state.
+   *
+   * @returns Whether there may be more to free.
+   */
+  reclaim(): boolean {
+    return this.#store.keys.reclaim(reclaimStepBytes);
   }
 
   /**
@@ -177,17 +334,27 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Returns a digest of the revision, all keys and the number of sessions, for comparing replicas while they run.
-   * Cheap, because it is updated with every change. Covers only samples of long values; {@link hash} covers everything.
+   * Returns a digest for comparing replicas while they run. Cheap, because it is updated with every change. Covers the
+   * current keys, leases and metadata, but only the sizes of history, alarms and sessions; {@link hash} covers everything.
    */
   digest(): string {
-    return `${this.#store.revision} ${this.#store.digest} ${this.#sessions.size}`;
+    const { revision, keys, leases, metadata, alarms, totalBytes } = this.#store;
+    const sizes = [totalBytes, this.historyLimit, alarms.length, this.#sessions.size];
+    return [
+      revision,
+      this.compactRevision,
+      keys.hash,
+      leases.hash,
+      metadata.hash,
+      metadata.version,
+      ...sizes,
+    ].join(' ');
   }
 
   /** Returns statistics for monitoring. Cheap: nothing needs to be computed. */
   stats(): KvStats {
-    const { revision, bytes, tree } = this.#store;
-    return { revision, bytes, keys: tree.size, sessions: this.#sessions.size };
+    const { revision, keys, totalBytes } = this.#store;
+    return { revision, bytes: keys.bytes, totalBytes, keys: keys.size, sessions: this.#sessions.size };
   }
 
   /**
@@ -210,26 +377,69 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * succeeds.
    */
   restore(): StateMachineRestore {
-    const reader = new SnapshotReader(this.#limits, this.#options.onChange !== undefined);
-    return {
-      write: (chunk) => reader.write(chunk),
-      finish: () => {
-        const { store, sessions } = reader.finish();
-        this.#store = store;
-        this.#sessions = sessions;
-        this.#notify(() => this.#options.onRestore?.(store.revision));
-      },
-    };
+    const reader = new SnapshotReader(this.#limits, this.#emptyStore());
+    return { write: (chunk) => reader.write(chunk), finish: () => this.#replace(reader.finish()) };
   }
 
-  #read(command: Uint8Array): Command | RefusedResult {
+  /**
+   * Replaces the whole state with data from another system. This is not replicated: use a machine without a replica,
+   * and start a group from its {@link snapshot}.
+   *
+   * @param contents - Versions, revisions, leases and metadata.
+   * @throws DecodeError when they are inconsistent, InvalidArgumentError when a number is out of range. The old state
+   * then remains.
+   */
+  load(contents: KvContents): void {
+    const store = this.#emptyStore();
+    const builder = new StoreBuilder(store);
+    for (const command of setupCommands(contents)) builder.setUp(command);
+    for (const kv of contents.versions) builder.add(kv);
+    builder.finish(
+      parseInteger(contents.revision, 'revision', 1),
+      parseInteger(contents.compactRevision, 'compactRevision', 0),
+    );
+    this.#replace({ store, sessions: new SessionTable(this.#limits.sessionsMax) });
+  }
+
+  #emptyStore(): KeyValueStore {
+    return new KeyValueStore(this.#limits, this.#options.blocks ?? memoryBlocks);
+  }
+
+  #replace({ store, sessions }: RestoredState): void {
+    this.#store = store;
+    this.#sessions = sessions;
+    this.#notify((listener) => listener.onRestore?.());
+  }
+
+  #read(
+    command: Uint8Array,
+    limits: KvLimits,
+  ): { tag: CommandTag | undefined; read: Command | RefusedResult } {
+    let tag: CommandTag | undefined;
     try {
-      return readCommand(command, this.#limits);
+      const parts = splitTag(command);
+      tag = parts.tag;
+      return { tag, read: readCommand(parts.body, limits) };
     } catch (error) {
-      if (error instanceof CommandRefusal) return this.#refused(error.refusal);
-      if (error instanceof DecodeError) return this.#refused('MALFORMED_COMMAND');
-      throw error;
+      if (!(error instanceof DecodeError)) throw error;
+      return {
+        tag,
+        read: this.#refused(error instanceof CommandRefusal ? error.refusal : 'MALFORMED_COMMAND', limits),
+      };
     }
+  }
+
+  #execute(index: LogIndex, read: Command | RefusedResult): KvResult {
+    if (read.type === 'transaction') {
+      return read.sequence === undefined ? this.#run(read) : this.#runInSession(read, read.sequence);
+    }
+    if (read.type === 'openSession') return this.#openSession(index);
+    if (read.type === 'closeSession') {
+      return this.#sessions.close(read.session)
+        ? { type: 'session', id: read.session }
+        : this.#refused('SESSION_EXPIRED');
+    }
+    return read.type === 'refused' ? read : this.#control(read);
   }
 
   #openSession(index: LogIndex): SessionResult {
@@ -247,50 +457,81 @@ export class KvStateMachine implements StateMachine<KvResult> {
       return session.result;
     }
     // Refusals are stored too. Otherwise a delayed duplicate of a refused command could still be applied later.
-    const outcome = this.#store.execute(command.transaction);
-    const result = typeof outcome === 'string' ? this.#refused(outcome) : outcome;
+    const result = this.#run(command);
     this.#sessions.set({ id, sequence, result: resultToStore(result, this.#limits.sessionResultBytesMax) });
-    this.#report();
     return result;
   }
 
   #run(command: TransactionCommand): StoredResult {
     const result = this.#store.execute(command.transaction);
-    if (typeof result === 'string') return this.#refused(result);
-    this.#report();
-    return result;
+    return typeof result === 'string' ? this.#refused(result) : result;
   }
 
-  #report(): void {
-    if (this.#options.onChange === undefined) return;
-    const changes = this.#store.takeChanges();
-    if (changes.length > 0) this.#notify(() => this.#options.onChange?.(this.#store.revision, changes));
+  #control(command: ControlCommand): KvResult {
+    const refusal = this.#store.control(command);
+    if (refusal !== undefined) return this.#refused(refusal);
+    this.#notify((listener) => {
+      if (command.type === 'grantLease')
+        return listener.onLease?.(command.lease.id, command.lease.ttlSeconds);
+      if (command.type === 'revokeLease') return listener.onLease?.(command.id, undefined);
+      return command.type === 'setMetadata' ? listener.onMetadata?.() : undefined;
+    });
+    return { type: 'done', revision: this.revision };
   }
 
-  /** Calls a listener. Its errors must not affect this node. */
-  #notify(listener: () => unknown): void {
-    this.#guard.run('listener', listener);
+  #reportChanges(): void {
+    if (!this.#listeners.some((listener) => listener.onChange !== undefined)) return;
+    for (const { revision, changes } of this.#store.keys.changesSince(this.revision)) {
+      this.#notify((listener) => listener.onChange?.(revision, changes));
+    }
   }
 
-  #refused(code: RefusalCode): RefusedResult {
-    return { type: 'refused', code, reason: refusalReason(code, this.#limits) };
+  /** Calls all listeners. Their errors must not affect this node. */
+  #notify(call: (listener: KvListener) => unknown): void {
+    for (const listener of this.#listeners) this.#guard.run('listener', () => call(listener));
+  }
+
+  #readable(revision: number): number {
+    const refusal = this.#store.refusalOfRead(parseInteger(revision, 'revision', 0));
+    if (refusal !== undefined) throw this.#error(refusal);
+    return revision;
+  }
+
+  #refused(code: RefusalCode, limits = this.#limits): RefusedResult {
+    return { type: 'refused', code, reason: refusalReason(code, limits) };
+  }
+
+  #error(code: RefusalCode): CommandRefusedError {
+    return new CommandRefusedError(code, refusalReason(code, this.#limits));
   }
 
   #state(): State {
-    const { revision, tree } = this.#store;
-    const sessions = this.#sessions.list();
-    return { limits: this.#limits, revision, sessions, keyCount: tree.size, keys: tree.freeze() };
+    const { revision, keys, leases, metadata, alarms, historyLimit } = this.#store;
+    return {
+      limits: this.#limits,
+      revision,
+      compactRevision: this.compactRevision,
+      historyLimit,
+      alarms,
+      leases: [...leases.granted.values()],
+      metadata: [...metadata.entries],
+      metadataVersion: metadata.version,
+      sessions: this.#sessions.list(),
+      keyCount: keys.size,
+      versions: keys.log.freeze(),
+    };
   }
 }
 
+const noRangeEnd = new Uint8Array(0);
+
 function checkedRange(request: RangeRequest): RangeRequest<Uint8Array> {
-  const { rangeEnd, ...rest } = request;
+  const { key, rangeEnd = noRangeEnd, ...rest } = request;
   parseInteger(request.limit ?? 0, 'limit', 0);
   parseInteger(request.minModRevision ?? 0, 'minModRevision', 0);
   parseInteger(request.maxModRevision ?? 0, 'maxModRevision', 0);
   parseInteger(request.minCreateRevision ?? 0, 'minCreateRevision', 0);
   parseInteger(request.maxCreateRevision ?? 0, 'maxCreateRevision', 0);
   if (request.sort !== undefined) resolveSort(request.sort);
-  const key = keyOf(request.key);
-  return rangeEnd === undefined ? { ...rest, key } : { ...rest, key, rangeEnd: bytesOf(rangeEnd) };
+  return { key: keyOf(key), rangeEnd: bytesOf(rangeEnd), ...rest };
 }

@@ -23,9 +23,9 @@ export interface KvLimits {
   readonly operationsMax: number;
   /**
    * Maximum number of keys in all ranges that one transaction reads: 1 to 2^32. Default 100 000. Counts the ranges of
-   * compares, of range operations (with a `limit` and without sorting or filters, at most that many keys) and of
-   * deletions with `prevKv`. Limits the work that a small command can cause on every node. Does not apply to queries
-   * outside transactions.
+   * compares, of range operations (with a `limit` and without sorting, filters or `revision`, at most that many keys)
+   * and of deletions with `prevKv`. Limits the work that a small command can cause on every node. Does not apply
+   * to queries outside transactions.
    */
   readonly scannedKeysMax: number;
   /**
@@ -66,9 +66,23 @@ export const defaultKvLimits: KvLimits = {
   sessionResultBytesMax: 4 * kibibyte,
 };
 
+/**
+ * Limits for a store whose servers check narrower limits of their own before they propose, with
+ * {@link KvStateMachine.check}. Those limits can then change at a restart. The same in every version of this package.
+ */
+export const widestKvLimits: KvLimits = {
+  ...defaultKvLimits,
+  keyBytesMax: mebibyte,
+  valueBytesMax: gibibyte,
+  requestBytesMax: gibibyte,
+  operationsMax: 4096,
+  // Cannot be checked before proposing. A result with more keys could exhaust the heap of every node.
+  scannedKeysMax: 2 ** 21,
+};
+
 /** Applies the defaults and checks all ranges. */
-export function resolveLimits(given: Partial<KvLimits>): KvLimits {
-  const limits = { ...defaultKvLimits, ...given };
+export function resolveLimits(given: Partial<KvLimits>, defaults = defaultKvLimits): KvLimits {
+  const limits = { ...defaults, ...given };
   return {
     keyBytesMax: parseInteger(limits.keyBytesMax, 'keyBytesMax', 1, mebibyte),
     valueBytesMax: parseInteger(limits.valueBytesMax, 'valueBytesMax', 0, gibibyte),

@@ -3,27 +3,26 @@ import { compareBytes, InvalidArgumentError, unreachable } from '@synod/core';
 import { sortTargets } from './command-format.js';
 import { intervalOf, isOneKey } from './key-range.js';
 import { textOf } from './key-text.js';
-import type { KeyTree } from './key-tree.js';
 import type { KeyValue } from './key-value.js';
 import type { RangeResponse } from './result.js';
 import type { RangeRequest, RangeSort, SortTarget } from './transaction.js';
+import type { KeyView } from './versions/versioned-keys.js';
 
 const emptyValue = new Uint8Array(0);
 
-/** Reads a range from a tree. */
+/** Reads a range from a view. */
 export function executeRange(
-  tree: KeyTree,
+  keys: KeyView,
   request: RangeRequest<Uint8Array>,
   revision: number,
 ): RangeResponse {
-  const found = isOneKey(request) ? tree.get(textOf(request.key)) : undefined;
-  const count = isOneKey(request) ? (found === undefined ? 0 : 1) : tree.count(intervalOf(request));
+  const found = isOneKey(request) ? keys.get(textOf(request.key)) : undefined;
+  const count = isOneKey(request) ? (found === undefined ? 0 : 1) : keys.count(intervalOf(request));
   if (request.countOnly === true) return { type: 'range', revision, kvs: [], more: false, count };
   const limit = request.limit ?? 0;
   // Read one key more than the limit, to know whether the limit excluded any.
-  const countMax = limit === 0 || request.sort !== undefined ? Number.POSITIVE_INFINITY : limit + 1;
-  const all = isOneKey(request) ? oneOrNone(found, request) : collect(tree, request, countMax);
-  if (request.sort !== undefined) sort(all, request.sort);
+  const countMax = limit === 0 ? Number.POSITIVE_INFINITY : limit + 1;
+  const all = isOneKey(request) ? oneOrNone(found, request) : collect(keys, request, countMax);
   const more = limit > 0 && all.length > limit;
   if (more) all.length = limit;
   return {
@@ -59,13 +58,22 @@ function oneOrNone(kv: KeyValue | undefined, request: RangeRequest<Uint8Array>):
   return kv !== undefined && matchesFilter(kv, request) ? [kv] : [];
 }
 
-function collect(tree: KeyTree, request: RangeRequest<Uint8Array>, countMax: number): KeyValue[] {
+function collect(keys: KeyView, request: RangeRequest<Uint8Array>, countMax: number): KeyValue[] {
   const kvs: KeyValue[] = [];
   const filtered = isFiltered(request);
-  tree.visit(intervalOf(request), (kv) => {
+  const order = resolveSort(request.sort ?? {});
+  const isSorted = order.target === 'key' && order.order === 'ascending';
+  keys.visit(intervalOf(request), (kv) => {
     if (!filtered || matchesFilter(kv, request)) kvs.push(kv);
-    return kvs.length < countMax;
+    if (isSorted) return kvs.length < countMax;
+    // Keep only the best keys so far, so that the memory depends on the limit and not on the range.
+    if (kvs.length >= 2 * countMax + 64) {
+      sort(kvs, order);
+      kvs.length = countMax;
+    }
+    return true;
   });
+  if (!isSorted) sort(kvs, order);
   return kvs;
 }
 
@@ -84,7 +92,7 @@ function matchesFilter(kv: KeyValue, request: RangeRequest<Uint8Array>): boolean
   );
 }
 
-function sort(kvs: KeyValue[], { target = 'key', order = 'ascending' }: RangeSort): void {
+function sort(kvs: KeyValue[], { target, order }: Required<RangeSort>): void {
   const sign = order === 'ascending' ? 1 : -1;
   kvs.sort((left, right) => sign * compareBy(target, left, right));
 }

@@ -25,7 +25,7 @@ export type RefusalCode =
   | 'DUPLICATE_KEY'
   /** A put uses `ignoreValue` or `ignoreLease` on a key that does not exist. */
   | 'KEY_NOT_FOUND'
-  /** A put names a lease that does not exist. */
+  /** A put or a revocation names a lease that does not exist. */
   | 'LEASE_NOT_FOUND'
   /**
    * The session was never opened, or it was closed or evicted. If this is a retry, the first attempt may have been
@@ -36,7 +36,19 @@ export type RefusalCode =
    * A later command of the session was already applied. It is unknown whether this one was applied before, but it will
    * not be applied any more.
    */
-  | 'SEQUENCE_STALE';
+  | 'SEQUENCE_STALE'
+  /** The revision is no longer in the history. */
+  | 'COMPACTED'
+  /** The store has not reached the revision. */
+  | 'FUTURE_REVISION'
+  /** A lease with this id is already granted. */
+  | 'LEASE_EXISTS'
+  /** A `NOSPACE` alarm is active. */
+  | 'NO_SPACE'
+  /** A `CORRUPT` alarm is active. */
+  | 'CORRUPT'
+  /** The metadata does not have the version that the tag requires. */
+  | 'METADATA_CHANGED';
 
 /** All refusal codes, in the order of their numbers in snapshots. Only append to this list. */
 export const refusalCodes = [
@@ -52,6 +64,12 @@ export const refusalCodes = [
   'LEASE_NOT_FOUND',
   'SESSION_EXPIRED',
   'SEQUENCE_STALE',
+  'COMPACTED',
+  'FUTURE_REVISION',
+  'LEASE_EXISTS',
+  'NO_SPACE',
+  'CORRUPT',
+  'METADATA_CHANGED',
 ] as const satisfies readonly RefusalCode[];
 
 /** Returns the explanation of a code. */
@@ -76,11 +94,23 @@ export function refusalReason(code: RefusalCode, limits: KvLimits): string {
     case 'KEY_NOT_FOUND':
       return 'a put uses ignoreValue or ignoreLease, but the key does not exist: put it with a value first';
     case 'LEASE_NOT_FOUND':
-      return 'the lease of a put does not exist: grant the lease first, or put without a lease';
+      return 'the lease was never granted, or has been revoked: grant a new one';
     case 'SESSION_EXPIRED':
       return 'the session does not exist, was closed or has expired: open a new one; if this is a retry, the first attempt may have been applied';
     case 'SEQUENCE_STALE':
       return 'a later command of the session was already applied: send each command only after the previous one has returned';
+    case 'COMPACTED':
+      return 'the revision has been compacted: use a later one';
+    case 'FUTURE_REVISION':
+      return 'the revision is in the future: use the current or an earlier one';
+    case 'LEASE_EXISTS':
+      return 'a lease with this id exists: use another id';
+    case 'NO_SPACE':
+      return 'the NOSPACE alarm is active: delete keys, compact, and clear the alarm';
+    case 'CORRUPT':
+      return 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
+    case 'METADATA_CHANGED':
+      return 'the metadata has changed since the command was created: create it again';
     default:
       return unreachable(code);
   }

@@ -20,7 +20,7 @@ export interface CompareAndSetOutcome {
   readonly current: KeyValue | undefined;
 }
 
-/** A command was refused and changed nothing. */
+/** A command or query was refused and changed nothing. */
 export class CommandRefusedError extends SynodError {
   /** Reason of the refusal. */
   readonly refusal: RefusalCode;

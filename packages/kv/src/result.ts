@@ -28,7 +28,7 @@ export interface DeleteRangeResponse {
 export interface RangeResponse {
   /** Discriminant. */
   readonly type: 'range';
-  /** Revision at which the range was read. */
+  /** Current revision of the store, also if a past one was read. */
   readonly revision: number;
   /** The keys, in the requested order. */
   readonly kvs: readonly KeyValue[];
@@ -78,6 +78,14 @@ export interface SessionResult {
   readonly id: number;
 }
 
+/** Result of a command for compaction, leases, alarms or metadata. */
+export interface DoneResult {
+  /** Discriminant. */
+  readonly type: 'done';
+  /** Revision of the store afterwards. */
+  readonly revision: number;
+}
+
 /** Result of a refused command, which changed nothing. */
 export interface RefusedResult {
   /** Discriminant. */
@@ -89,4 +97,4 @@ export interface RefusedResult {
 }
 
 /** Result of {@link KvStateMachine.apply}. */
-export type KvResult = TransactionResult | SessionResult | RefusedResult;
+export type KvResult = TransactionResult | SessionResult | DoneResult | RefusedResult;

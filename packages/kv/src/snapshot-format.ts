@@ -1,35 +1,39 @@
 /**
- * Snapshot format, version 1: eight bytes of name, one byte of version, then records. Each record is preceded by its
+ * Snapshot format, version 2: eight bytes of name, one byte of version, then records. Each record is preceded by its
  * length (32 bits, not counting the length field itself) and begins with its kind. The first record is the header,
- * followed by the sessions, least recently used first, the keys in ascending order, and an end record with the digest
- * of the state. These numbers are stored on disk: add new ones, but never change existing ones.
+ * followed by the sessions, least recently used first, the commands that set up leases, metadata and alarms, the
+ * versions in the order of their revisions, and an end record with the digest of the state. Version 1, which can still
+ * be read, has only the current keys after the sessions. These numbers are stored on disk: add new ones, but never change
+ * existing ones.
  */
+
 import { ByteWriter, encodeUtf8, type Fingerprint } from '@synod/core';
 import type { KeyValue } from './key-value.js';
 import { type KvLimits, limitNumbers } from './limits.js';
 import type { Session } from './session-table.js';
 import { StateDigest } from './state-digest.js';
-import { writeKeyValue, writeStoredResult } from './stored-result-codec.js';
+import { type KvContents, setupCommands } from './store-builder.js';
+import { writeStoredResult } from './stored-result-codec.js';
 
 /** The whole state of a store at one moment. */
-export interface State {
+export interface State extends Required<Omit<KvContents, 'versions'>> {
   readonly limits: KvLimits;
-  readonly revision: number;
+  readonly metadataVersion: number;
   /** Least recently used first. */
   readonly sessions: readonly Session[];
   readonly keyCount: number;
-  /** In ascending order of keys. */
-  readonly keys: Iterable<KeyValue>;
+  /** Encoded, in the order of their revisions. */
+  readonly versions: Iterable<Uint8Array>;
 }
 
 /** First bytes of every snapshot. */
 export const snapshotName = encodeUtf8('synod-kv');
 
 /** The byte after the name. */
-export const snapshotFormat = 1;
+export const snapshotFormat = 2;
 
 /** First byte of every record. */
-export const recordKinds = { header: 1, session: 2, key: 3, end: 4 } as const;
+export const recordKinds = { header: 1, session: 2, key: 3, end: 4, setup: 5, version: 6 } as const;
 
 // Maximum length of a snapshot chunk in bytes.
 const chunkBytesMax = 64 * 1024;
@@ -39,11 +43,8 @@ export class StateDigestBuilder {
   readonly #digest = new StateDigest();
   readonly #writer = new ByteWriter();
 
-  header(limits: readonly number[], revision: number, sessionCount: number, keyCount: number): void {
-    for (const limit of limits) this.#digest.number(limit);
-    this.#digest.number(revision);
-    this.#digest.number(sessionCount);
-    this.#digest.number(keyCount);
+  header(numbers: readonly number[]): void {
+    for (const number of numbers) this.#digest.number(number);
   }
 
   session(session: Session): void {
@@ -54,13 +55,19 @@ export class StateDigestBuilder {
     this.#digest.bytes(this.#writer.view());
   }
 
+  record(kind: number, body: Uint8Array): void {
+    this.#digest.number(kind);
+    this.#digest.bytes(body);
+  }
+
+  /** Only in format 1. */
   key(kv: KeyValue): void {
     this.#digest.bytes(kv.key);
     this.#digest.bytes(kv.value);
     this.#digest.number(kv.createRevision);
     this.#digest.number(kv.modRevision);
     this.#digest.number(kv.version);
-    this.#digest.number(kv.lease);
+    this.#digest.number(Number(kv.lease));
   }
 
   digest(): Fingerprint {
@@ -71,9 +78,9 @@ export class StateDigestBuilder {
 /** Returns the digest of a state: equal for equal states on any node. Reads the whole state. */
 export function digestOf(state: State): Fingerprint {
   const builder = new StateDigestBuilder();
-  builder.header(limitNumbers(state.limits), state.revision, state.sessions.length, state.keyCount);
+  builder.header([...limitNumbers(state.limits), ...headerNumbers(state)]);
   for (const session of state.sessions) builder.session(session);
-  for (const kv of state.keys) builder.key(kv);
+  for (const [kind, bodies] of encodedRecords(state)) for (const body of bodies) builder.record(kind, body);
   return builder.digest();
 }
 
@@ -106,11 +113,9 @@ function* recordsOf(state: State, writer: ByteWriter): Generator<void> {
   let start = begin(writer, recordKinds.header);
   const limits = limitNumbers(state.limits);
   writer.varint(limits.length);
-  for (const limit of limits) writer.varint(limit);
-  writer.varint(state.revision);
-  writer.varint(state.sessions.length);
-  writer.varint(state.keyCount);
-  digest.header(limits, state.revision, state.sessions.length, state.keyCount);
+  const numbers = [...limits, ...headerNumbers(state)];
+  for (const number of numbers) writer.varint(number);
+  digest.header(numbers);
   finish(writer, start);
   yield;
 
@@ -123,17 +128,36 @@ function* recordsOf(state: State, writer: ByteWriter): Generator<void> {
     finish(writer, start);
     yield;
   }
-  for (const kv of state.keys) {
-    start = begin(writer, recordKinds.key);
-    writeKeyValue(writer, kv);
-    digest.key(kv);
-    finish(writer, start);
-    yield;
+  for (const [kind, bodies] of encodedRecords(state)) {
+    for (const body of bodies) {
+      start = begin(writer, kind);
+      writer.raw(body);
+      digest.record(kind, body);
+      finish(writer, start);
+      yield;
+    }
   }
   start = begin(writer, recordKinds.end);
   writer.string(digest.digest());
   finish(writer, start);
   yield;
+}
+
+function headerNumbers(state: State): readonly number[] {
+  return [
+    state.revision,
+    state.sessions.length,
+    state.keyCount,
+    state.compactRevision,
+    state.metadataVersion,
+  ];
+}
+
+function encodedRecords(state: State): readonly [kind: number, bodies: Iterable<Uint8Array>][] {
+  return [
+    [recordKinds.setup, setupCommands(state)],
+    [recordKinds.version, state.versions],
+  ];
 }
 
 function begin(writer: ByteWriter, kind: number): number {

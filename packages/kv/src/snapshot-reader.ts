@@ -1,11 +1,14 @@
 /** Decodes a snapshot incrementally, from chunks of any size, into a new state. The input is not trusted. */
+
 import { ByteReader, compareBytes, DecodeError } from '@synod/core';
 import type { KeyValue } from './key-value.js';
-import { firstRevision, KeyValueStore } from './key-value-store.js';
+import { copyKeyValue, readKeyValue } from './key-value-codec.js';
+import type { KeyValueStore } from './key-value-store.js';
 import { type KvLimits, LimitsDifferError, limitNumbers } from './limits.js';
 import { SessionTable } from './session-table.js';
 import { recordKinds, StateDigestBuilder, snapshotFormat, snapshotName } from './snapshot-format.js';
-import { readKeyValue, readStoredResult } from './stored-result-codec.js';
+import { StoreBuilder } from './store-builder.js';
+import { readStoredResult } from './stored-result-codec.js';
 
 // Maximum length of a record: the largest key and value that limits can permit, or a session's result, plus numbers.
 const recordBytesMax = 1024 * 1024 * 1024 + 2 * 1024 * 1024;
@@ -20,20 +23,25 @@ export interface RestoredState {
 export class SnapshotReader {
   readonly #limits: KvLimits;
   readonly #store: KeyValueStore;
+  readonly #builder: StoreBuilder;
   readonly #sessions: SessionTable;
   readonly #digest = new StateDigestBuilder();
   #pending = new Uint8Array(0);
   #begin = 0;
   #end = 0;
   #sessionsLeft = 0;
-  #keysLeft = 0;
-  #lastKey: Uint8Array | undefined;
+  #format = snapshotFormat;
+  #header = { revision: 0, keyCount: 0, compactRevision: 0, metadataVersion: 0 };
+  /** Keys of a snapshot in format 1, which must be sorted by revision before they are added. */
+  readonly #unsorted: KeyValue[] = [];
   #otherLimits: readonly number[] | undefined;
   #state: 'name' | 'header' | 'body' | 'end' | 'failed' = 'name';
 
-  constructor(limits: KvLimits, recordsChanges: boolean) {
+  /** The store must be empty. */
+  constructor(limits: KvLimits, store: KeyValueStore) {
     this.#limits = limits;
-    this.#store = new KeyValueStore(limits, recordsChanges);
+    this.#store = store;
+    this.#builder = new StoreBuilder(store);
     this.#sessions = new SessionTable(limits.sessionsMax);
   }
 
@@ -102,8 +110,10 @@ export class SnapshotReader {
     if (this.#state === 'name') this.#takeName(reader);
     else if (this.#state === 'header') this.#takeHeader(reader);
     else if (this.#sessionsLeft > 0) this.#takeSession(reader);
-    else if (this.#keysLeft > 0) this.#takeKey(reader);
-    else this.#takeEnd(reader);
+    else if (record[0] === recordKinds.end) this.#takeEnd(reader);
+    else if (this.#format === 1) this.#takeKey(reader);
+    else if (record[0] === recordKinds.setup) this.#builder.setUp(this.#bodyOf(reader, recordKinds.setup));
+    else this.#takeVersion(new ByteReader(this.#bodyOf(reader, recordKinds.version)));
     reader.end();
   }
 
@@ -112,8 +122,9 @@ export class SnapshotReader {
       throw new DecodeError('this is not a snapshot of a key-value store');
     }
     const format = reader.u8();
-    if (format !== snapshotFormat)
-      throw new DecodeError(`snapshot format ${format} is unknown: ${snapshotFormat} is known`);
+    if (format < 1 || format > snapshotFormat)
+      throw new DecodeError(`snapshot format ${format} is unknown: 1 to ${snapshotFormat} are known`);
+    this.#format = format;
     this.#state = 'header';
   }
 
@@ -122,10 +133,11 @@ export class SnapshotReader {
     const limits = this.#takeLimits(reader);
     const revision = reader.varint();
     this.#sessionsLeft = reader.varint();
-    this.#keysLeft = reader.varint();
-    if (revision < firstRevision) throw new DecodeError(`revision ${revision} is below ${firstRevision}`);
-    this.#store.restoreRevision(revision);
-    this.#digest.header(limits, revision, this.#sessionsLeft, this.#keysLeft);
+    const keyCount = reader.varint();
+    const added = this.#format === 1 ? [] : [reader.varint(), reader.varint()];
+    const [compactRevision = revision, metadataVersion = 0] = added;
+    this.#header = { revision, keyCount, compactRevision, metadataVersion };
+    this.#digest.header([...limits, revision, this.#sessionsLeft, keyCount, ...added]);
     this.#state = 'body';
   }
 
@@ -135,9 +147,12 @@ export class SnapshotReader {
     for (let left = reader.count(own.length, 'limits'); left > 0; left--) stored.push(reader.varint());
     if (stored.length !== own.length)
       throw new DecodeError(`${stored.length} limits found, but ${own.length} are expected`);
+    // Format 1 is older than widestKvLimits, and its backups must remain usable by stores that have those limits.
+    const differs = (limit: number, index: number) =>
+      this.#format === 1 ? limit > (own[index] ?? 0) : limit !== own[index];
     // Report different limits only when the whole snapshot has been verified; until then they may be the result of
     // damage.
-    if (stored.some((limit, index) => limit !== own[index])) this.#otherLimits = stored;
+    if (stored.some(differs)) this.#otherLimits = stored;
     return stored;
   }
 
@@ -164,22 +179,20 @@ export class SnapshotReader {
   #takeKey(reader: ByteReader): void {
     expectKind(reader, recordKinds.key);
     const kv = readKeyValue(reader);
-    this.#checkKey(kv);
-    this.#store.restoreKey(kv);
+    this.#unsorted.push(copyKeyValue(kv));
     this.#digest.key(kv);
-    this.#lastKey = kv.key;
-    this.#keysLeft--;
   }
 
-  #checkKey(kv: KeyValue): void {
-    const inOrder =
-      kv.key.length > 0 && (this.#lastKey === undefined || compareBytes(this.#lastKey, kv.key) < 0);
-    if (!inOrder) throw new DecodeError('the keys of the snapshot are not in ascending order');
-    const { createRevision, modRevision, version } = kv;
-    const isValid = createRevision > firstRevision && createRevision <= modRevision && version > 0;
-    if (!isValid || modRevision > this.#store.revision) {
-      throw new DecodeError('a key has invalid revisions');
-    }
+  #bodyOf(reader: ByteReader, kind: number): Uint8Array {
+    expectKind(reader, kind);
+    const body = reader.raw(reader.remaining);
+    this.#digest.record(kind, body);
+    return body;
+  }
+
+  #takeVersion(body: ByteReader): void {
+    this.#builder.add(readKeyValue(body));
+    body.end();
   }
 
   #takeEnd(reader: ByteReader): void {
@@ -190,6 +203,14 @@ export class SnapshotReader {
       throw new DecodeError(
         `the digest in the snapshot is ${stored}, but the digest of its state is ${actual}`,
       );
+    const { revision, keyCount, compactRevision, metadataVersion } = this.#header;
+    for (const kv of this.#unsorted.sort((left, right) => left.modRevision - right.modRevision))
+      this.#builder.add(kv);
+    this.#builder.finish(revision, compactRevision);
+    this.#store.metadata.version = metadataVersion;
+    const { size } = this.#store.keys;
+    if (size !== keyCount)
+      throw new DecodeError(`the snapshot has ${size} keys, but its header announces ${keyCount}`);
     this.#state = 'end';
   }
 }

@@ -3,7 +3,7 @@
  * (Austin Appleby, public domain) in two lanes of 32 bits, four bytes per step. The FingerprintBuilder of `@synod/core`
  * processes one byte per step, which is too slow for gigabytes. Not cryptographic.
  */
-import type { Fingerprint } from '@synod/core';
+import { encodeUtf8, type Fingerprint } from '@synod/core';
 
 /**
  * Computes a digest from a sequence of values; order matters. If a single step has a different value, the digest is
@@ -32,7 +32,7 @@ export class StateDigest {
     }
     this.#left = left;
     this.#right = right;
-    if (wholeWords < bytes.length) this.#fold(wordAt(bytes, wholeWords));
+    if (wholeWords < bytes.length) this.#fold(lastWord(bytes, wholeWords));
   }
 
   /** Returns the digest of all values added so far: 16 hexadecimal digits. */
@@ -46,7 +46,28 @@ export class StateDigest {
   }
 }
 
-// Reads four bytes as a little-endian word. Bytes past the end count as 0.
+/** Returns an unsigned 32-bit hash of bytes. */
+export function hashOf(bytes: Uint8Array): number {
+  const wholeWords = bytes.length & ~3;
+  let lane = bytes.length;
+  for (let position = 0; position < wholeWords; position += 4) lane = mixLeft(lane, wordAt(bytes, position));
+  return finish(mixLeft(lane, lastWord(bytes, wholeWords)));
+}
+
+/** Returns an unsigned 32-bit hash of a string. */
+export function hashOfText(text: string): number {
+  return hashOf(encodeUtf8(text));
+}
+
+// Reads the last zero to three bytes. Separate from wordAt, which gets slower once it has read past an end.
+function lastWord(bytes: Uint8Array, start: number): number {
+  let word = 0;
+  for (let position = bytes.length - 1; position >= start; position--)
+    word = (word << 8) | (bytes[position] ?? 0);
+  return word;
+}
+
+// Reads four bytes as a little-endian word.
 function wordAt(bytes: Uint8Array, position: number): number {
   return (
     (bytes[position] ?? 0) |

@@ -2,9 +2,11 @@
  * Encodes the stored result of a session for snapshots. These numbers are stored on disk: add new ones, but never
  * change existing ones.
  */
+
 import { type ByteReader, type ByteWriter, DecodeError, unreachable } from '@synod/core';
 import { nestingDepthMax, operationTypes } from './command-format.js';
 import type { KeyValue } from './key-value.js';
+import { copyKeyValue, readKeyValue, writeKeyValue } from './key-value-codec.js';
 import type { KvLimits } from './limits.js';
 import { refusalCodes, refusalReason } from './refusal.js';
 import type { OperationResponse } from './result.js';
@@ -19,7 +21,8 @@ const keyOverheadBytes = 48;
 /** Returns the result as a session stores it: without its responses if they exceed the limit. */
 export function resultToStore(result: StoredResult, bytesMax: number): StoredResult {
   if (result.type === 'refused' || result.responses.length === 0) return result;
-  if (sizeOf(result.responses) <= bytesMax) return result;
+  if (sizeOf(result.responses) <= bytesMax)
+    return { ...result, responses: result.responses.map(copyResponse) };
   const { type, succeeded, revision } = result;
   return { type, succeeded, revision, responses: [], responsesOmitted: true };
 }
@@ -61,26 +64,6 @@ export function readStoredResult(reader: ByteReader, limits: KvLimits): StoredRe
     default:
       throw new DecodeError(`result kind ${kind} is unknown`);
   }
-}
-
-/** Writes a key with its value, revisions, version and lease. */
-export function writeKeyValue(writer: ByteWriter, kv: KeyValue): void {
-  writer.bytes(kv.key);
-  writer.varint(kv.createRevision);
-  writer.varint(kv.modRevision);
-  writer.varint(kv.version);
-  writer.varint(kv.lease);
-  writer.bytes(kv.value);
-}
-
-/** Reads a key that {@link writeKeyValue} wrote. Key and value are copied. */
-export function readKeyValue(reader: ByteReader): KeyValue {
-  const key = reader.bytes().slice();
-  const createRevision = reader.varint();
-  const modRevision = reader.varint();
-  const version = reader.varint();
-  const lease = reader.varint();
-  return { key, value: reader.bytes().slice(), createRevision, modRevision, version, lease };
 }
 
 function writeResponses(writer: ByteWriter, responses: readonly OperationResponse[]): void {
@@ -154,8 +137,25 @@ function writeKeyValues(writer: ByteWriter, kvs: readonly KeyValue[]): void {
 
 function readKeyValues(reader: ByteReader): readonly KeyValue[] {
   const kvs: KeyValue[] = [];
-  for (let left = reader.count(reader.remaining, 'keys'); left > 0; left--) kvs.push(readKeyValue(reader));
+  for (let left = reader.count(reader.remaining, 'keys'); left > 0; left--)
+    kvs.push(copyKeyValue(readKeyValue(reader)));
   return kvs;
+}
+
+// Views would keep whole blocks of the version log in memory after a compaction.
+function copyResponse(response: OperationResponse): OperationResponse {
+  switch (response.type) {
+    case 'put':
+      return response.prevKv === undefined
+        ? response
+        : { ...response, prevKv: copyKeyValue(response.prevKv) };
+    case 'deleteRange':
+      return { ...response, prevKvs: response.prevKvs.map(copyKeyValue) };
+    case 'range':
+      return { ...response, kvs: response.kvs.map(copyKeyValue) };
+    case 'transaction':
+      return { ...response, responses: response.responses.map(copyResponse) };
+  }
 }
 
 function sizeOf(responses: readonly OperationResponse[]): number {

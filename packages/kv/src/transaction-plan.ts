@@ -2,13 +2,22 @@
  * Plans a transaction: evaluates its compares, selects the operations to execute, and checks whether it must be
  * refused. All of this uses the state before the first change, as in etcd, so a refused transaction needs no rollback.
  */
+
 import { isTrue } from './compare.js';
 import { intervalOf, isOneKey } from './key-range.js';
 import { textOf } from './key-text.js';
-import type { KeyTree } from './key-tree.js';
+import type { LeaseTable } from './lease-table.js';
 import { sortsOrFilters } from './range-query.js';
 import type { RefusalCode } from './refusal.js';
-import type { Compare, KeyRange, Operation, PutOperation, Transaction } from './transaction.js';
+import type {
+  Compare,
+  KeyRange,
+  Operation,
+  PutOperation,
+  RangeOperation,
+  Transaction,
+} from './transaction.js';
+import type { KeyView, VersionedKeys } from './versions/versioned-keys.js';
 
 /**
  * Results of the compares of the transaction and of each nested transaction to be executed, outer before inner and in
@@ -16,13 +25,20 @@ import type { Compare, KeyRange, Operation, PutOperation, Transaction } from './
  */
 export type Choices = readonly boolean[];
 
+/** The parts of a store that a plan depends on. */
+interface PlannedStore {
+  readonly keys: VersionedKeys;
+  readonly leases: LeaseTable;
+  refusalOfRead(revision: number): RefusalCode | undefined;
+}
+
 /** Plans a transaction, or returns the reason to refuse it. */
 export function planTransaction(
-  tree: KeyTree,
+  store: PlannedStore,
   transaction: Transaction<Uint8Array>,
   scannedKeysMax: number,
 ): Choices | RefusalCode {
-  const planner = new Planner(tree, scannedKeysMax);
+  const planner = new Planner(store, scannedKeysMax);
   return planner.plan(transaction) ?? planner.choices;
 }
 
@@ -34,13 +50,20 @@ export function chosen(
   return (succeeded ? transaction.success : transaction.failure) ?? [];
 }
 
+/** Returns whether any list of a transaction, nested or not, contains an operation of a type. */
+export function hasOperation(transaction: Transaction<Uint8Array>, type: 'put' | 'deleteRange'): boolean {
+  return [...chosen(transaction, true), ...chosen(transaction, false)].some((operation) =>
+    operation.type === 'transaction' ? hasOperation(operation, type) : operation.type === type,
+  );
+}
+
 class Planner {
   readonly choices: boolean[] = [];
-  readonly #tree: KeyTree;
+  readonly #store: PlannedStore;
   #scansLeft: number;
 
-  constructor(tree: KeyTree, scannedKeysMax: number) {
-    this.#tree = tree;
+  constructor(store: PlannedStore, scannedKeysMax: number) {
+    this.#store = store;
     this.#scansLeft = scannedKeysMax;
   }
 
@@ -59,7 +82,7 @@ class Planner {
 
   #areAllTrue(compares: readonly Compare<Uint8Array>[]): boolean {
     for (const compare of compares) {
-      if (!isTrue(this.#tree, compare)) return false;
+      if (!isTrue(this.#store.keys, compare)) return false;
     }
     return true;
   }
@@ -67,23 +90,34 @@ class Planner {
   #refusalOf(operation: Operation<Uint8Array>): RefusalCode | undefined {
     if (operation.type === 'transaction') return this.plan(operation);
     if (operation.type === 'put') return this.#refusalOfPut(operation);
-    if (operation.type === 'range' && operation.countOnly !== true) {
-      const stopsAtLimit = operation.limit !== undefined && operation.limit > 0 && !sortsOrFilters(operation);
-      this.#scan(operation, stopsAtLimit ? (operation.limit ?? 0) : Number.POSITIVE_INFINITY);
-    } else if (operation.type === 'deleteRange' && operation.prevKv === true) {
+    if (operation.type === 'range') return this.#refusalOfRange(operation);
+    if (operation.prevKv === true) {
       this.#scan(operation, Number.POSITIVE_INFINITY);
+    }
+    return this.#scansLeft < 0 ? 'TOO_MANY_KEYS' : undefined;
+  }
+
+  #refusalOfRange(range: RangeOperation<Uint8Array>): RefusalCode | undefined {
+    const { revision = 0, limit = 0 } = range;
+    const refusal = this.#store.refusalOfRead(revision);
+    if (refusal !== undefined) return refusal;
+    // At a past revision, even counting has to visit every key.
+    if (revision > 0) this.#scan(range, Number.POSITIVE_INFINITY, this.#store.keys.at(revision));
+    else if (range.countOnly !== true) {
+      this.#scan(range, limit > 0 && !sortsOrFilters(range) ? limit : Number.POSITIVE_INFINITY);
     }
     return this.#scansLeft < 0 ? 'TOO_MANY_KEYS' : undefined;
   }
 
   // No other operation of the transaction may change the same key, so the put will see the current state.
   #refusalOfPut(put: PutOperation<Uint8Array>): RefusalCode | undefined {
-    if (put.lease !== undefined && put.lease !== 0) return 'LEASE_NOT_FOUND';
+    const { lease = 0n } = put;
+    if (lease !== 0n && !this.#store.leases.granted.has(lease)) return 'LEASE_NOT_FOUND';
     if (put.ignoreValue !== true && put.ignoreLease !== true) return undefined;
-    return this.#tree.get(textOf(put.key)) === undefined ? 'KEY_NOT_FOUND' : undefined;
+    return this.#store.keys.get(textOf(put.key)) === undefined ? 'KEY_NOT_FOUND' : undefined;
   }
 
-  #scan(range: KeyRange<Uint8Array>, keysMax: number): void {
-    if (!isOneKey(range)) this.#scansLeft -= Math.min(keysMax, this.#tree.count(intervalOf(range)));
+  #scan(range: KeyRange<Uint8Array>, keysMax: number, keys: KeyView = this.#store.keys): void {
+    if (!isOneKey(range)) this.#scansLeft -= Math.min(keysMax, keys.count(intervalOf(range)));
   }
 }

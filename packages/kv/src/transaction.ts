@@ -28,7 +28,7 @@ export interface PutRequest<Bytes extends ByteSource = ByteSource> {
   /** The value; may be empty. Must be omitted if `ignoreValue` is set, and given otherwise. */
   readonly value?: Bytes;
   /** Lease to attach the key to. Default 0: the key is detached from its lease. */
-  readonly lease?: number;
+  readonly lease?: bigint;
   /** Whether to return the key as it was before. Default `false`. */
   readonly prevKv?: boolean;
   /** Keeps the current value of the key; refused with `KEY_NOT_FOUND` if the key does not exist. Default `false`. */
@@ -56,6 +56,11 @@ export interface RangeSort {
 
 /** Reads the keys of a range. */
 export interface RangeRequest<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
+  /**
+   * Revision to read; 0 (the default) for the current one. Refused with `COMPACTED` or `FUTURE_REVISION` if the store
+   * does not have it.
+   */
+  readonly revision?: number;
   /** Maximum number of keys to return; 0 (the default) for no limit. Applied after sorting and filtering. */
   readonly limit?: number;
   /** Returns keys without their values. Default `false`. */
@@ -80,14 +85,24 @@ export type CompareResult = 'equal' | 'greater' | 'less' | 'not-equal';
 /** Field that a compare checks. */
 export type CompareTarget = 'version' | 'createRevision' | 'modRevision' | 'value' | 'lease';
 
-/** Compares a number of a key. For an absent key, all four numbers are 0. */
+/** Compares a number of a key. For an absent key, all numbers are 0. */
 export interface NumberCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
   /** Field to compare. */
-  readonly target: Exclude<CompareTarget, 'value'>;
+  readonly target: Exclude<CompareTarget, 'value' | 'lease'>;
   /** Required relation of the key's number to `value`. */
   readonly result: CompareResult;
   /** A safe integer; may be negative. */
   readonly value: number;
+}
+
+/** Compares the lease of a key, which is 0 for an absent key. */
+export interface LeaseCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
+  /** Discriminant. */
+  readonly target: 'lease';
+  /** Required relation of the key's lease to `value`. */
+  readonly result: CompareResult;
+  /** A signed 64-bit integer. */
+  readonly value: bigint;
 }
 
 /** Compares a key's value byte-wise. Always false for an absent key, whatever `result` is. */
@@ -104,7 +119,10 @@ export interface ValueCompare<Bytes extends ByteSource = ByteSource> extends Key
  * One condition of a transaction. With a `rangeEnd`, it must be true for every key in the range; if there are none, an
  * absent key is compared instead, like in etcd.
  */
-export type Compare<Bytes extends ByteSource = ByteSource> = NumberCompare<Bytes> | ValueCompare<Bytes>;
+export type Compare<Bytes extends ByteSource = ByteSource> =
+  | NumberCompare<Bytes>
+  | LeaseCompare<Bytes>
+  | ValueCompare<Bytes>;
 
 /** A {@link PutRequest} as an operation of a transaction. */
 export interface PutOperation<Bytes extends ByteSource = ByteSource> extends PutRequest<Bytes> {
@@ -167,9 +185,6 @@ export interface SessionSequence {
    */
   readonly sequence: number;
 }
-
-/** A command as returned by {@link decodeCommand}. */
-export type Command = OpenSessionCommand | CloseSessionCommand | TransactionCommand;
 
 /** Opens a session. */
 export interface OpenSessionCommand {

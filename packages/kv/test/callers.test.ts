@@ -1,7 +1,7 @@
 /** Unusual arguments and listeners. */
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { encodePut, KvStateMachine } from '../src/index.js';
+import { encodePut, KvStateMachine, prefixRangeEnd } from '../src/index.js';
 
 it('keys and values can be arrays of another realm', () => {
   const bytes: Uint8Array = runInNewContext('Uint8Array.of(97)');
@@ -13,9 +13,18 @@ it('keys and values can be arrays of another realm', () => {
 it('an error listener that rejects causes no unhandled rejection', async () => {
   let calls = 0;
   const reject = (): unknown => Promise.reject(new Error(`call ${++calls}`));
-  new KvStateMachine({ onChange: reject, onListenerError: reject }).apply(
-    1,
-    encodePut({ key: 'a', value: '' }),
-  );
+  const machine = new KvStateMachine({ onListenerError: reject });
+  machine.subscribe({ onChange: reject });
+  machine.apply(1, encodePut({ key: 'a', value: '' }));
   await expect.poll(() => calls).toBe(2);
+});
+
+it('a Buffer is neither modified nor kept', () => {
+  const prefix = Buffer.from('a');
+  expect([prefixRangeEnd(prefix), prefix.toString()]).toEqual([Uint8Array.of(98), 'a']);
+  const machine = new KvStateMachine();
+  const command = Buffer.from(encodePut({ key: 'a', value: 'b' }));
+  machine.apply(1, command);
+  command.fill(0);
+  expect(machine.get('a')).toMatchObject({ key: Uint8Array.of(97), value: Uint8Array.of(98) });
 });

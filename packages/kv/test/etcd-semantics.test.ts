@@ -183,7 +183,7 @@ describe('puts and deletions', () => {
 
   it('a put with a lease that does not exist is refused', () => {
     const store = new TestStore();
-    expect(isRefused(store, [{ type: 'put', key: 'a', value: '1', lease: 7 }])).toBe('LEASE_NOT_FOUND');
+    expect(isRefused(store, [{ type: 'put', key: 'a', value: '1', lease: 7n }])).toBe('LEASE_NOT_FOUND');
     expect([store.machine.revision, store.show('a')]).toEqual([1, undefined]);
   });
 
@@ -203,6 +203,13 @@ describe('compares', () => {
   const store = filled('a', 'b');
   store.put('b', 'again');
   const holds = (...compares: Compare[]) => store.transact({ compares }).succeeded;
+  const numberCompare = (
+    key: string,
+    target: Exclude<Compare['target'], 'value'>,
+    result: Compare['result'],
+    value: number,
+  ): Compare =>
+    target === 'lease' ? { key, target, result, value: BigInt(value) } : { key, target, result, value };
 
   it.each([
     ['version', 2],
@@ -212,7 +219,7 @@ describe('compares', () => {
   ] as const)('%s is compared as a number with all four operators', (target, value) => {
     const results = ['equal', 'greater', 'less', 'not-equal'] as const;
     const trueResults = (than: number) =>
-      results.filter((result) => holds({ key: 'b', target, result, value: than }));
+      results.filter((result) => holds(numberCompare('b', target, result, than)));
     expect(trueResults(value)).toEqual(['equal']);
     expect(trueResults(value - 1)).toEqual(['greater', 'not-equal']);
     expect(trueResults(value + 1)).toEqual(['less', 'not-equal']);
@@ -228,7 +235,7 @@ describe('compares', () => {
 
   it('the numbers of an absent key are 0, and a compare of its value is always false', () => {
     for (const target of ['version', 'createRevision', 'modRevision', 'lease'] as const) {
-      expect(holds({ key: 'x', target, result: 'equal', value: 0 })).toBe(true);
+      expect(holds(numberCompare('x', target, 'equal', 0))).toBe(true);
     }
     for (const result of ['equal', 'greater', 'less', 'not-equal'] as const) {
       expect(holds({ key: 'x', target: 'value', result, value: '' })).toBe(false);
@@ -418,7 +425,8 @@ describe('transactions', () => {
 describe('changes', () => {
   it('onChange is called once per revision, with the previous and the new state of each changed key', () => {
     const calls: [number, readonly Change[]][] = [];
-    const store = new TestStore({ onChange: (revision, changes) => calls.push([revision, changes]) });
+    const store = new TestStore();
+    store.machine.subscribe({ onChange: (revision, changes) => calls.push([revision, changes]) });
     store.put('a', '1');
     store.delete({ key: 'nothing' });
     store.transact({ success: [{ type: 'range', key: 'a' }] });
@@ -437,7 +445,7 @@ describe('changes', () => {
       changes.map((change) =>
         change.type === 'put'
           ? ['put', decodeUtf8(change.kv.key), change.kv.modRevision, change.prevKv?.modRevision]
-          : ['delete', decodeUtf8(change.key), change.prevKv.modRevision],
+          : ['delete', decodeUtf8(change.key), change.prevKv?.modRevision],
       ),
     ]);
     expect(summary).toEqual([
@@ -454,7 +462,8 @@ describe('changes', () => {
 
   it('the state does not depend on whether onChange is set', () => {
     const calls: number[] = [];
-    const listening = new TestStore({ onChange: (revision) => calls.push(revision) });
+    const listening = new TestStore();
+    listening.machine.subscribe({ onChange: (revision) => calls.push(revision) });
     const notListening = new TestStore();
     for (const store of [listening, notListening]) {
       store.put('a', '1');

@@ -35,7 +35,7 @@ describe('random commands of clients that retry', () => {
             .map(([key, entry]) => ({ key, ...entry })),
         );
         const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-        expect(machine.stats()).toEqual({
+        expect(machine.stats()).toMatchObject({
           revision: model.revision,
           keys: model.keys.size,
           bytes,
@@ -50,7 +50,8 @@ describe('random commands of clients that retry', () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 40 }), fc.nat(40), (steps, half) => {
         const one = new KvStateMachine({ sessionsMax });
-        const two = new KvStateMachine({ sessionsMax, onChange: () => undefined });
+        const two = new KvStateMachine({ sessionsMax });
+        two.subscribe({ onChange: () => undefined });
         let restoredHalfway = new KvStateMachine({ sessionsMax });
         for (const [index, command] of commandsOf(steps)) {
           if (index === half) {
@@ -140,7 +141,7 @@ function* commandsOf(
 }
 
 function plain(result: KvResult): ModelResult {
-  if (result.type === 'session') return result;
+  if (result.type === 'session' || result.type === 'done') return result;
   if (result.type === 'refused') return { type: 'refused', code: result.code };
   expect(result.responsesOmitted).toBe(false);
   const { type, succeeded, revision, responses } = result;
@@ -161,6 +162,6 @@ function plainResponse(response: OperationResponse): unknown {
 }
 
 function plainKey({ key, value, createRevision, modRevision, version, lease }: KeyValue): unknown {
-  expect(lease).toBe(0);
+  expect(lease).toBe(0n);
   return { key: text(key), value: text(value), createRevision, modRevision, version };
 }

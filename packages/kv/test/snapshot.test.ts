@@ -1,6 +1,16 @@
 import { DecodeError, encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { encodePut, encodeTransaction, KvStateMachine, LimitsDifferError } from '../src/index.js';
+import {
+  encodeCompact,
+  encodeGrantLease,
+  encodePut,
+  encodeSetAlarm,
+  encodeSetMetadata,
+  encodeTransaction,
+  KvStateMachine,
+  LimitsDifferError,
+  widestKvLimits,
+} from '../src/index.js';
 import { joined, restoreFrom, TestStore } from './support/machine.js';
 
 function hex(bytes: Uint8Array): string {
@@ -21,11 +31,14 @@ function storeWithAllRecordKinds(): TestStore {
   ] as const;
   store.apply(encodeTransaction({ success }, { session: first, sequence: 9 }));
   store.apply(encodePut({ key: 'x', ignoreValue: true }, { session: second, sequence: 1 }));
+  store.apply(encodeGrantLease({ id: -2n, ttlSeconds: 60 }));
+  store.apply(encodeSetMetadata([['name', 'value']]));
+  store.apply(encodeCompact(4));
   return store;
 }
 
 describe('snapshots', () => {
-  it('have a stable encoding, because they are stored on disk', () => {
+  it('of format 1 can be restored, also with wider limits', () => {
     const lines = [
       '73796e6f642d6b7601', // name and version
       '16000000' + '0107' + '8020' + '808040' + '808060' + '8001' + 'a08d06' + '904e' + '8020', // header: 7 limits
@@ -39,10 +52,23 @@ describe('snapshots', () => {
       '09000000' + '030161' + '02040200' + '0132', // a
       '08000000' + '030163' + '05050100' + '00', // c
     ];
-    const { machine } = storeWithAllRecordKinds();
-    expect(machine.hash()).toBe('e8183466a193703d');
     const end = `120000000410${hex(encodeUtf8('e8183466a193703d'))}`;
-    expect(hex(joined(machine.snapshot()))).toBe(lines.join('') + end);
+    const bytes = Buffer.from(lines.join('') + end, 'hex');
+    const original = storeWithAllRecordKinds().machine;
+    const restored = new KvStateMachine(widestKvLimits);
+    restoreFrom(restored, bytes);
+    expect(restored.hashAt()).toEqual({ ...original.hashAt(), compactRevision: 5 });
+    const retry = encodeTransaction({}, { session: 1, sequence: 9 });
+    expect(restored.apply(100, retry)).toEqual(original.apply(100, retry));
+    expect(() => restoreFrom(new KvStateMachine({ keyBytesMax: 9 }), bytes)).toThrow(LimitsDifferError);
+  });
+
+  it('have a stable encoding, because they are stored on disk', async () => {
+    const store = storeWithAllRecordKinds();
+    store.put('leased', '', { lease: -2n });
+    store.apply(encodeSetAlarm({ member: 2n ** 64n - 1n, type: 'NOSPACE' }, true));
+    const lines = hex(joined(store.machine.snapshot())).replace(/.{1,64}/g, '$&\n');
+    await expect(lines).toMatchFileSnapshot('golden/snapshot-v2.hex');
   });
 
   it('restore keys, revision and sessions, so that a retry is still recognized', () => {
@@ -61,7 +87,7 @@ describe('snapshots', () => {
   it('of an empty store can be restored', () => {
     const restored = storeWithAllRecordKinds().machine;
     restoreFrom(restored, joined(new KvStateMachine().snapshot()));
-    expect(restored.stats()).toEqual({ revision: 1, keys: 0, bytes: 0, sessions: 0 });
+    expect(restored.stats()).toEqual({ revision: 1, keys: 0, bytes: 0, totalBytes: 0, sessions: 0 });
   });
 
   it('are written in chunks of at most 64 KiB and can be restored from chunks of any size', () => {
@@ -88,17 +114,19 @@ describe('snapshots', () => {
 
   it('onRestore is called after the state has been replaced', () => {
     const calls: number[] = [];
-    const machine = new KvStateMachine({ onRestore: (revision) => calls.push(revision, machine.revision) });
+    const machine = new KvStateMachine();
+    machine.subscribe({ onRestore: () => calls.push(machine.revision) });
     const restore = machine.restore();
     restore.write(joined(storeWithAllRecordKinds().machine.snapshot()));
     expect([calls, machine.revision]).toEqual([[], 1]);
     restore.finish();
-    expect(calls).toEqual([5, 5]);
+    expect(calls).toEqual([5]);
   });
 
   it('onChange is called for writes after a restore', () => {
     const calls: number[] = [];
-    const machine = new KvStateMachine({ onChange: (revision) => calls.push(revision) });
+    const machine = new KvStateMachine();
+    machine.subscribe({ onChange: (revision) => calls.push(revision) });
     restoreFrom(machine, joined(storeWithAllRecordKinds().machine.snapshot()));
     machine.apply(50, encodePut({ key: 'n', value: '' }));
     expect(calls).toEqual([6]);
@@ -112,11 +140,12 @@ describe('listeners that throw', () => {
       throw new Error('now');
     };
     const onListenerError = (error: unknown) => errors.push(String(error));
-    const machine = new KvStateMachine({ onChange: fail, onRestore: fail, onListenerError });
+    const machine = new KvStateMachine({ onListenerError });
+    machine.subscribe({ onChange: fail, onRestore: fail });
     restoreFrom(machine, joined(storeWithAllRecordKinds().machine.snapshot()));
     machine.apply(50, encodePut({ key: 'n', value: '' }));
-    const rejecting = { onChange: () => Promise.reject(new Error('later')), onListenerError };
-    const later = new KvStateMachine(rejecting);
+    const later = new KvStateMachine({ onListenerError });
+    later.subscribe({ onChange: (): unknown => Promise.reject(new Error('later')) });
     later.apply(1, encodePut({ key: 'n', value: '' }));
     await Promise.resolve();
     expect([machine.revision, later.revision, errors]).toEqual([
@@ -124,9 +153,9 @@ describe('listeners that throw', () => {
       2,
       ['Error: now', 'Error: now', 'Error: later'],
     ]);
-    expect(() =>
-      new KvStateMachine({ onChange: fail }).apply(1, encodePut({ key: 'n', value: '' })),
-    ).not.toThrow();
+    const unreported = new KvStateMachine();
+    unreported.subscribe({ onChange: fail });
+    expect(() => unreported.apply(1, encodePut({ key: 'n', value: '' }))).not.toThrow();
   });
 });
 
@@ -162,8 +191,8 @@ describe('damaged snapshots', () => {
     const machine = new KvStateMachine();
     expect(() => restoreFrom(machine, encodeUtf8('something else'))).toThrow(/not a snapshot of a key-value/);
     const later = whole.slice();
-    later[8] = 2;
-    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 2 is unknown/);
+    later[8] = 3;
+    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 3 is unknown/);
   });
 
   it('with other limits are refused with LimitsDifferError, unless they are damaged', () => {

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { KvStateMachine } from '@synod/kv';
+import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { BackupDamagedError } from './backup-format.js';
 import { type BackupListener, BackupReader, type BackupSummary } from './backup-reader.js';
 
@@ -92,7 +92,7 @@ export interface VerifiedBackup extends BackupSummary {
  * @throws LimitsDifferError when it was created by a store with other limits.
  */
 export async function verifyBackupFile(file: string): Promise<VerifiedBackup> {
-  const machine = new KvStateMachine();
+  const machine = new KvStateMachine(widestKvLimits);
   const restore = machine.restore();
   let firstChunkAt = 0;
   try {

@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
 import { crc32c, sealFrame } from '@synod/integrity';
-import { encodeOpenSession, encodePut, KvStateMachine } from '@synod/kv';
+import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -18,7 +18,7 @@ import { fetchBackup } from './fetch-backup.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {
-  const machine = new KvStateMachine();
+  const machine = new KvStateMachine(widestKvLimits);
   machine.apply(2, encodePut({ key: 'color', value: 'green' }));
   const session = machine.apply(3, encodeOpenSession());
   expect(session).toEqual({ type: 'session', id: 3 });
@@ -83,7 +83,7 @@ describe('the backup format', () => {
     const { header, sessions } = await verifyBackupFile(file);
     expect(header).toEqual(smallState().header);
     expect(sessions).toBe(1);
-    const machine = new KvStateMachine();
+    const machine = new KvStateMachine(widestKvLimits);
     const restore = machine.restore();
     await readBackupFile(file, { chunk: (bytes) => restore.write(bytes) });
     restore.finish();

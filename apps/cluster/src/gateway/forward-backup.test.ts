@@ -1,6 +1,6 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
-import { encodePut, KvStateMachine } from '@synod/kv';
+import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BackupReader } from '../backup/backup-reader.js';
@@ -21,7 +21,7 @@ afterEach(async () => {
 
 /** Returns a store of some megabytes with a replica that answers every read at once. */
 function bigStore(): { readonly machine: KvStateMachine; readonly store: ReplicatedStore } {
-  const machine = new KvStateMachine();
+  const machine = new KvStateMachine(widestKvLimits);
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
   const applied = { index: 40, term: 3, membership: createMembership(['n1']) };
@@ -63,7 +63,7 @@ describe('a live backup', () => {
     const { machine, store } = bigStore();
     const { url } = await serve(store);
     const hash = machine.hash();
-    const copy = new KvStateMachine();
+    const copy = new KvStateMachine(widestKvLimits);
     const restore = copy.restore();
     const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;

@@ -1,5 +1,5 @@
 /** Summarizes log entries for people. */
-import { decodeCommand, type Operation, type TransactionCommand } from '@synod/kv';
+import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
 import { base64Of, textOf } from '../rest/key-encoding.js';
 import type { LogEntryDocument } from '../rest/rest-documents.js';
 
@@ -13,12 +13,27 @@ export function summaryOf(kind: LogEntryDocument['kind'], data: Uint8Array): str
   if (kind === 'noop') return 'the first entry of a new leader';
   if (kind === 'membership') return 'a change of the members';
   try {
-    const command = decodeCommand(data);
+    const command = decodeCommand(data, widestKvLimits);
     switch (command.type) {
       case 'openSession':
         return 'open a session';
       case 'closeSession':
         return `close session ${command.session}`;
+      case 'compact':
+        return `compact at revision ${command.revision}`;
+      case 'setHistoryLimit':
+        return Number.isFinite(command.bytes)
+          ? `limit the history to ${command.bytes} bytes`
+          : 'keep the whole history';
+      case 'grantLease':
+        return `grant lease ${command.lease.id.toString(16)} for ${command.lease.ttlSeconds} s`;
+      case 'revokeLease':
+        return `revoke lease ${command.id.toString(16)}`;
+      case 'setAlarm':
+        return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
+      // Without the entries, which contain password hashes.
+      case 'setMetadata':
+        return 'change the metadata';
       case 'transaction':
         return `${transactionSummary(command)}${sessionSummary(command)}`;
     }

@@ -4,7 +4,7 @@
  */
 import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, Membership, NodeId } from '@synod/core';
 import { Random } from '@synod/core';
-import { defaultKvLimits, KvStateMachine } from '@synod/kv';
+import { defaultKvLimits, KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
   type HostEvent,
   IdentityMismatchError,
@@ -92,7 +92,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
   readonly #options: NodeOptions;
   readonly #engine: EngineChoice<Message>;
   readonly #startedMs = performance.now();
-  readonly #machine = new KvStateMachine();
+  readonly #machine = new KvStateMachine(widestKvLimits);
   readonly #log = new LogTail();
   readonly #connections: NodeConnections;
   readonly #server: HttpServer;

@@ -6,6 +6,7 @@
 import type { SnapshotMeta } from '@synod/core';
 import {
   CommandRefusedError,
+  defaultKvLimits,
   encodeCompareAndSet,
   encodeDeleteRange,
   encodeOpenSession,
@@ -202,7 +203,7 @@ export class ReplicatedStore {
   }
 
   async #propose(command: Uint8Array, options: ProposeOptions): Promise<KvResult> {
-    const refused = this.#machine.check(command);
+    const refused = this.#machine.check(command, defaultKvLimits);
     if (refused !== undefined) throw new CommandRefusedError(refused.code, refused.reason);
     return (await this.#replica.propose(command, options)).result;
   }

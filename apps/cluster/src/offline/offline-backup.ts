@@ -14,7 +14,7 @@ import {
   type RecoveredState,
   SynodError,
 } from '@synod/core';
-import { KvStateMachine } from '@synod/kv';
+import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { decodeHardState } from '@synod/raft';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { writeBackupFile } from '../backup/backup-file.js';
@@ -231,7 +231,7 @@ function recoveredOf({ contents }: Disk): RecoveredState {
 }
 
 async function stateOf({ contents }: Disk, { snapshot, entries }: CommittedLog): Promise<KvStateMachine> {
-  const machine = new KvStateMachine();
+  const machine = new KvStateMachine(widestKvLimits);
   if (snapshot !== undefined) {
     const reader = await contents.openSnapshot(group);
     const restore = machine.restore();

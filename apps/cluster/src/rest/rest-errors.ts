@@ -61,6 +61,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'CONFLICT',
     'INCARNATION_LOST',
   ],
+  410: ['COMPACTED'],
   413: ['BODY_TOO_LARGE', 'TOO_LARGE', 'REQUEST_TOO_LARGE', 'KEY_TOO_LARGE', 'VALUE_TOO_LARGE'],
   421: ['NOT_LEADER'],
   429: ['OVERLOADED', 'TOO_MANY_STREAMS'],
@@ -78,9 +79,11 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'STORAGE_CLOSED',
     'STORAGE_FULL',
     'STATE_DIVERGED',
+    'CORRUPT',
     'NOT_READY',
   ],
   504: ['TIMED_OUT', 'OUTCOME_UNKNOWN', 'NODE_UNREACHABLE'],
+  507: ['NO_SPACE'],
 };
 const statusByCode: ReadonlyMap<string, number> = new Map(
   Object.entries(codesByStatus).flatMap(([status, codes]) =>

@@ -22,6 +22,7 @@ const end = fc
   .map((from) => Uint8Array.from(from));
 const value = fc.uint8Array({ maxLength: 3 });
 const revision = fc.nat(12);
+const lease = fc.constantFrom(0n, 1n, -(2n ** 63n), 2n ** 63n - 1n);
 const range = fc.oneof(fc.record({ key }), fc.record({ key, rangeEnd: end }));
 const result = fc.constantFrom('equal' as const, 'greater' as const, 'less' as const, 'not-equal' as const);
 
@@ -31,13 +32,11 @@ const compare: fc.Arbitrary<Compare<Uint8Array>> = fc.oneof(
       range,
       result,
       value: fc.integer({ min: -2, max: 12 }),
-      target: fc.constantFrom(
-        'version' as const,
-        'createRevision' as const,
-        'modRevision' as const,
-        'lease' as const,
-      ),
+      target: fc.constantFrom('version' as const, 'createRevision' as const, 'modRevision' as const),
     })
+    .map(({ range: interval, ...rest }) => ({ ...interval, ...rest })),
+  fc
+    .record({ range, result, value: lease, target: fc.constant('lease' as const) })
     .map(({ range: interval, ...rest }) => ({ ...interval, ...rest })),
   fc
     .record({ range, result, value, target: fc.constant('value' as const) })

@@ -14,6 +14,7 @@ export interface ModelEntry {
 /** Result of a command, without the text of a refusal. */
 export type ModelResult =
   | { readonly type: 'session'; readonly id: number }
+  | { readonly type: 'done'; readonly revision: number }
   | { readonly type: 'refused'; readonly code: string }
   | {
       readonly type: 'transaction';
@@ -53,6 +54,7 @@ export class Model {
       this.sessions = this.sessions.filter(({ id }) => id !== command.session);
       return wasOpen ? { type: 'session', id: command.session } : refused('SESSION_EXPIRED');
     }
+    if (command.type !== 'transaction') return refused('MALFORMED_COMMAND');
     if (hasDuplicates(command.transaction)) return refused('DUPLICATE_KEY');
     return command.sequence === undefined
       ? this.#transact(command.transaction)
@@ -182,7 +184,7 @@ function holds(keys: ReadonlyMap<string, ModelEntry>, compare: Compare<Uint8Arra
       return entry !== undefined && compareValues(entry.value, text(compare.value), compare.result);
     }
     const number = entry === undefined || compare.target === 'lease' ? 0 : entry[compare.target];
-    return compareValues(number, compare.value, compare.result);
+    return compareValues(number, Number(compare.value), compare.result);
   });
 }
 

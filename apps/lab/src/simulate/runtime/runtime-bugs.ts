@@ -293,14 +293,14 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     to: 'if (sequence < session.sequence) {',
   }),
   inStore('snapshot-taken-late', 'lets later commands change a snapshot that is being read', {
-    file: 'kv/key-tree.ts',
-    from: 'const root = this.#root;\n    this.#owner = {};',
-    to: 'const root = this.#root;',
+    file: 'kv/versions/version-log.ts',
+    from: 'const lastRow = segment.search(columns.id, lastId);',
+    to: 'const lastRow = segment.length - 1;',
   }),
   inStore('snapshot-forgets-sessions', 'omits the sessions when it restores a snapshot', {
     file: 'kv/kv-state-machine.ts',
-    from: 'const { store, sessions } = reader.finish();',
-    to: 'const { store } = reader.finish(); const sessions = new SessionTable(this.#limits.sessionsMax);',
+    from: 'this.#sessions = sessions;',
+    to: 'this.#sessions = new SessionTable(this.#limits.sessionsMax);',
   }),
 ];
 

@@ -1,25 +1,16 @@
-/**
- * Sorted map from keys to entries: a copy-on-write B+ tree. Nodes are changed in place until a snapshot is taken; after
- * that, the nodes on a changed path are copied first. So taking a snapshot is immediate, and later writes do not affect
- * it.
- */
+/** Sorted map from keys to numbers: a B+ tree that also counts the keys of a range. */
 import { invariant } from '@synod/core';
-import type { KeyInterval } from './key-range.js';
-import { type KeyText, textOf } from './key-text.js';
-import { Branch, Leaf, lowOf, type Node, type Owner } from './key-tree-node.js';
-import type { KeyValue } from './key-value.js';
+import type { KeyInterval } from '../key-range.js';
+import type { KeyText } from '../key-text.js';
+import { Branch, Leaf, lowOf, type Node } from './key-tree-node.js';
 
 /** Called for one key; returns `false` to stop the iteration. */
-export type Visitor = (kv: KeyValue) => boolean;
-
-/** Creates the new entry of a key from the current one. */
-export type Successor = (before: KeyValue | undefined) => KeyValue;
+type Visitor = (key: KeyText, entry: number) => boolean;
 
 /** A sorted map. Access to single keys and the search for a range take O(log n). */
 export class KeyTree {
-  #owner: Owner = {};
-  #root: Node = new Leaf(this.#owner, [], []);
-  #replaced: KeyValue | undefined;
+  #root: Node = new Leaf([], []);
+  #replaced: number | undefined;
   readonly #itemsMax: number;
   readonly #itemsMin: number;
 
@@ -45,45 +36,31 @@ export class KeyTree {
   }
 
   /** Returns the entry of a key. */
-  get(key: KeyText): KeyValue | undefined {
+  get(key: KeyText): number | undefined {
     let node = this.#root;
     while (node instanceof Branch) node = node.at(node.search(key));
     const index = node.search(key);
     return node.keys[index] === key ? node.at(index) : undefined;
   }
 
-  /** Replaces a key's entry with the result of `next`, in a single pass from the root. Returns the previous entry. */
-  put(key: KeyText, next: Successor): KeyValue | undefined {
+  /** Sets the entry of a key. Returns the previous entry. */
+  set(key: KeyText, entry: number): number | undefined {
     this.#replaced = undefined;
-    this.#root = this.#editable(this.#root);
-    const split = this.#insert(this.#root, key, next, true);
+    const split = this.#insert(this.#root, key, entry, true);
     if (split !== undefined) {
       const size = this.#root.size + split.size;
       const low = lowOf(split);
-      this.#root = new Branch(this.#owner, [this.#root, split], [low, low], size);
+      this.#root = new Branch([this.#root, split], [low, low], size);
     }
     return this.#replaced;
   }
 
   /** Removes a key and returns its entry. */
-  delete(key: KeyText): KeyValue | undefined {
-    // Search first, so that no nodes are copied if the key does not exist.
+  delete(key: KeyText): number | undefined {
     const removed = this.get(key);
     if (removed === undefined) return undefined;
-    this.#root = this.#editable(this.#root);
     this.#remove(this.#root, key);
     if (this.#root instanceof Branch && this.#root.items === 1) this.#root = this.#root.at(0);
-    return removed;
-  }
-
-  /** Removes all keys of an interval and returns their entries in ascending order. */
-  deleteInterval(interval: KeyInterval): readonly KeyValue[] {
-    const removed: KeyValue[] = [];
-    this.visit(interval, (kv) => removed.push(kv) > 0);
-    // When more than this share is deleted, rebuilding the tree from the remaining keys is faster than deleting one by
-    // one.
-    if (removed.length * 4 > this.size) this.#rebuildWithout(interval);
-    else for (const kv of removed) this.delete(textOf(kv.key));
     return removed;
   }
 
@@ -99,44 +76,26 @@ export class KeyTree {
     return Math.max(0, through - below);
   }
 
-  /** Returns an iterable of the current entries in ascending order, which later writes do not affect. O(1). */
-  freeze(): Iterable<KeyValue> {
-    const root = this.#root;
-    this.#owner = {};
-    return { [Symbol.iterator]: () => entriesOf(root) };
-  }
-
-  #editable(node: Node): Node {
-    return node.owner === this.#owner ? node : node.copyFor(this.#owner);
-  }
-
-  #editableChild(branch: Branch, index: number): Node {
-    const child = this.#editable(branch.at(index));
-    branch.children[index] = child;
-    return child;
-  }
-
   // Returns the new right neighbour if the node was split.
-  #insert(node: Node, key: KeyText, next: Successor, isRightmost: boolean): Node | undefined {
-    if (node instanceof Leaf) return this.#insertEntry(node, key, next, isRightmost);
+  #insert(node: Node, key: KeyText, entry: number, isRightmost: boolean): Node | undefined {
+    if (node instanceof Leaf) return this.#insertEntry(node, key, entry, isRightmost);
     const index = node.search(key);
     const isLast = isRightmost && index === node.items - 1;
-    const split = this.#insert(this.#editableChild(node, index), key, next, isLast);
+    const split = this.#insert(node.at(index), key, entry, isLast);
     if (this.#replaced === undefined) node.size++;
     if (split === undefined) return undefined;
     node.insert(index + 1, split);
     return node.items > this.#itemsMax ? node.splitAt(this.#splitIndex(isLast)) : undefined;
   }
 
-  #insertEntry(leaf: Leaf, key: KeyText, next: Successor, isRightmost: boolean): Leaf | undefined {
+  #insertEntry(leaf: Leaf, key: KeyText, entry: number, isRightmost: boolean): Leaf | undefined {
     const index = leaf.search(key);
     if (leaf.keys[index] === key) {
-      const before = leaf.at(index);
-      this.#replaced = before;
-      leaf.entries[index] = next(before);
+      this.#replaced = leaf.at(index);
+      leaf.entries[index] = entry;
       return undefined;
     }
-    leaf.insert(index, key, next(undefined));
+    leaf.insert(index, key, entry);
     const isAppended = isRightmost && index === leaf.items - 1;
     return leaf.items > this.#itemsMax ? leaf.splitAt(this.#splitIndex(isAppended)) : undefined;
   }
@@ -153,25 +112,16 @@ export class KeyTree {
       node.remove(index);
       return;
     }
-    this.#remove(this.#editableChild(node, index), key);
+    this.#remove(node.at(index), key);
     node.size--;
     if (node.at(index).items < this.#itemsMin) this.#refill(node, Math.max(0, index - 1));
-  }
-
-  #rebuildWithout({ first, end }: KeyInterval): void {
-    const kept: KeyValue[] = [];
-    const keep = (kv: KeyValue) => kept.push(kv) > 0;
-    this.visit({ first: '', end: first }, keep);
-    if (end !== undefined) this.visit({ first: end > first ? end : first, end: undefined }, keep);
-    this.#root = new Leaf(this.#owner, [], []);
-    for (const kv of kept) this.put(textOf(kv.key), () => kv);
   }
 
   // Merges the child at a position with its right neighbour, or distributes their items evenly if they do not fit into
   // one node.
   #refill(branch: Branch, index: number): void {
     if (index + 1 >= branch.items) return;
-    const left = this.#editableChild(branch, index);
+    const left = branch.at(index);
     absorb(left, branch.at(index + 1));
     if (left.items <= this.#itemsMax) {
       branch.remove(index + 1);
@@ -206,7 +156,7 @@ function visitFrom(node: Node, interval: KeyInterval, visitor: Visitor): boolean
   if (node instanceof Leaf) {
     const to = end === undefined ? node.items : node.search(end);
     for (let index = from; index < to; index++) {
-      if (!visitor(node.at(index))) return false;
+      if (!visitor(node.keys[index] ?? '', node.at(index))) return false;
     }
     return true;
   }
@@ -215,9 +165,4 @@ function visitFrom(node: Node, interval: KeyInterval, visitor: Visitor): boolean
     if (!visitFrom(node.at(index), interval, visitor)) return false;
   }
   return true;
-}
-
-function* entriesOf(node: Node): Generator<KeyValue> {
-  if (node instanceof Leaf) yield* node.entries;
-  else for (const child of node.children) yield* entriesOf(child);
 }

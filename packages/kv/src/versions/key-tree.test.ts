@@ -1,15 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { entry, keysOf, numbered } from '../test/support/entries.js';
-import { textOf } from './key-text.js';
+import { textOf } from '../key-text.js';
 import { KeyTree } from './key-tree.js';
-import type { KeyValue } from './key-value.js';
 
 describe('key tree', () => {
   it('sorts keys byte-wise: a prefix comes before longer keys', () => {
     const tree = new KeyTree();
-    for (const key of [[255], [97, 0], [97], [0], [97, 97], [96, 255, 255]])
-      set(tree, entry(Uint8Array.from(key)));
-    expect([...tree.freeze()].map((kv) => [...kv.key])).toEqual([
+    const keys = [[255], [97, 0], [97], [0], [97, 97], [96, 255, 255]];
+    for (const [at, key] of keys.entries()) tree.set(textOf(Uint8Array.from(key)), at);
+    expect(entriesOf(tree).map((at) => keys[at])).toEqual([
       [0],
       [96, 255, 255],
       [97],
@@ -21,19 +19,17 @@ describe('key tree', () => {
 
   it('returns the replaced or removed entry, or undefined if the key did not exist', () => {
     const tree = new KeyTree();
-    const first = entry('k', 1);
-    const second = entry('k', 2);
-    expect(set(tree, first)).toBeUndefined();
-    expect(set(tree, second)).toBe(first);
+    expect(tree.set('k', 1)).toBeUndefined();
+    expect(tree.set('k', 2)).toBe(1);
     expect(tree.delete('j')).toBeUndefined();
-    expect(tree.delete('k')).toBe(second);
+    expect(tree.delete('k')).toBe(2);
     expect(tree.get('k')).toBeUndefined();
     expect(tree.size).toBe(0);
   });
 
   it('count returns the number of entries that visit returns', () => {
     const tree = new KeyTree();
-    for (let number = 0; number < 10_000; number += 2) set(tree, numbered(number));
+    for (let number = 0; number < 10_000; number += 2) tree.set(keyText(number), number);
     for (const [first, end] of [
       [0, 10_000],
       [1, 2],
@@ -52,10 +48,10 @@ describe('key tree', () => {
 
   it('stops iterating when the visitor returns false', () => {
     const tree = new KeyTree();
-    for (let number = 0; number < 1000; number++) set(tree, numbered(number));
+    for (let number = 0; number < 1000; number++) tree.set(keyText(number), number);
     const seen: string[] = [];
-    tree.visit({ first: keyText(500), end: undefined }, (kv) => {
-      seen.push(keysOf([kv])[0] ?? '');
+    tree.visit({ first: keyText(500), end: undefined }, (key) => {
+      seen.push(key);
       return seen.length < 3;
     });
     expect(seen).toEqual(['000500', '000501', '000502']);
@@ -69,7 +65,7 @@ describe('key tree', () => {
       (number: number) => (number * 7919) % count,
     ]) {
       const tree = new KeyTree();
-      for (let number = 0; number < count; number++) set(tree, numbered(place(number)));
+      for (let number = 0; number < count; number++) tree.set(keyText(place(number)), number);
       expect(tree.size).toBe(count);
       // A tree with five levels would have at least 2 * 16^4 keys.
       expect(tree.depth).toBeLessThanOrEqual(4);
@@ -79,15 +75,13 @@ describe('key tree', () => {
   it('shrinks when keys are deleted, down to a single empty level', () => {
     const tree = new KeyTree();
     const count = 20_000;
-    for (let number = 0; number < count; number++) set(tree, numbered(number));
+    for (let number = 0; number < count; number++) tree.set(keyText(number), number);
     for (let number = 0; number < count; number++) {
       if (number % 100 !== 0) tree.delete(keyText(number));
     }
     expect(tree.size).toBe(200);
     expect(tree.depth).toBeLessThanOrEqual(2);
-    expect(keysOf(tree.freeze())).toEqual(
-      Array.from({ length: 200 }, (_, n) => keysOf([numbered(n * 100)])[0]),
-    );
+    expect(entriesOf(tree)).toEqual(Array.from({ length: 200 }, (_, n) => n * 100));
     for (let number = 0; number < count; number += 100) tree.delete(keyText(number));
     expect([tree.size, tree.depth]).toEqual([0, 1]);
   });
@@ -96,32 +90,19 @@ describe('key tree', () => {
     const count = 20_000;
     for (const place of [(number: number) => number, (number: number) => count - 1 - number]) {
       const tree = new KeyTree();
-      for (let number = 0; number < count; number++) set(tree, numbered(number));
+      for (let number = 0; number < count; number++) tree.set(keyText(number), number);
       for (let number = 0; number < count - 60; number++) tree.delete(keyText(place(number)));
       expect([tree.size, tree.depth <= 2]).toEqual([60, true]);
     }
   });
-
-  it('a frozen tree does not change when the tree is written to, even while it is read', () => {
-    const tree = new KeyTree();
-    for (let number = 0; number < 5000; number++) set(tree, numbered(number, 1));
-    const frozen = tree.freeze();
-    set(tree, numbered(4999, 2));
-    const seen: number[] = [];
-    for (const kv of frozen) {
-      seen.push(kv.modRevision);
-      set(tree, numbered(seen.length + 10, 2));
-      tree.delete(keyText(5000 - seen.length));
-    }
-    expect(seen).toEqual(new Array<number>(5000).fill(1));
-    expect(keysOf(frozen)).toHaveLength(5000);
-  });
 });
 
-function set(tree: KeyTree, kv: KeyValue): KeyValue | undefined {
-  return tree.put(textOf(kv.key), () => kv);
+function entriesOf(tree: KeyTree): number[] {
+  const entries: number[] = [];
+  tree.visit({ first: '', end: undefined }, (_, entry) => entries.push(entry) > 0);
+  return entries;
 }
 
 function keyText(number: number): string {
-  return textOf(numbered(number).key);
+  return String(number).padStart(6, '0');
 }

@@ -1,28 +1,18 @@
-/**
- * Nodes of the key tree: a B+ tree (Comer, "The Ubiquitous B-Tree", 1979) with keys in byte-wise order. Every node has
- * an owner. A tree may change its own nodes in place, but must copy all others before a change. Taking a snapshot only
- * gives the tree a new owner, so that all existing nodes become read-only.
- */
+/** Nodes of the key tree: a B+ tree (Comer, "The Ubiquitous B-Tree", 1979) with keys in byte-wise order. */
 import { invariant } from '@synod/core';
-import type { KeyText } from './key-text.js';
-import type { KeyValue } from './key-value.js';
-
-/** Identifies the nodes that a tree has created since its last snapshot. */
-export type Owner = object;
+import type { KeyText } from '../key-text.js';
 
 /** A node: leaf or branch. */
 export type Node = Leaf | Branch;
 
 /** A leaf node, which contains keys and entries. */
 export class Leaf {
-  readonly owner: Owner;
   /** Keys in ascending order. */
   readonly keys: KeyText[];
   /** Entries of the keys, at the same positions. */
-  readonly entries: KeyValue[];
+  readonly entries: number[];
 
-  constructor(owner: Owner, keys: KeyText[], entries: KeyValue[]) {
-    this.owner = owner;
+  constructor(keys: KeyText[], entries: number[]) {
     this.keys = keys;
     this.entries = entries;
   }
@@ -50,17 +40,13 @@ export class Leaf {
     return low;
   }
 
-  at(index: number): KeyValue {
+  at(index: number): number {
     const entry = this.entries[index];
     invariant(entry !== undefined, 'the index is within the leaf');
     return entry;
   }
 
-  copyFor(owner: Owner): Leaf {
-    return new Leaf(owner, this.keys.slice(), this.entries.slice());
-  }
-
-  insert(index: number, key: KeyText, entry: KeyValue): void {
+  insert(index: number, key: KeyText, entry: number): void {
     this.keys.splice(index, 0, key);
     this.entries.splice(index, 0, entry);
   }
@@ -72,7 +58,7 @@ export class Leaf {
 
   /** Moves the entries from a position on into a new right neighbour. */
   splitAt(index: number): Leaf {
-    return new Leaf(this.owner, this.keys.splice(index), this.entries.splice(index));
+    return new Leaf(this.keys.splice(index), this.entries.splice(index));
   }
 
   /** Appends all entries of the right neighbour. */
@@ -84,7 +70,6 @@ export class Leaf {
 
 /** An inner node, which contains other nodes. */
 export class Branch {
-  readonly owner: Owner;
   readonly children: Node[];
   /**
    * Lower bounds of the children: `lows[n]` separates child `n - 1` from child `n`. All keys of child `n - 1` are below
@@ -95,8 +80,7 @@ export class Branch {
   /** Number of keys in this subtree. */
   size: number;
 
-  constructor(owner: Owner, children: Node[], lows: KeyText[], size: number) {
-    this.owner = owner;
+  constructor(children: Node[], lows: KeyText[], size: number) {
     this.children = children;
     this.lows = lows;
     this.size = size;
@@ -132,10 +116,6 @@ export class Branch {
     return low;
   }
 
-  copyFor(owner: Owner): Branch {
-    return new Branch(owner, this.children.slice(), this.lows.slice(), this.size);
-  }
-
   insert(index: number, child: Node): void {
     this.children.splice(index, 0, child);
     this.lows.splice(index, 0, lowOf(child));
@@ -153,7 +133,7 @@ export class Branch {
     let size = 0;
     for (const child of children) size += child.size;
     this.size -= size;
-    return new Branch(this.owner, children, lows, size);
+    return new Branch(children, lows, size);
   }
 
   /** Appends all children of the right neighbour. */

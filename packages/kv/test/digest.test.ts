@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { encodeDeleteRange, encodePut, KvStateMachine } from './index.js';
+import { encodeDeleteRange, encodePut, KvStateMachine } from '../src/index.js';
 
 function machineAfter(commands: readonly Uint8Array[]): KvStateMachine {
   const machine = new KvStateMachine();

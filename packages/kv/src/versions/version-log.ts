@@ -1,0 +1,176 @@
+/**
+ * All versions of all keys in the order of their revisions, as a list of segments. A compaction only decides which
+ * versions are discarded; their space is reclaimed afterwards, in steps, by copying the other versions to new segments
+ * (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992). Nodes may differ
+ * in how far they have reclaimed, so no result may depend on it.
+ */
+import type { BlockStore } from './block-store.js';
+import { type Column, columns, Segment, segmentBytes } from './segment.js';
+
+/** Position of a version. Valid until space is reclaimed. */
+export interface Position {
+  readonly segment: Segment;
+  readonly row: number;
+}
+
+/** The versions of a store. */
+export class VersionLog {
+  /** Id of the last version; 0 if there was none. */
+  lastId = 0;
+  /** Revision of the last compaction; 0 if there was none. */
+  compactRevision = 0;
+  /** Size of all kept versions. */
+  bytes = 0;
+  /** Size of the kept versions that a compaction can discard. */
+  historyBytes = 0;
+  readonly #blocks: BlockStore;
+  /** No segment is empty, and all but the last one are sealed. */
+  readonly #segments: Segment[] = [];
+  /** Index of the first segment that was not examined since the last compaction. */
+  #reclaimFrom = Number.POSITIVE_INFINITY;
+
+  constructor(blocks: BlockStore) {
+    this.#blocks = blocks;
+  }
+
+  /** Appends an encoded version with the next id. */
+  append(encoded: Uint8Array, revision: number): Position {
+    let segment = this.#segments.at(-1);
+    if (segment === undefined || segment.bytes >= segmentBytes) {
+      segment?.seal(this.#blocks);
+      segment = new Segment(segment === undefined ? 0 : segmentBytes);
+      this.#segments.push(segment);
+    }
+    const row = segment.append(encoded);
+    segment.set(row, columns.id, ++this.lastId);
+    segment.set(row, columns.revision, revision);
+    this.bytes += segment.sizeOf(row);
+    return { segment, row };
+  }
+
+  /** Marks a version to be discarded by a compaction at `expiry` or later. */
+  expire({ segment, row }: Position, expiry: number): void {
+    segment.expire(row, expiry);
+    this.historyBytes += segment.sizeOf(row);
+  }
+
+  /** Finds a version, unless it was discarded. */
+  find(id: number): Position | undefined {
+    const found = this.lastAtMost(columns.id, id);
+    if (found === undefined || found.segment.get(found.row, columns.id) !== id) return undefined;
+    return found.segment.get(found.row, columns.expiry) > this.compactRevision ? found : undefined;
+  }
+
+  /** Finds the last version that has at most `value` in an ascending column. It may be a discarded one. */
+  lastAtMost(column: Column, value: number): Position | undefined {
+    const segment = this.#segments[this.#search(column, value)];
+    return segment === undefined ? undefined : { segment, row: segment.search(column, value) };
+  }
+
+  /** Iterates over the kept versions after a revision. The log must not change meanwhile. */
+  *after(revision: number): Generator<Position> {
+    for (let index = Math.max(0, this.#search(columns.revision, revision)); ; index++) {
+      const segment = this.#segments[index];
+      if (segment === undefined) return;
+      for (let row = segment.search(columns.revision, revision) + 1; row < segment.length; row++) {
+        if (segment.get(row, columns.expiry) > this.compactRevision) yield { segment, row };
+      }
+    }
+  }
+
+  /** Returns the kept versions, encoded. Later writes and compactions do not affect the result. */
+  freeze(): Iterable<Uint8Array> {
+    const { lastId, compactRevision } = this;
+    const segments = this.#segments.slice();
+    for (const segment of segments) segment.isShared = true;
+    return {
+      *[Symbol.iterator]() {
+        for (const segment of segments) {
+          const lastRow = segment.search(columns.id, lastId);
+          for (let row = 0; row <= lastRow; row++) {
+            // An expiry that is set later is above the current revision, and so above this compact revision.
+            if (segment.get(row, columns.expiry) > compactRevision) yield segment.read(row);
+          }
+        }
+      },
+    };
+  }
+
+  /** Discards the versions that expire at or before a revision. Reads only tables. */
+  compact(revision: number): void {
+    let discarded = 0;
+    for (const segment of this.#segments) discarded += segment.discard(revision);
+    this.bytes -= discarded;
+    this.historyBytes -= discarded;
+    this.compactRevision = revision;
+    if (discarded > 0) this.#reclaimFrom = 0;
+  }
+
+  /**
+   * Reclaims the space of discarded versions.
+   *
+   * @param bytesMax - Stops after about this many bytes were read. Most segments without kept versions need no reading.
+   * @param onRemove - Called for each removed version that may be a tombstone.
+   * @returns Whether there is more to reclaim.
+   */
+  reclaim(bytesMax: number, onRemove: (position: Position) => void): boolean {
+    for (let bytes = 0; bytes < bytesMax; ) {
+      const segment = this.#sealed(this.#reclaimFrom);
+      if (segment === undefined) return false;
+      if (isSparse(segment)) bytes += this.#rewrite(segment, onRemove);
+      else this.#reclaimFrom++;
+    }
+    return true;
+  }
+
+  // Replaces the segment at #reclaimFrom, merged with small neighbours. Returns the number of bytes read.
+  #rewrite(sparse: Segment, onRemove: (position: Position) => void): number {
+    const sources = [sparse];
+    if (keptBytes(sparse) > 0) {
+      const [left, right] = [this.#sealed(this.#reclaimFrom - 1), this.#sealed(this.#reclaimFrom + 1)];
+      if (right !== undefined && keptBytes(...sources, right) <= segmentBytes) sources.push(right);
+      if (left !== undefined && keptBytes(...sources, left) <= segmentBytes / 2) {
+        sources.unshift(left);
+        this.#reclaimFrom--;
+      }
+    }
+    const merged = new Segment(keptBytes(...sources));
+    let bytes = 0;
+    for (const segment of sources) {
+      for (let row = 0; row < segment.length; row++) {
+        if (segment.get(row, columns.expiry) > this.compactRevision) merged.copy(segment, row);
+        else if (segment.hasTombstones) onRemove({ segment, row });
+      }
+      bytes += segment.hasTombstones ? segment.bytes : keptBytes(segment);
+      segment.release();
+    }
+    if (merged.length > 0) merged.seal(this.#blocks);
+    this.#segments.splice(this.#reclaimFrom, sources.length, ...(merged.length > 0 ? [merged] : []));
+    return bytes;
+  }
+
+  #sealed(index: number): Segment | undefined {
+    return index >= 0 && index < this.#segments.length - 1 ? this.#segments[index] : undefined;
+  }
+
+  // Returns the index of the last segment whose first row has at most `value` in the column, or -1.
+  #search(column: Column, value: number): number {
+    let low = 0;
+    let high = this.#segments.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#segments[middle]?.get(0, column) ?? 0) <= value) low = middle + 1;
+      else high = middle;
+    }
+    return low - 1;
+  }
+}
+
+// This threshold leaves at most a quarter of the space unused, and copies about three bytes per freed byte at worst.
+function isSparse(segment: Segment): boolean {
+  return segment.discardedBytes * 4 > segment.bytes;
+}
+
+function keptBytes(...segments: readonly Segment[]): number {
+  return segments.reduce((sum, segment) => sum + segment.bytes - segment.discardedBytes, 0);
+}
