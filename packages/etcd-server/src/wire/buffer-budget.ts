@@ -1,0 +1,65 @@
+/** Limits the memory that all calls together hold in one direction, for clients that send or read slowly. */
+
+/** A call that holds memory. */
+export interface Holder {
+  /** Breaks off the call and frees its buffers. */
+  reset(): void;
+}
+
+/** A call may always hold this many bytes, so small calls succeed while the budget is exhausted. */
+export const freeBytes = 4096;
+
+/** While the budget is exhausted, a call may hold memory for this time plus the transfer time at a minimum rate. */
+const graceMs = 2_000;
+const bytesPerMsMin = 8 * 1024;
+const evictionIntervalMs = 100;
+
+/** A memory budget that calls share. */
+export class BufferBudget {
+  readonly #bytesMax: number;
+  readonly #held = new Map<Holder, { bytes: number; readonly since: number }>();
+  #bytes = 0;
+  #nextEviction = 0;
+
+  /** @param bytesMax - No call gets more memory once this many bytes are held. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Sets the number of bytes that a call holds. Returns false if there is no room even after resetting stalled calls. */
+  hold(holder: Holder, wanted: number): boolean {
+    if (wanted <= freeBytes) {
+      this.release(holder);
+      return true;
+    }
+    // One huge response must not exclude all others.
+    const bytes = Math.min(wanted, this.#bytesMax / 2);
+    const entry = this.#held.get(holder) ?? { bytes: 0, since: performance.now() };
+    if (bytes > entry.bytes && this.#bytes >= this.#bytesMax) {
+      this.#evictStalled(holder);
+      if (this.#bytes >= this.#bytesMax) return false;
+    }
+    this.#bytes += bytes - entry.bytes;
+    entry.bytes = bytes;
+    this.#held.set(holder, entry);
+    return true;
+  }
+
+  /** Releases all that a call holds. */
+  release(holder: Holder): void {
+    if (this.#bytes === 0) return;
+    this.#bytes -= this.#held.get(holder)?.bytes ?? 0;
+    this.#held.delete(holder);
+  }
+
+  #evictStalled(except: Holder): void {
+    const now = performance.now();
+    if (now < this.#nextEviction) return;
+    this.#nextEviction = now + evictionIntervalMs;
+    for (const [holder, { bytes, since }] of this.#held) {
+      if (holder === except || now - since < graceMs + bytes / bytesPerMsMin) continue;
+      this.release(holder);
+      holder.reset();
+    }
+  }
+}

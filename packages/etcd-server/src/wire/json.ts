@@ -1,0 +1,165 @@
+/** The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values. */
+import {
+  type Field,
+  isOmitted,
+  type Message,
+  MessageFactory,
+  type MessageType,
+  saturate,
+  setField,
+} from './schema.js';
+
+/** Text under construction. Long texts move to buffers, because the heap and the length of a string are limited. */
+interface Output {
+  text: string;
+  readonly earlier: Buffer[];
+}
+
+const textLengthMax = 64 * 1024;
+
+/** Encodes a message between two texts. */
+export function encodeJson(type: MessageType, message: object, before = '', after = ''): string | Buffer {
+  const output: Output = { text: before, earlier: [] };
+  writeMessage(output, type, message as Message);
+  const text = output.text + after;
+  return output.earlier.length === 0 ? text : Buffer.concat([...output.earlier, Buffer.from(text)]);
+}
+
+function writeMessage(output: Output, type: MessageType, message: Message): void {
+  let separator = '{"';
+  for (const field of type.fields) {
+    const value = message[field.property];
+    if (isOmitted(field, value)) continue;
+    output.text += `${separator}${field.name}":`;
+    separator = ',"';
+    if (field.isRepeated) writeList(output, field, value as unknown[]);
+    else writeValue(output, field, value);
+  }
+  output.text += separator === '{"' ? '{}' : '}';
+}
+
+function writeList(output: Output, field: Field, values: readonly unknown[]): void {
+  let separator = '[';
+  for (const value of values) {
+    output.text += separator;
+    separator = ',';
+    writeValue(output, field, value);
+    if (output.text.length < textLengthMax) continue;
+    output.earlier.push(Buffer.from(output.text));
+    output.text = '';
+  }
+  output.text += ']';
+}
+
+function writeValue(output: Output, { kind, message, labels }: Field, value: unknown): void {
+  if (message !== undefined) writeMessage(output, message, value as Message);
+  else if (value instanceof Uint8Array)
+    output.text += `"${Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')}"`;
+  else if (kind === 'int64' || kind === 'uint64' || typeof value === 'bigint') output.text += `"${value}"`;
+  else output.text += JSON.stringify(kind === 'enum' ? (labels[value as number] ?? value) : value);
+}
+
+/**
+ * Decodes a message. Unknown fields are ignored, and `null` is the default value.
+ *
+ * @throws Error when the text is malformed or a value has the wrong type.
+ */
+export function decodeJson(type: MessageType, text: string): Message {
+  let document: unknown = JSON.parse(text);
+  if (/:\s*-?\d{16}/.test(text)) document = JSON.parse(quoteLongIntegers(text));
+  return readMessage(document ?? {}, type, new MessageFactory(), 0);
+}
+
+/** Clients send lease ids as JSON numbers, which `JSON.parse` would round. The text must be valid JSON. */
+function quoteLongIntegers(text: string): string {
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-\d][-+.\deE]*/g, (token) =>
+    /^-?\d{16,}$/.test(token) ? `"${token}"` : token,
+  );
+}
+
+function readMessage(source: unknown, type: MessageType, factory: MessageFactory, depth: number): Message {
+  if (typeof source !== 'object' || Array.isArray(source)) throw mismatch(type.name, 'an object');
+  const message = factory.create(type, depth);
+  for (const field of type.fields) {
+    const value = (source as Message)[field.property] ?? (source as Message)[field.name];
+    if (value === undefined || value === null) continue;
+    const elements = field.isRepeated ? value : [value];
+    if (!Array.isArray(elements)) throw mismatch(field.name, 'an array');
+    for (const element of elements) {
+      const read = field.message
+        ? readMessage(element ?? {}, field.message, factory, depth + 1)
+        : readScalar(element, field);
+      setField(type, message, field, read);
+    }
+  }
+  return message;
+}
+
+function readScalar(value: unknown, field: Field): unknown {
+  const { kind, name, labels } = field;
+  if (kind === 'bytes') return readBytes(value, name);
+  if (kind === 'string' || kind === 'bool') {
+    const expected = kind === 'bool' ? 'boolean' : kind;
+    if (typeof value !== expected) throw mismatch(name, `a ${expected}`);
+    return value;
+  }
+  if (kind !== 'enum' || typeof value !== 'string') return readInteger(value, field);
+  if (!labels.includes(value)) throw mismatch(name, `one of ${labels.join(', ')}`);
+  return labels.indexOf(value);
+}
+
+function readBytes(value: unknown, name: string): Buffer {
+  if (Array.isArray(value) && value.every((byte) => typeof byte === 'number' && byte === (byte & 255)))
+    return Buffer.from(value);
+  if (typeof value !== 'string') throw mismatch(name, 'a string in base64');
+  // Node.js skips invalid characters. Encoding again is the fastest way to see that there were none.
+  const bytes = Buffer.from(value, 'base64');
+  if (bytes.toString('base64') === value) return bytes;
+  const joined = value.replace(/[\r\n]/g, '');
+  if (joined.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(joined)) return bytes;
+  throw new Error(`illegal base64 data in ${name}: use the standard alphabet with padding`);
+}
+
+function readInteger(value: unknown, { kind, name }: Field): number | bigint {
+  const isInteger = typeof value === 'string' ? /^-?\d{1,20}$/.test(value) : Number.isSafeInteger(value);
+  if (!isInteger) throw mismatch(name, 'an integer');
+  const integer = BigInt(value as string | number);
+  const bits = kind.endsWith('64') ? 64 : 32;
+  const isUnsigned = kind.includes('uint');
+  if (integer !== (isUnsigned ? BigInt.asUintN(bits, integer) : BigInt.asIntN(bits, integer)))
+    throw mismatch(name, `${isUnsigned ? 'an unsigned' : 'a signed'} integer of ${bits} bits`);
+  return kind.startsWith('big') ? integer : saturate(Number(integer));
+}
+
+function mismatch(name: string, expected: string): Error {
+  return new Error(`json: cannot unmarshal ${name}: it must be ${expected}`);
+}
+
+const [quote, backslash, openingBrace, closingBrace] = Buffer.from('"\\{}');
+
+/** Finds the ends of the objects in a stream of JSON, reading each byte once. */
+export class JsonScanner {
+  #offset = 0;
+  #depth = 0;
+  #isInString = false;
+
+  /** Returns the length of the first object, or 0 if it is incomplete: then pass the same bytes and more next time. */
+  objectLength(bytes: Uint8Array): number {
+    let offset = this.#offset;
+    let isInString = this.#isInString;
+    while (offset < bytes.length) {
+      const byte = bytes[offset++];
+      if (byte === quote) isInString = !isInString;
+      else if (isInString) offset += byte === backslash ? 1 : 0;
+      else if (byte === openingBrace) this.#depth += 1;
+      else if (byte === closingBrace && --this.#depth <= 0) {
+        this.#offset = 0;
+        this.#isInString = false;
+        return offset;
+      }
+    }
+    this.#offset = offset;
+    this.#isInString = isInString;
+    return 0;
+  }
+}

@@ -1,0 +1,113 @@
+/** The gRPC reflection service, from which tools such as grpcurl get the schema. */
+import type {
+  EnumDescriptor,
+  FileDescriptor,
+  MessageDescriptor,
+  ServerReflectionRequest,
+  ServerReflectionResponse,
+  StandardServices,
+} from './messages.js';
+import { encode } from './protobuf.js';
+import { status } from './rpc.js';
+import { type Field, files, messageType, methods, type SchemaFile } from './schema.js';
+
+/** The values of `FieldDescriptorProto.Type` and `FieldDescriptorProto.Label`. */
+const fieldTypes: Record<Field['kind'], number> = {
+  int64: 3,
+  bigint64: 3,
+  uint64: 4,
+  biguint64: 4,
+  int32: 5,
+  bool: 8,
+  string: 9,
+  message: 11,
+  bytes: 12,
+  uint32: 13,
+  enum: 14,
+};
+const fieldLabels = { optional: 1, repeated: 3 };
+
+/** The handlers. */
+export const reflectionService: StandardServices['ServerReflection'] = {
+  ServerReflectionInfo: (sink) => ({
+    onMessage(request) {
+      sink.write({ validHost: request.host, originalRequest: request, ...answer(request) });
+    },
+    onHalfClose: () => sink.end(),
+  }),
+};
+
+function answer({
+  listServices,
+  fileByFilename,
+  fileContainingSymbol,
+}: ServerReflectionRequest): ServerReflectionResponse {
+  if (listServices !== undefined) {
+    const names = new Set(methods.map(({ service }) => service));
+    return { listServicesResponse: { service: [...names].map((name) => ({ name })) } };
+  }
+  const found = new Set(
+    files.filter((file) => file.name === fileByFilename || declares(file, fileContainingSymbol)),
+  );
+  if (found.size === 0) return { errorResponse: { errorCode: status.notFound, errorMessage: 'not found' } };
+  for (const { imports } of found) for (const file of files) if (imports.includes(file.name)) found.add(file);
+  const fileDescriptorProto = [...found].map((file) => encode('FileDescriptor', describeFile(file)));
+  return { fileDescriptorResponse: { fileDescriptorProto } };
+}
+
+function declares(file: SchemaFile, symbol = ''): boolean {
+  if (!symbol.startsWith(`${file.package}.`)) return false;
+  const [name = ''] = symbol.slice(file.package.length + 1).split('.', 1);
+  return (
+    Object.hasOwn(file.services, name) || Object.hasOwn(file.messages, name) || `.${symbol}` in file.enums
+  );
+}
+
+function describeFile(file: SchemaFile): FileDescriptor {
+  return {
+    name: file.name,
+    package: file.package,
+    dependency: file.imports,
+    syntax: 'proto3',
+    messageType: Object.keys(file.messages).map((name) => describeMessage(file, name)),
+    enumType: describeEnums(file, `.${file.package}`),
+    service: Object.entries(file.services).map(([service, rows]) => ({
+      name: service,
+      method: rows.map(([name, kind, request, response]) => ({
+        name,
+        inputType: messageType(request).fullName,
+        outputType: messageType(response).fullName,
+        clientStreaming: kind === 'bidirectional',
+        serverStreaming: kind !== 'unary',
+      })),
+    })),
+  };
+}
+
+function describeMessage(file: SchemaFile, name: string): MessageDescriptor {
+  const { fields, fullName } = messageType(name);
+  const oneofs = [...new Set(fields.flatMap(({ oneof }) => oneof ?? []))];
+  return {
+    name,
+    enumType: describeEnums(file, fullName),
+    oneofDecl: oneofs.map((oneof) => ({ name: oneof })),
+    field: fields.map((field) => ({
+      name: field.name,
+      jsonName: field.property,
+      number: field.number,
+      label: field.isRepeated ? fieldLabels.repeated : fieldLabels.optional,
+      type: fieldTypes[field.kind],
+      typeName: field.typeName,
+      oneofIndex: field.oneof === undefined ? undefined : oneofs.indexOf(field.oneof),
+    })),
+  };
+}
+
+function describeEnums(file: SchemaFile, scope: string): EnumDescriptor[] {
+  return Object.entries(file.enums)
+    .filter(([fullName]) => fullName.slice(0, fullName.lastIndexOf('.')) === scope)
+    .map(([fullName, labels]) => ({
+      name: fullName.slice(scope.length + 1),
+      value: labels.map((name, number) => ({ name, number })),
+    }));
+}

@@ -1,0 +1,48 @@
+/** The bytes of a request stream that have arrived but have not been decoded. */
+
+const empty = Buffer.alloc(0);
+
+/** A queue of bytes that copies nothing as long as each chunk consists of whole messages. */
+export class RequestBuffer {
+  /** The queued bytes. */
+  bytes: Buffer = empty;
+  /** Own memory, in which `bytes` ends at `#end`. Empty while `bytes` is part of a chunk. */
+  #storage = empty;
+  #end = 0;
+
+  /** Appends a chunk. */
+  append(chunk: Buffer): void {
+    if (this.bytes.length === 0) {
+      this.bytes = chunk;
+      return;
+    }
+    const length = this.bytes.length + chunk.length;
+    if (this.#end + chunk.length > this.#storage.length) this.#move(Math.ceil(length * 1.5));
+    this.#end += chunk.copy(this.#storage, this.#end);
+    this.bytes = this.#storage.subarray(this.#end - length, this.#end);
+  }
+
+  /** Removes and returns the first bytes; by default all. */
+  take(length = this.bytes.length): Buffer {
+    const { bytes } = this;
+    if (length < bytes.length) {
+      this.bytes = bytes.subarray(length);
+      return bytes.subarray(0, length);
+    }
+    this.bytes = empty;
+    this.#storage = empty;
+    return bytes;
+  }
+
+  /** Copies the rest of a chunk, which would keep the socket's whole read buffer alive. Returns the bytes of memory held. */
+  retain(): number {
+    if (this.#storage === empty && this.bytes.length > 0) this.#move(this.bytes.length);
+    return this.#storage.length;
+  }
+
+  #move(capacity: number): void {
+    this.#storage = Buffer.allocUnsafe(capacity);
+    this.#end = this.bytes.copy(this.#storage);
+    this.bytes = this.#storage.subarray(0, this.#end);
+  }
+}

@@ -1,0 +1,187 @@
+/** The schema at run time: message types and methods, linked from the generated tables. */
+import type { Messages } from './messages.js';
+import { RpcError, status } from './rpc.js';
+import { schemaFiles } from './schema-files.js';
+
+/** The content of a .proto file. */
+export interface SchemaFile {
+  readonly name: string;
+  readonly package: string;
+  readonly imports: readonly string[];
+  readonly services: Readonly<Record<string, readonly MethodRow[]>>;
+  readonly messages: Readonly<Record<string, readonly FieldRow[]>>;
+  /** The names of the values 0, 1, ... by the full name of the enum. */
+  readonly enums: Readonly<Record<string, readonly string[]>>;
+}
+
+type MethodRow = readonly [name: string, kind: MethodName['kind'], request: string, response: string];
+
+/** `type` is a scalar type or a full name. `group` is `repeated`, or the name of a oneof. */
+type FieldRow = readonly [number: number, name: string, type: string, group?: string];
+
+/** Default values by kind of field. The `big` kinds are 64-bit integers that are represented as bigint. */
+const zeros = {
+  bytes: Buffer.alloc(0),
+  string: '',
+  bool: false,
+  int32: 0,
+  uint32: 0,
+  int64: 0,
+  uint64: 0,
+  bigint64: 0n,
+  biguint64: 0n,
+  enum: 0,
+  message: undefined,
+};
+
+/** A field of a message. */
+export interface Field {
+  readonly number: number;
+  /** Name in the .proto file and in JSON. */
+  readonly name: string;
+  /** Name in TypeScript, which JSON requests may also use. */
+  readonly property: string;
+  readonly kind: keyof typeof zeros;
+  /** Number and wire type, as they precede the value. */
+  readonly tag: number;
+  readonly isRepeated: boolean;
+  readonly oneof: string | undefined;
+  /** The value if the field is absent and not repeated. */
+  readonly zero: unknown;
+  /** Full name of the message or enum, with a leading dot. */
+  readonly typeName: string | undefined;
+  readonly message: MessageType | undefined;
+  /** Names of the values of an enum. */
+  readonly labels: readonly string[];
+}
+
+/** The definition of a message. */
+export interface MessageType {
+  readonly name: keyof Messages;
+  /** Name with the package and a leading dot. */
+  readonly fullName: string;
+  readonly fields: Field[];
+  readonly byNumber: (Field | undefined)[];
+}
+
+/** Identifies a method. */
+export interface MethodName {
+  /** Name of the service with its package, such as `etcdserverpb.KV`. */
+  readonly service: string;
+  /** Name within the service, such as `Range`. */
+  readonly method: string;
+  /** Whether nothing, the responses, or both directions are streams. */
+  readonly kind: 'unary' | 'serverStream' | 'bidirectional';
+}
+
+/** The definition of a method. */
+export interface Method extends MethodName {
+  /** Name of the service without its package. */
+  readonly group: string;
+  readonly request: MessageType;
+  readonly response: MessageType;
+}
+
+/** A message of any type. */
+export type Message = Record<string, unknown>;
+
+/** All files of the schema. */
+export const files: readonly SchemaFile[] = schemaFiles;
+
+const types = new Map<string, MessageType>();
+
+/** All methods. */
+export const methods: readonly Method[] = files.flatMap((file) =>
+  Object.entries(file.services).flatMap(([group, rows]) =>
+    rows.map(([method, kind, request, response]) => ({
+      service: `${file.package}.${group}`,
+      group,
+      method,
+      kind,
+      request: messageType(request),
+      response: messageType(response),
+    })),
+  ),
+);
+
+/** Returns a message type by its name without the package. */
+export function messageType(name: string): MessageType {
+  const known = types.get(name);
+  if (known !== undefined) return known;
+  const file = files.find(({ messages }) => name in messages);
+  if (file === undefined) throw new RangeError(`the schema has no message ${name}`);
+  const type: MessageType = {
+    name: name as keyof Messages,
+    fullName: `.${file.package}.${name}`,
+    fields: [],
+    byNumber: [],
+  };
+  // Registered before its fields, because transactions contain transactions.
+  types.set(name, type);
+  for (const field of file.messages[name]?.map(fieldOf) ?? []) {
+    type.fields.push(field);
+    type.byNumber[field.number] = field;
+  }
+  return type;
+}
+
+function fieldOf([number, name, type, group]: FieldRow): Field {
+  const typeName = type.startsWith('.') ? type : undefined;
+  const labels = files.find(({ enums }) => type in enums)?.enums[type];
+  const kind = typeName === undefined ? (type as Field['kind']) : labels === undefined ? 'message' : 'enum';
+  const isDelimited = kind === 'bytes' || kind === 'string' || kind === 'message';
+  return {
+    number,
+    name,
+    property: name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase()),
+    kind,
+    tag: (number << 3) | (isDelimited ? 2 : 0),
+    isRepeated: group === 'repeated',
+    oneof: group === 'repeated' ? undefined : group,
+    zero: group === undefined ? zeros[kind] : undefined,
+    typeName,
+    message: kind === 'message' ? messageType(type.slice(type.lastIndexOf('.') + 1)) : undefined,
+    labels: labels ?? [],
+  };
+}
+
+/** Returns whether encoders leave out this value of a field. */
+export function isOmitted(field: Field, value: unknown): boolean {
+  if (value === undefined || value === field.zero) return true;
+  return (field.isRepeated || field.zero === zeros.bytes) && (value as ArrayLike<unknown>).length === 0;
+}
+
+/** Sets a field or appends to it. Of the members of a oneof, the last one counts. */
+export function setField(type: MessageType, message: Message, field: Field, value: unknown): void {
+  if (field.oneof !== undefined)
+    for (const other of type.fields) if (other.oneof === field.oneof) message[other.property] = undefined;
+  if (field.isRepeated) (message[field.property] as unknown[]).push(value);
+  else message[field.property] = value;
+}
+
+/** Returns the nearest safe integer. */
+export function saturate(value: number): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
+}
+
+const depthMax = 600;
+const messagesMax = 200_000;
+
+/** Creates the messages of one decoding, and limits the stack and the memory that they need. */
+export class MessageFactory {
+  #count = 0;
+
+  /**
+   * Returns a message with default values.
+   *
+   * @throws {@link RpcError} beyond the limits, which among valid requests only transactions can reach.
+   */
+  create(type: MessageType, depth: number): Message {
+    this.#count += 1;
+    if (depth > depthMax || this.#count > messagesMax)
+      throw new RpcError(status.invalidArgument, 'etcdserver: too many operations in txn request');
+    const message: Message = {};
+    for (const field of type.fields) message[field.property] = field.isRepeated ? [] : field.zero;
+    return message;
+  }
+}

@@ -1,0 +1,271 @@
+/** The course of a call, which gRPC and JSON share: requests, the handler, backpressure, deadline and cancellation. */
+import type { Readable, Writable } from 'node:stream';
+import { type BufferBudget, freeBytes, type Holder } from './buffer-budget.js';
+import { RequestBuffer } from './request-buffer.js';
+import {
+  type Call,
+  RpcError,
+  rpcErrorOf,
+  type Sink,
+  type Streaming,
+  type StreamListener,
+  status,
+  type Unary,
+} from './rpc.js';
+import type { Method, MethodName } from './schema.js';
+
+/** A method and its implementation. */
+export interface Route extends Method {
+  readonly handler: Unary<object, object> | Streaming<object, object>;
+}
+
+/** What the calls of a server share. */
+export interface CallHost {
+  readonly messageBytesMax: number;
+  readonly requests: BufferBudget;
+  readonly responses: BufferBudget;
+  /** The streaming calls in progress. */
+  readonly streams: Set<ServerCall>;
+  readonly onCall: ((method: MethodName, code: number) => void) | undefined;
+  isDraining: boolean;
+}
+
+/** Ends streaming calls when the server stops. Clients continue them on another node. */
+export const serverStopped = new RpcError(status.unavailable, 'etcdserver: server stopped');
+const canceled = new RpcError(status.canceled, 'context canceled');
+const deadlineExceeded = new RpcError(status.deadlineExceeded, 'context deadline exceeded');
+const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too many requests');
+// Not `tooManyRequests`, which tells clients that the request had no effect.
+const tooManyResponses = new RpcError(
+  status.unavailable,
+  'the memory for unread responses is exhausted: try again in a moment',
+);
+
+/** Maximum size of the waiting requests of one stream, in addition to one message of the maximum size. */
+const backlogBytesMax = 16 * 1024 * 1024;
+const timeoutUnitsMs: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+};
+
+/** One call. Subclasses supply the framing and the encoding. */
+export abstract class ServerCall implements Call, Sink<object>, Holder {
+  requestBytes = 0;
+  protected readonly host: CallHost;
+  protected readonly route: Route;
+  readonly #output: Writable;
+  readonly #input = new RequestBuffer();
+  /** `ended`: the client has sent everything. `done`: everything has been passed to the handler. */
+  #inputState: 'open' | 'ended' | 'done' = 'open';
+  #listener: StreamListener<object> | undefined;
+  #isHandling = false;
+  #isFull = false;
+  #isEnded = false;
+  #error: RpcError | undefined;
+  #controller: AbortController | undefined;
+  #deadline: NodeJS.Timeout | undefined;
+
+  constructor(host: CallHost, route: Route, output: Writable) {
+    this.host = host;
+    this.route = route;
+    this.#output = output;
+  }
+
+  abstract metadata(name: string): string | undefined;
+  abstract get commonName(): string | undefined;
+  /** Returns the length of the first message with its framing, or 0 if it is incomplete. */
+  protected abstract frameLength(bytes: Buffer): number;
+  /** Decodes a message and sets `requestBytes`. */
+  protected abstract decode(frame: Buffer): object;
+  /** Returns the request, if any, that the bytes after the last complete message stand for. */
+  protected abstract decodeRest(rest: Buffer): object | undefined;
+  protected abstract encode(response: object): Buffer | string;
+  /** Sends the headers of a stream, unless they have been sent. */
+  protected abstract sendHeaders(): void;
+  /** Completes the response: with an error, with the message of a unary call, or with neither. */
+  protected abstract finish(error: RpcError | undefined, body?: Buffer | string): void;
+  /** Whether the client is gone. This is known some time before the event `close`. */
+  protected abstract get isDisconnected(): boolean;
+
+  get timeoutMs(): number | undefined {
+    const header = this.metadata('grpc-timeout');
+    if (header === undefined) return undefined;
+    const ms = Number(header.slice(0, -1)) * (timeoutUnitsMs[header.slice(-1)] ?? Number.NaN);
+    return ms >= 0 ? Math.min(Math.ceil(ms), 2 ** 31 - 1) : undefined;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#error !== undefined) this.#controller.abort(this.#error);
+    this.#startDeadline();
+    return this.#controller.signal;
+  }
+
+  /** Reads the requests and runs the handler. The owner calls {@link ServerCall.closed} when the response is closed. */
+  start(input: Readable): void {
+    input.on('data', (chunk: Buffer) => {
+      if (this.#inputState !== 'open') return;
+      this.#input.append(chunk);
+      this.#process();
+    });
+    input.on('end', () => {
+      if (this.#inputState !== 'open') return;
+      this.#inputState = 'ended';
+      this.#process();
+    });
+    if (this.route.kind !== 'unary') this.#guarded(() => this.#startStream());
+  }
+
+  write(response: object): boolean {
+    if (this.#isEnded || this.isDisconnected) return false;
+    const body = this.encode(response);
+    const bytes = this.#output.writableLength + body.length;
+    if (!this.host.responses.hold(this, bytes)) {
+      this.end(tooManyResponses);
+      return false;
+    }
+    this.sendHeaders();
+    const onWritten = bytes <= freeBytes ? undefined : () => this.#updateUnread();
+    if (!this.#output.write(body, onWritten)) this.#isFull = true;
+    return !this.#isFull;
+  }
+
+  end(error?: RpcError, body?: Buffer | string): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#error = this.isDisconnected ? canceled : error;
+    this.#endInput();
+    this.host.requests.release(this);
+    clearTimeout(this.#deadline);
+    if (!this.isDisconnected) this.finish(error, body);
+    this.host.onCall?.(this.route, this.#error?.code ?? status.ok);
+    if (this.#error !== undefined) this.#controller?.abort(this.#error);
+    if (this.route.kind === 'unary') return;
+    this.host.streams.delete(this);
+    // Deferred, because the handler may be in the middle of `write`, or may not have returned its listener yet.
+    queueMicrotask(() => this.#guarded(() => this.#listener?.onClose?.()));
+  }
+
+  reset(): void {
+    this.#output.destroy(tooManyResponses);
+  }
+
+  /** Cancels the call if it is in progress, and releases its memory. */
+  closed(): void {
+    this.end(canceled);
+    this.host.responses.release(this);
+  }
+
+  /** Refuses a message that is larger than allowed. */
+  protected checkSize(bytes: number, bytesMax = this.host.messageBytesMax): void {
+    if (bytes > bytesMax)
+      throw new RpcError(
+        status.resourceExhausted,
+        `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
+      );
+  }
+
+  #startStream(): void {
+    if (this.host.isDraining) throw serverStopped;
+    this.host.streams.add(this);
+    this.#startDeadline();
+    this.#output.on('drain', () => {
+      if (this.#isEnded) return;
+      this.#isFull = false;
+      // Requests come first, so that a handler that always fills the sink still receives them.
+      this.#process();
+      if (!this.#isFull && !this.#isEnded) this.#guarded(() => this.#listener?.onDrain?.());
+    });
+    this.#listener = (this.route.handler as Streaming<object, object>)(this, this);
+  }
+
+  /** Only streams and handlers that ask for the signal can wait indefinitely, so other calls save the cost of a timer. */
+  #startDeadline(): void {
+    if (this.#deadline !== undefined || this.#isEnded) return;
+    const { timeoutMs } = this;
+    if (timeoutMs !== undefined) this.#deadline = setTimeout(() => this.end(deadlineExceeded), timeoutMs);
+  }
+
+  /** Passes complete requests to the handler for as long as it is ready for them. */
+  #process(): void {
+    try {
+      while (this.#inputState !== 'done' && !this.#isHandling && !this.#isFull && !this.isDisconnected) {
+        const length = this.frameLength(this.#input.bytes);
+        if (length > 0) this.#handle(this.decode(this.#input.take(length)));
+        else if (this.#inputState === 'ended') this.#handleEnd();
+        else break;
+      }
+      if (this.#inputState === 'done') return;
+      if (this.#input.bytes.length > backlogBytesMax + 2 * this.host.messageBytesMax) throw tooManyRequests;
+      this.#holdRequests(this.#input.retain() + (this.#isHandling ? this.requestBytes : 0));
+    } catch (error) {
+      this.end(rpcErrorOf(error));
+    }
+  }
+
+  #handle(request: object): void {
+    if (this.route.kind !== 'bidirectional') {
+      this.#endInput();
+      this.#holdRequests(this.requestBytes);
+    }
+    const result =
+      this.#listener === undefined
+        ? (this.route.handler as Unary<object, object>)(request, this)
+        : this.#listener.onMessage(request);
+    if (!(result instanceof Promise)) return this.#handled(result);
+    this.#isHandling = true;
+    result.then(
+      (response: unknown) => {
+        this.#isHandling = false;
+        this.#handled(response);
+        this.#process();
+      },
+      (error: unknown) => this.end(rpcErrorOf(error)),
+    );
+  }
+
+  #handled(response: unknown): void {
+    if (this.#isEnded || this.route.kind === 'bidirectional') return;
+    try {
+      if (this.#listener !== undefined) return this.#listener.onHalfClose?.();
+      const body = this.encode(response as object);
+      if (!this.host.responses.hold(this, body.length)) throw tooManyResponses;
+      this.end(undefined, body);
+    } catch (error) {
+      this.end(rpcErrorOf(error));
+    }
+  }
+
+  #handleEnd(): void {
+    const request = this.decodeRest(this.#input.take());
+    if (request !== undefined) return this.#handle(request);
+    this.#endInput();
+    this.host.requests.release(this);
+    this.#listener?.onHalfClose?.();
+  }
+
+  #endInput(): void {
+    this.#inputState = 'done';
+    this.#input.take();
+  }
+
+  #holdRequests(bytes: number): void {
+    if (!this.host.requests.hold(this, bytes)) throw tooManyRequests;
+  }
+
+  #updateUnread(): void {
+    if (!this.isDisconnected) this.host.responses.hold(this, this.#output.writableLength);
+  }
+
+  #guarded(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      this.end(rpcErrorOf(error));
+    }
+  }
+}

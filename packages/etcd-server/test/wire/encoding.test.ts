@@ -1,0 +1,64 @@
+/** The encodings of all messages, compared with the message classes of protobuf.js. */
+import { deepStrictEqual } from 'node:assert';
+import type { MessageTypeDefinition } from '@grpc/proto-loader';
+import { expect, test } from 'vitest';
+import { decodeJson, encodeJson } from '../../src/wire/json.js';
+import { decode, encode, encodedSize } from '../../src/wire/protobuf.js';
+import {
+  files,
+  type Message,
+  MessageFactory,
+  type MessageType,
+  messageType,
+  setField,
+} from '../../src/wire/schema.js';
+import { definitions } from './stub-server.js';
+
+const samples = {
+  bytes: [Buffer.alloc(0), Buffer.alloc(130, 255)],
+  string: ['', '"☺\n'],
+  bool: [false, true],
+  enum: [0, 1],
+  int32: [0, -1, 2 ** 31 - 1],
+  uint32: [0, 2 ** 32 - 1],
+  int64: [0, -1, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER],
+  uint64: [0, 2 ** 32],
+  bigint64: [0n, -(2n ** 63n), 2n ** 63n - 1n],
+  biguint64: [0n, 2n ** 64n - 1n],
+  message: [],
+};
+
+function sample(type: MessageType, round: number, depth = 0): Message {
+  const message = new MessageFactory().create(type, 0);
+  for (const field of depth < 4 ? type.fields : []) {
+    if (field.oneof !== undefined && field.number % 5 !== round) continue;
+    const values = samples[field.kind];
+    setField(
+      type,
+      message,
+      field,
+      field.message ? sample(field.message, round, depth + 1) : values[round % values.length],
+    );
+  }
+  return message;
+}
+
+test('every message survives both encodings and another implementation', () => {
+  for (const type of files.flatMap((file) => Object.keys(file.messages)).map(messageType)) {
+    const other = definitions[type.fullName.slice(1)] as MessageTypeDefinition<object, object>;
+    for (let round = 0; round < 5; round++) {
+      const message = sample(type, round);
+      const bytes = encode(type.name, message);
+      expect(encodedSize(type.name, message)).toBe(bytes.length);
+      deepStrictEqual(decode(type.name, other.serialize(other.deserialize(bytes))), message);
+      deepStrictEqual(decodeJson(type, encodeJson(type, message).toString()), message);
+    }
+  }
+});
+
+test('integers saturate, the last member of a oneof counts, and a field cannot leave its message', () => {
+  const hex = (text: string) => Buffer.from(text, 'hex');
+  expect(decode('HashKVRequest', hex('08ffffffffffffffff7f')).revision).toBe(Number.MAX_SAFE_INTEGER);
+  expect(decode('WatchRequest', hex('0a001a00'))).toEqual({ progressRequest: {} });
+  expect(() => decode('WatchRequest', hex('0a020a021a00'))).toThrow();
+});

@@ -1,0 +1,121 @@
+/** The JSON gateway. The expected statuses and codes are those of etcd 3.4.23. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { expect, test, vi } from 'vitest';
+import { RpcError, status } from '../../src/wire/rpc.js';
+import { echo, eventually, serve } from './stub-server.js';
+
+async function post(url: string, body = '', headers = {}): Promise<[number, string]> {
+  const response = await fetch(url, { method: 'POST', body, headers });
+  return [response.status, await response.text()];
+}
+
+test.each([
+  ['', '{}'],
+  ['null', '{}'],
+  ['{"key":"YQ==","value":null,"other":"}\\"{"} ignored', '{"key":"YQ=="}'],
+  ['{"key":[97],"value":"YQ\\n=="}', '{"key":"YQ==","value":"YQ=="}'],
+  ['{"lease": 9223372036854775807,"other":":1234567890123456789"}', '{"lease":"9223372036854775807"}'],
+  ['{"lease":"-5"}', '{"lease":"-5"}'],
+])('accepts %j', async (body, echoed) => {
+  expect(await post(`${(await serve(echo)).url}/v3/kv/put`, body)).toEqual([200, `{"prev_kv":${echoed}}`]);
+});
+
+test('refuses malformed and oversized requests', async () => {
+  const { url } = await serve({}, { messageBytesMax: 100_000 });
+  const malformed = {
+    put: ['{', '}', '[]', '[{}]', '1', '{"key":"YQ"}', '{"key":"-_-_"}', '{"key":1}', '{"prev_kv":"true"}'],
+    range: [
+      '{"limit":"x"}',
+      '{"limit":""}',
+      '{"limit":1.5}',
+      '{"limit":9223372036854775808}',
+      '{"sortOrder":"1"}',
+    ],
+    txn: ['{"success":{}}', `${'{"success":[{"request_txn":'.repeat(5000)}{}${'}]}'.repeat(5000)}`],
+  };
+  for (const [path, bodies] of Object.entries(malformed))
+    for (const body of bodies)
+      expect(await post(`${url}/v3/kv/${path}`, body), body).toEqual([
+        400,
+        expect.stringContaining('"code":3'),
+      ]);
+  for (const length of [140_000, 400_000])
+    expect(await post(`${url}/v3/kv/put`, `{"key":"${'A'.repeat(length)}"}`)).toEqual([
+      429,
+      expect.stringContaining('"code":8'),
+    ]);
+});
+
+test('routes, enums, metadata, errors and long responses', async () => {
+  const { url } = await serve({
+    KV: { Range: () => ({ kvs: Array(100).fill({ key: Buffer.alloc(3000) }) }) },
+    Maintenance: {
+      Alarm: ({ alarm, memberID }) => ({ alarms: [{ alarm, memberID }] }),
+      Hash: () => ({ hash: 7 }),
+    },
+    Auth: {
+      UserList: (_, call) => ({ users: [`${call.metadata('token')}`, `${call.metadata('hasleader')}`] }),
+    },
+    Lease: { LeaseRevoke: () => Promise.reject(new RpcError(status.notFound, 'gone')) },
+  });
+  const alarm = '{"memberID":"18446744073709551615","alarm":"CORRUPT"}';
+  expect(await post(`${url}/v3beta/maintenance/alarm?x`, alarm)).toEqual([200, `{"alarms":[${alarm}]}`]);
+  expect(await post(`${url}/v3/maintenance/hash`)).toEqual([200, '{"hash":7}']);
+  const headers = { authorization: 'a', 'grpc-metadata-hasleader': 'true' };
+  expect(await post(`${url}/v3/auth/user/list`, '', headers)).toEqual([200, '{"users":["a","true"]}']);
+  expect(await post(`${url}/v3/kv/lease/revoke`)).toEqual([
+    404,
+    '{"error":"gone","message":"gone","code":5}',
+  ]);
+  expect(JSON.parse((await post(`${url}/v3/kv/range`))[1]).kvs).toHaveLength(100);
+  expect(await post(`${url}/v3/other`)).toEqual([404, 'Not Found\n']);
+  expect((await fetch(`${url}/v3/kv/put`)).status).toBe(405);
+  expect(await post(`${url}/v1/other`)).toEqual([200, 'HTTP/1.1']);
+});
+
+test('streams have one line per message, outlast the request body, and report errors in a line', async () => {
+  const { url, protocols } = await serve({
+    ...echo,
+    Watch: { Watch: (sink) => ({ onMessage: () => void sink.write({ created: true }) }) },
+  });
+  expect(await post(`${url}/v3/lease/keepalive`, '{"ID":1} {"ID":2}\n')).toEqual([
+    200,
+    '{"result":{"ID":"1"}}\n{"result":{"ID":"2"}}\n',
+  ]);
+  const watch = await fetch(`${url}/v3/watch`, { method: 'POST', body: '{}' });
+  protocols.drain();
+  expect((await watch.text()).split('\n')).toEqual([
+    '{"result":{"created":true}}',
+    '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable"}}',
+    '',
+  ]);
+});
+
+test('calls wait at streamsMax, and a disconnect frees pipelined calls too', async () => {
+  const onCall = vi.fn();
+  const { url, port, server } = await serve(
+    { Watch: { Watch: (sink) => ({ onMessage: () => void sink.write({}) }) } },
+    { streamsMax: 1, onCall },
+  );
+  const socket = connect(port, '127.0.0.1');
+  for (const path of ['kv/range', 'kv/txn', 'watch', 'watch'])
+    socket.write(`POST /v3/${path} HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}`);
+  let received = '';
+  socket.on('data', (chunk) => {
+    received += chunk;
+  });
+  await eventually(() => expect(received).toContain('result'));
+  const put = post(`${url}/v3/kv/put`);
+  await once(server, 'request');
+  socket.destroy();
+  expect(await put).toEqual([200, '{}']);
+  expect(onCall.mock.calls.map(([{ method }]) => method)).toEqual(['Range', 'Txn', 'Watch', 'Put']);
+});
+
+test('a connection that pipelines without limit is closed', async () => {
+  const { port } = await serve({ KV: { Put: () => new Promise(() => {}) } });
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  socket.resume().write('POST /v3/kv/put HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(300));
+  await eventually(() => expect(socket.destroyed).toBe(true));
+});
