@@ -30,7 +30,7 @@ export type ControlCommand =
   | { readonly type: 'compact'; readonly revision: number }
   | { readonly type: 'setHistoryLimit'; readonly bytes: number }
   | { readonly type: 'grantLease'; readonly lease: Lease }
-  | { readonly type: 'revokeLease'; readonly id: bigint }
+  | { readonly type: 'revokeLease'; readonly id: bigint; readonly ifIndex: number | undefined }
   | { readonly type: 'setAlarm'; readonly alarm: Alarm; readonly active: boolean }
   | { readonly type: 'setMetadata'; readonly entries: readonly MetadataEntry[] };
 
@@ -82,11 +82,15 @@ export function encodeGrantLease(lease: Lease): Uint8Array {
  * is no such lease.
  *
  * @param id - The lease.
- * @throws InvalidArgumentError when it is not a signed 64-bit bigint.
+ * @param ifIndex - Revokes it only if its {@link KvStateMachine.leaseIndex} has this value, so that a delayed expiry
+ * cannot revoke a new lease with the same id.
+ * @throws InvalidArgumentError when a number is out of range.
  */
-export function encodeRevokeLease(id: bigint): Uint8Array {
+export function encodeRevokeLease(id: bigint, ifIndex?: number): Uint8Array {
   const writer = begin('revokeLease');
   writeLease(writer, id);
+  writer.boolean(ifIndex !== undefined);
+  if (ifIndex !== undefined) writer.varint(parseInteger(ifIndex, 'ifIndex', 0));
   return writer.copy();
 }
 
@@ -145,7 +149,11 @@ export function readControlCommand(reader: ByteReader, kind: number): ControlCom
       return { type: 'grantLease', lease: { id, ttlSeconds: reader.varint() } };
     }
     case commandKinds.revokeLease:
-      return { type: 'revokeLease', id: readLease(reader) };
+      return {
+        type: 'revokeLease',
+        id: readLease(reader),
+        ifIndex: reader.boolean() ? reader.varint() : undefined,
+      };
     case commandKinds.setAlarm: {
       const member = readUint64(reader);
       const type = alarmTypes[reader.u8()];

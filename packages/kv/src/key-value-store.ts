@@ -75,7 +75,7 @@ export class KeyValueStore {
   }
 
   /** Executes a control command, or returns the reason to refuse it. */
-  control(command: ControlCommand): RefusalCode | undefined {
+  control(index: number, command: ControlCommand): RefusalCode | undefined {
     switch (command.type) {
       case 'compact':
         return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#compact(command.revision);
@@ -84,9 +84,9 @@ export class KeyValueStore {
         return undefined;
       case 'grantLease':
         if (this.alarms.length > 0) return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : 'NO_SPACE';
-        return this.leases.grant(command.lease) ? undefined : 'LEASE_EXISTS';
+        return this.leases.grant(command.lease, index) ? undefined : 'LEASE_EXISTS';
       case 'revokeLease':
-        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#revoke(command.id);
+        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#revoke(command.id, command.ifIndex);
       case 'setAlarm': {
         const { alarm, active } = command;
         const others = this.alarms.filter(
@@ -136,7 +136,8 @@ export class KeyValueStore {
     return undefined;
   }
 
-  #revoke(id: bigint): RefusalCode | undefined {
+  #revoke(id: bigint, ifIndex: number | undefined): RefusalCode | undefined {
+    if (ifIndex !== undefined && ifIndex !== this.leases.granted.get(id)?.index) return 'LEASE_NOT_FOUND';
     const keys = this.leases.keysOf(id);
     if (!this.leases.revoke(id)) return 'LEASE_NOT_FOUND';
     for (const key of keys) this.#delete(key);

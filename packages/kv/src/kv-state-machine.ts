@@ -32,7 +32,7 @@ import { CommandRefusedError, readTransaction } from './result-reader.js';
 import { SessionTable, type StoredResult } from './session-table.js';
 import { digestOf, type State, snapshotOf } from './snapshot-format.js';
 import { type RestoredState, SnapshotReader } from './snapshot-reader.js';
-import { type KvContents, StoreBuilder, setupCommands } from './store-builder.js';
+import { type KvContents, StoreBuilder, setupRecords } from './store-builder.js';
 import { resultToStore } from './stored-result-codec.js';
 import type { RangeRequest, SessionSequence, Transaction, TransactionCommand } from './transaction.js';
 import { hasOperation } from './transaction-plan.js';
@@ -293,6 +293,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.leases.granted.get(id)?.ttlSeconds;
   }
 
+  /** Returns the log index at which a lease was granted (0 after {@link load}), or `undefined` if it does not exist. */
+  leaseIndex(id: bigint): LogIndex | undefined {
+    return this.#store.leases.granted.get(id)?.index;
+  }
+
   /** Returns the keys that are attached to a lease, in ascending order. */
   leaseKeys(id: bigint): Uint8Array[] {
     return this.#store.leases.keysOf(id).map(keyOfText);
@@ -392,7 +397,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   load(contents: KvContents): void {
     const store = this.#emptyStore();
     const builder = new StoreBuilder(store);
-    for (const command of setupCommands(contents)) builder.setUp(command);
+    for (const record of setupRecords(contents)) builder.setUp(record);
     for (const kv of contents.versions) builder.add(kv);
     builder.finish(
       parseInteger(contents.revision, 'revision', 1),
@@ -439,7 +444,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         ? { type: 'session', id: read.session }
         : this.#refused('SESSION_EXPIRED');
     }
-    return read.type === 'refused' ? read : this.#control(read);
+    return read.type === 'refused' ? read : this.#control(index, read);
   }
 
   #openSession(index: LogIndex): SessionResult {
@@ -467,8 +472,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return typeof result === 'string' ? this.#refused(result) : result;
   }
 
-  #control(command: ControlCommand): KvResult {
-    const refusal = this.#store.control(command);
+  #control(index: LogIndex, command: ControlCommand): KvResult {
+    const refusal = this.#store.control(index, command);
     if (refusal !== undefined) return this.#refused(refusal);
     this.#notify((listener) => {
       if (command.type === 'grantLease')

@@ -3,21 +3,26 @@ import type { Lease } from './control-command.js';
 import type { KeyText } from './key-text.js';
 import { hashOfText } from './state-digest.js';
 
+/** A lease with the log index of its grant. */
+export interface GrantedLease extends Lease {
+  readonly index: number;
+}
+
 /** All granted leases, in the order of their grants. */
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  readonly #leases = new Map<bigint, Lease & { keys: Set<KeyText> | undefined }>();
+  readonly #leases = new Map<bigint, GrantedLease & { keys: Set<KeyText> | undefined }>();
 
   /** The leases by id. */
-  get granted(): ReadonlyMap<bigint, Lease> {
+  get granted(): ReadonlyMap<bigint, GrantedLease> {
     return this.#leases;
   }
 
   /** Adds a lease; returns `false` if its id is in use. */
-  grant({ id, ttlSeconds }: Lease): boolean {
+  grant({ id, ttlSeconds }: Lease, index: number): boolean {
     if (this.#leases.has(id)) return false;
-    this.#leases.set(id, { id, ttlSeconds, keys: undefined });
+    this.#leases.set(id, { id, ttlSeconds, index, keys: undefined });
     this.hash = (this.hash + hashOfText(`${id} ${ttlSeconds}`)) >>> 0;
     return true;
   }

@@ -77,7 +77,7 @@ export const widestKvLimits: KvLimits = {
   requestBytesMax: gibibyte,
   operationsMax: 4096,
   // Cannot be checked before proposing. A result with more keys could exhaust the heap of every node.
-  scannedKeysMax: 2 ** 21,
+  scannedKeysMax: 1_000_000,
 };
 
 /** Applies the defaults and checks all ranges. */

@@ -9,15 +9,17 @@
 
 import { ByteWriter, encodeUtf8, type Fingerprint } from '@synod/core';
 import type { KeyValue } from './key-value.js';
+import type { GrantedLease } from './lease-table.js';
 import { type KvLimits, limitNumbers } from './limits.js';
 import type { Session } from './session-table.js';
 import { StateDigest } from './state-digest.js';
-import { type KvContents, setupCommands } from './store-builder.js';
+import { type KvContents, setupRecords } from './store-builder.js';
 import { writeStoredResult } from './stored-result-codec.js';
 
 /** The whole state of a store at one moment. */
 export interface State extends Required<Omit<KvContents, 'versions'>> {
   readonly limits: KvLimits;
+  readonly leases: readonly GrantedLease[];
   readonly metadataVersion: number;
   /** Least recently used first. */
   readonly sessions: readonly Session[];
@@ -155,7 +157,7 @@ function headerNumbers(state: State): readonly number[] {
 
 function encodedRecords(state: State): readonly [kind: number, bodies: Iterable<Uint8Array>][] {
   return [
-    [recordKinds.setup, setupCommands(state)],
+    [recordKinds.setup, setupRecords(state)],
     [recordKinds.version, state.versions],
   ];
 }

@@ -1,5 +1,5 @@
 /** Builds a store from existing versions, for snapshots and migrations. The input is not trusted. */
-import { DecodeError } from '@synod/core';
+import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 import { readCommand } from './command-reader.js';
 import {
   type Alarm,
@@ -32,13 +32,24 @@ export interface KvContents {
   readonly historyLimit?: number;
 }
 
-/** Returns the commands that give an empty store these leases, metadata, alarms and history limit. */
-export function* setupCommands(contents: Omit<KvContents, 'versions'>): Generator<Uint8Array> {
-  if (contents.historyLimit !== undefined) yield encodeSetHistoryLimit(contents.historyLimit);
-  for (const lease of contents.leases ?? []) yield encodeGrantLease(lease);
-  for (const entry of contents.metadata ?? []) yield encodeSetMetadata([entry]);
+/**
+ * Returns the records that give an empty store these leases, metadata, alarms and history limit. A record is a log index
+ * and a command, and is valid until the next one is requested.
+ */
+export function* setupRecords(contents: Omit<KvContents, 'versions'>): Generator<Uint8Array> {
+  const writer = new ByteWriter(64);
+  const record = (command: Uint8Array, index = 0) => {
+    writer.clear();
+    writer.varint(index);
+    writer.raw(command);
+    return writer.view();
+  };
+  const leases: Iterable<Lease & { readonly index?: number }> = contents.leases ?? [];
+  if (contents.historyLimit !== undefined) yield record(encodeSetHistoryLimit(contents.historyLimit));
+  for (const lease of leases) yield record(encodeGrantLease(lease), lease.index);
+  for (const entry of contents.metadata ?? []) yield record(encodeSetMetadata([entry]));
   // Last, because an alarm refuses grants.
-  for (const alarm of contents.alarms ?? []) yield encodeSetAlarm(alarm, true);
+  for (const alarm of contents.alarms ?? []) yield record(encodeSetAlarm(alarm, true));
 }
 
 /** Fills an empty store. All methods throw DecodeError for inconsistent input. */
@@ -51,14 +62,16 @@ export class StoreBuilder {
     this.#store = store;
   }
 
-  /** Applies one of the {@link setupCommands}, before the first version. */
-  setUp(bytes: Uint8Array): void {
-    const command = readCommand(bytes, widestKvLimits);
+  /** Applies one of the {@link setupRecords}, before the first version. */
+  setUp(record: Uint8Array): void {
+    const reader = new ByteReader(record);
+    const index = reader.varint();
+    const command = readCommand(reader.raw(reader.remaining), widestKvLimits);
     const { type } = command;
     const isSetup =
       type === 'setHistoryLimit' || type === 'grantLease' || type === 'setMetadata' || type === 'setAlarm';
     if (!isSetup || this.#lastRevision > firstRevision) throw new DecodeError(`${type} is not expected here`);
-    const refusal = this.#store.control(command);
+    const refusal = this.#store.control(index, command);
     if (refusal !== undefined) throw new DecodeError(`${type} is refused with ${refusal}`);
   }
 
