@@ -98,3 +98,24 @@ const typedArrayName = Object.getOwnPropertyDescriptor(typedArrayPrototype, Symb
 function typedArrayNameOf(value: unknown): unknown {
   return typedArrayName?.call(value);
 }
+
+/**
+ * Checks that an object has only known keys, so that a misspelled option is not ignored.
+ *
+ * @param options - The object.
+ * @param subject - Its name in the error.
+ * @param names - The allowed keys.
+ * @throws InvalidArgumentError when it is not an object or has another key.
+ */
+export function parseKnown<Options extends object>(
+  options: Options,
+  subject: string,
+  names: readonly string[],
+): Options {
+  for (const name of Object.keys(parseObject(options, subject)))
+    if (!names.includes(name))
+      throw new InvalidArgumentError(
+        `${describeValue(name)} in ${subject} is not known: use ${names.join(', ')}`,
+      );
+  return options;
+}

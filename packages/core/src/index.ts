@@ -25,6 +25,7 @@ export {
   parseBytes,
   parseFunction,
   parseFunctions,
+  parseKnown,
   parseObject,
 } from './arguments.js';
 export { ByteReader, ByteWriter, compareBytes } from './bytes.js';

@@ -15,10 +15,10 @@
  * @packageDocumentation
  */
 
-import { InvalidArgumentError } from '@synod/core';
+import { InvalidArgumentError, parseKnown } from '@synod/core';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { CallOptions, Calls, Machine } from './machine/machine.js';
-import { parseKnown, parseSignal } from './options.js';
+import { parseSignal } from './options.js';
 
 export type { ClientSocket } from './clients/connection.js';
 export type { CallOptions, Calls } from './machine/machine.js';

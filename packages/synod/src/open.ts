@@ -9,6 +9,7 @@ import {
   type NodeIdentity,
   type PeerAddress,
   parseFunction,
+  parseKnown,
   parseNodeId,
   parseObject,
   SynodError,
@@ -29,7 +30,7 @@ import { MachineNode } from './node/machine-node.js';
 import type { Node } from './node/node.js';
 import { NodeWarnings } from './node/node-warnings.js';
 import { type JoinedMembers, type KnownMembers, PeerAddresses } from './node/peer-addresses.js';
-import { parseAddress, parseEngine, parseKnown } from './options.js';
+import { parseAddress, parseEngine } from './options.js';
 
 /** Options of {@link open}. */
 export interface OpenOptions<State, Commands, Views = unknown> {

@@ -5,7 +5,7 @@ import {
   InvalidArgumentError,
   parseFunctions,
   parseInteger,
-  parseObject,
+  parseKnown,
   timerDelayMsMax,
 } from '@synod/core';
 
@@ -13,20 +13,6 @@ import {
 export const callTimeoutMs = 10_000;
 /** Maximum length of an idempotency key. Keys are part of the replicated state. */
 const keyLengthMax = 256;
-
-/** Checks that an object has no other keys than these. A misspelled `peers` or `token` must not be ignored. */
-export function parseKnown<Options extends object>(
-  options: Options,
-  subject: string,
-  names: readonly string[],
-): Options {
-  for (const name of Object.keys(parseObject(options, subject)))
-    if (!names.includes(name))
-      throw new InvalidArgumentError(
-        `${describeValue(name)} in ${subject} is not known: use ${names.join(', ')}`,
-      );
-  return options;
-}
 
 /** Checks the time limit of a call, and returns it or the default. */
 export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsMax): number {

@@ -10,13 +10,14 @@ import {
   parseArray,
   parseFunction,
   parseInteger,
+  parseKnown,
   SynodError,
 } from '@synod/core';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { checkDecodedSize } from '../machine/input-size.js';
 import { clientKeyPrefix } from '../machine/kept-results.js';
 import type { Machine } from '../machine/machine.js';
-import { type CallSettings, parseKey, parseKnown, parseTimeout } from '../options.js';
+import { type CallSettings, parseKey, parseTimeout } from '../options.js';
 import {
   type CallMessage,
   type ClientMessage,

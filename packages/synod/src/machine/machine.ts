@@ -1,7 +1,13 @@
 /** State machines from plain functions. */
 
-import { describeValue, InvalidArgumentError, parseFunction, parseInteger, parseObject } from '@synod/core';
-import { parseKnown } from '../options.js';
+import {
+  describeValue,
+  InvalidArgumentError,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseObject,
+} from '@synod/core';
 import { isStandardSchema, type StandardSchema } from './standard-schema.js';
 
 /** A result that a handler can return: any plain data, but no promise. */

@@ -4,13 +4,14 @@ import {
   InvalidArgumentError,
   type LogIndex,
   parseFunction,
+  parseKnown,
   type Random,
   type SynodError,
 } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { simulate as runSimulation, type Workload } from '@synod/simulator';
-import { parseEngine, parseKnown } from '../options.js';
+import { parseEngine } from '../options.js';
 import { encodeRequest, stampRequest } from './log-format.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
 import type { Outcome } from './machine-state.js';

@@ -11,6 +11,7 @@ import {
   type NodeId,
   type NodeStorage,
   parseFunction,
+  parseKnown,
   SynodError,
   type Transport,
 } from '@synod/core';
@@ -31,14 +32,7 @@ import { CallTimeoutError } from '../errors.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
-import {
-  type CallSettings,
-  callTimeoutMs,
-  parseCallOptions,
-  parseKnown,
-  parseSignal,
-  parseTimeout,
-} from '../options.js';
+import { type CallSettings, callTimeoutMs, parseCallOptions, parseSignal, parseTimeout } from '../options.js';
 import { encode } from '../state/codec.js';
 import { ChangeSignal } from './change-signal.js';
 import { lostDisk } from './join-request.js';

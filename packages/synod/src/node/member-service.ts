@@ -14,6 +14,7 @@ import {
   type NodeId,
   type PeerHello,
   parseInteger,
+  parseKnown,
   parseNodeId,
   SynodError,
   timerDelayMsMax,
@@ -29,7 +30,7 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
-import { parseAddress, parseKnown } from '../options.js';
+import { parseAddress } from '../options.js';
 import type { ClusterMember, MemberOptions, Members } from './members.js';
 import type { JoinedMembers, PeerAddresses } from './peer-addresses.js';
 import type { RequestChannel } from './request-channel.js';

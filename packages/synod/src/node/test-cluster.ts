@@ -1,10 +1,10 @@
 /** A cluster in one process, with memory instead of disks and network. */
 
-import { type EngineKind, InvalidArgumentError, type NodeId, parseInteger } from '@synod/core';
+import { type EngineKind, InvalidArgumentError, type NodeId, parseInteger, parseKnown } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { systemClock, systemDefer } from '@synod/replica';
 import { type Machine, parseMachine } from '../machine/machine.js';
-import { parseEngine, parseKnown } from '../options.js';
+import { parseEngine } from '../options.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
 
