@@ -4,7 +4,22 @@
  * @packageDocumentation
  */
 
+export { type EtcdErrorName, etcdError } from './errors.js';
+export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
+export type { PeerCalls } from './replication/batched-calls.js';
+export type { WriteOptions } from './replication/replicated-kv.js';
+export type { EtcdMember, EtcdMembers } from './services/backend.js';
+export { deferredServices } from './services/call-gate.js';
+export {
+  type AutoCompaction,
+  type EtcdSettings,
+  etcdVersion,
+  type SizeLimits,
+  sizeLimits,
+  type TokenSettings,
+} from './settings.js';
+export { type Etcd, type EtcdNode, type StartEtcdOptions, startEtcd } from './start-etcd.js';
 export { ClientProtocols, type ClientProtocolsOptions } from './wire/client-protocols.js';
 export type { EtcdServices } from './wire/messages.js';
-export { RpcError } from './wire/rpc.js';
+export { RpcError, status } from './wire/rpc.js';
 export type { MethodName } from './wire/schema.js';

@@ -1,0 +1,102 @@
+/** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
+import { isSynodError } from '@synod/core';
+import { RpcError, rpcErrorOf, status } from './wire/rpc.js';
+
+const errors = {
+  emptyKey: [status.invalidArgument, 'key is not provided'],
+  keyNotFound: [status.invalidArgument, 'key not found'],
+  valueProvided: [status.invalidArgument, 'value is provided'],
+  leaseProvided: [status.invalidArgument, 'lease is provided'],
+  tooManyOps: [status.invalidArgument, 'too many operations in txn request'],
+  duplicateKey: [status.invalidArgument, 'duplicate key given in txn request'],
+  compacted: [status.outOfRange, 'mvcc: required revision has been compacted'],
+  futureRev: [status.outOfRange, 'mvcc: required revision is a future revision'],
+  noSpace: [status.resourceExhausted, 'mvcc: database space exceeded'],
+  leaseNotFound: [status.notFound, 'requested lease not found'],
+  leaseExist: [status.failedPrecondition, 'lease already exists'],
+  leaseTTLTooLarge: [status.outOfRange, 'too large lease TTL'],
+  memberExist: [status.failedPrecondition, 'member ID already exist'],
+  peerURLExist: [status.failedPrecondition, 'Peer URLs already exists'],
+  memberNotEnoughStarted: [
+    status.failedPrecondition,
+    're-configuration failed due to not enough started members',
+  ],
+  memberBadURLs: [status.invalidArgument, 'given member URLs are invalid'],
+  memberNotFound: [status.notFound, 'member not found'],
+  memberNotLearner: [status.failedPrecondition, 'can only promote a learner member'],
+  learnerNotReady: [
+    status.failedPrecondition,
+    'can only promote a learner member which is in sync with leader',
+  ],
+  tooManyLearners: [status.failedPrecondition, 'too many learner members in cluster'],
+  requestTooLarge: [status.invalidArgument, 'request is too large'],
+  requestTooManyRequests: [status.resourceExhausted, 'too many requests'],
+  rootUserNotExist: [status.failedPrecondition, 'root user does not exist'],
+  rootRoleNotExist: [status.failedPrecondition, 'root user does not have root role'],
+  userAlreadyExist: [status.failedPrecondition, 'user name already exists'],
+  userEmpty: [status.invalidArgument, 'user name is empty'],
+  userNotFound: [status.failedPrecondition, 'user name not found'],
+  roleAlreadyExist: [status.failedPrecondition, 'role name already exists'],
+  roleNotFound: [status.failedPrecondition, 'role name not found'],
+  roleEmpty: [status.invalidArgument, 'role name is empty'],
+  authFailed: [status.invalidArgument, 'authentication failed, invalid user ID or password'],
+  permissionDenied: [status.permissionDenied, 'permission denied'],
+  roleNotGranted: [status.failedPrecondition, 'role is not granted to the user'],
+  permissionNotGranted: [status.failedPrecondition, 'permission is not granted to the role'],
+  authNotEnabled: [status.failedPrecondition, 'authentication is not enabled'],
+  invalidAuthToken: [status.unauthenticated, 'invalid auth token'],
+  invalidAuthMgmt: [status.invalidArgument, 'invalid auth management'],
+  noLeader: [status.unavailable, 'no leader'],
+  notLeader: [status.failedPrecondition, 'not leader'],
+  stopped: [status.unavailable, 'server stopped'],
+  timeout: [status.unavailable, 'request timed out'],
+  unhealthy: [status.unavailable, 'unhealthy cluster'],
+  corrupt: [status.dataLoss, 'corrupt cluster'],
+  badLeaderTransferee: [status.failedPrecondition, 'bad leader transferee'],
+  invalidSortOption: [status.invalidArgument, 'invalid sort option'],
+  permissionNotGiven: [status.invalidArgument, 'permission not given'],
+} as const;
+
+/** Name of an error of etcd's API. */
+export type EtcdErrorName = keyof typeof errors;
+
+/** The etcd error for each code of the store, the replica and the transport that has an equivalent. */
+const equivalents: Readonly<Record<string, EtcdErrorName>> = {
+  KEY_EMPTY: 'emptyKey',
+  KEY_NOT_FOUND: 'keyNotFound',
+  TOO_MANY_OPERATIONS: 'tooManyOps',
+  DUPLICATE_KEY: 'duplicateKey',
+  COMPACTED: 'compacted',
+  FUTURE_REVISION: 'futureRev',
+  LEASE_NOT_FOUND: 'leaseNotFound',
+  LEASE_EXISTS: 'leaseExist',
+  NO_SPACE: 'noSpace',
+  STORAGE_FULL: 'noSpace',
+  CORRUPT: 'corrupt',
+  STATE_DIVERGED: 'corrupt',
+  REQUEST_TOO_LARGE: 'requestTooLarge',
+  KEY_TOO_LARGE: 'requestTooLarge',
+  VALUE_TOO_LARGE: 'requestTooLarge',
+  TOO_LARGE: 'requestTooLarge',
+  OVERLOADED: 'requestTooManyRequests',
+  NO_LEADER: 'noLeader',
+  TIMED_OUT: 'timeout',
+  CLOSED: 'stopped',
+  REPLICA_FAILED: 'stopped',
+};
+
+/** Returns an error with etcd's status code and text. */
+export function etcdError(name: EtcdErrorName): RpcError {
+  const [code, text] = errors[name];
+  return new RpcError(code, `etcdserver: ${text}`);
+}
+
+/** Converts any error to the one that a client receives. An unknown outcome always becomes `request timed out`. */
+export function toEtcdError(error: unknown): RpcError {
+  if (!isSynodError(error)) return rpcErrorOf(error);
+  const name = error.effect === 'unknown' ? 'timeout' : equivalents[error.code];
+  if (name !== undefined) return etcdError(name);
+  if (error.code === 'INVALID_ARGUMENT') return rpcErrorOf(error, status.invalidArgument);
+  if (error.code === 'TOO_MANY_KEYS') return rpcErrorOf(error, status.resourceExhausted);
+  return rpcErrorOf(error, error.retryable ? status.unavailable : status.unknown);
+}

@@ -1,0 +1,204 @@
+/** Composes etcd's services on one replica, and runs their periodic work. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isSynodError, type NodeId } from '@synod/core';
+import { encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
+import type { HostEvent, Replica } from '@synod/replica';
+import { rootOnly } from './auth/access-control.js';
+import { etcdError } from './errors.js';
+import { AutoCompactor } from './replication/auto-compactor.js';
+import type { PeerCalls } from './replication/batched-calls.js';
+import { LeaseExpiry } from './replication/lease-expiry.js';
+import { ReplicatedKv, type WriteOptions } from './replication/replicated-kv.js';
+import { authService } from './services/auth-service.js';
+import { Backend, type EtcdMembers } from './services/backend.js';
+import { CallGate } from './services/call-gate.js';
+import { clusterService } from './services/cluster-service.js';
+import { kvService } from './services/kv-service.js';
+import { leaseService } from './services/lease-service.js';
+import { electionService, lockService } from './services/lock-services.js';
+import { maintenanceService } from './services/maintenance-service.js';
+import { WatchService } from './services/watch-service.js';
+import { type EtcdSettings, etcdVersion, resolveSettings } from './settings.js';
+import type { EtcdServices } from './wire/messages.js';
+
+/** Options of {@link EtcdServer}. */
+export interface EtcdServerOptions {
+  /** The replica that applies commands to `machine`. */
+  readonly replica: Replica<KvResult>;
+  /** The store, created with `widestKvLimits`. The server checks its own limits before it proposes a command. */
+  readonly machine: KvStateMachine;
+  /** Forwards writes and lease renewals to the leader. */
+  readonly transport: PeerCalls;
+  /** Lists and changes the members. */
+  readonly members: EtcdMembers;
+  /** Settings that differ from the defaults. */
+  readonly settings?: Partial<EtcdSettings>;
+}
+
+const tickMs = 100;
+const healthTimeoutMs = 1000;
+
+/**
+ * Implements etcd's v3 API on a replica. Every node of the group must run one. It opens no port: pass its `services`
+ * to {@link ClientProtocols}, or use {@link startEtcd}, which does both.
+ */
+export class EtcdServer {
+  /** The handlers of all methods. */
+  readonly services: EtcdServices;
+  readonly #backend: Backend;
+  readonly #expiry: LeaseExpiry;
+  readonly #watch: WatchService;
+  readonly #compactor: AutoCompactor | undefined;
+  readonly #gate: CallGate;
+  readonly #timer: NodeJS.Timeout;
+  readonly #unsubscribe: () => void;
+  #leaderSeenMs = performance.now();
+  /** The compact revision up to which unused space has been freed. */
+  #reclaimed = 0;
+
+  /**
+   * @param options - The replica and the settings.
+   * @throws InvalidArgumentError when a setting is unknown or out of range.
+   */
+  constructor({ replica, machine, transport, members, settings: given }: EtcdServerOptions) {
+    const settings = resolveSettings(given);
+    const kv = new ReplicatedKv(replica, machine, transport, 5000 + 2 * settings.electionTimeoutMs);
+    const backend = new Backend(kv, members, settings);
+    this.#backend = backend;
+    this.#expiry = new LeaseExpiry(kv, transport, settings.electionTimeoutMs);
+    this.#watch = new WatchService(backend);
+    this.#compactor = settings.autoCompaction && new AutoCompactor(kv, settings.autoCompaction);
+    const services = {
+      KV: kvService(backend),
+      Watch: this.#watch.handlers,
+      Lease: leaseService(backend, this.#expiry),
+      Cluster: clusterService(backend),
+      Maintenance: maintenanceService(backend),
+      Auth: authService(backend),
+      Lock: lockService(backend),
+      Election: electionService(backend),
+    };
+    this.#gate = new CallGate(services, () => replica.leader !== undefined);
+    this.services = this.#gate.services;
+    this.#unsubscribe = replica.onEvent((event) => this.#handleEvent(event));
+    this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
+  }
+
+  /** Number of open watches on this node. */
+  get watches(): number {
+    return this.#watch.watches;
+  }
+
+  /**
+   * Waits, without a time limit, until there is a leader and this node has caught up. Also applies the setting
+   * `keepsHistory`. Rejects when the server is closed or the replica fails.
+   */
+  async ready(): Promise<void> {
+    const { kv, machine, settings } = this.#backend;
+    for (;;) {
+      try {
+        await kv.barrier();
+        if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
+          await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
+        return;
+      } catch (error) {
+        if (!isSynodError(error) || !(error.retryable || error.code === 'OUTCOME_UNKNOWN')) throw error;
+        await sleep(tickMs);
+      }
+    }
+  }
+
+  /** Returns whether no alarm is active and a linearizable read succeeds within one second. */
+  async health(): Promise<boolean> {
+    const { kv, machine } = this.#backend;
+    return await kv.barrier(healthTimeoutMs).then(
+      () => machine.alarms.length === 0,
+      () => false,
+    );
+  }
+
+  /**
+   * Serves `/version` and `/health`.
+   *
+   * @returns `false`, without using the request, for any other path.
+   */
+  handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
+    const [path] = request.url?.split('?') ?? [];
+    if (path !== '/version' && path !== '/health') return false;
+    const send = (code: number, document: object) =>
+      response.writeHead(code, { 'content-type': 'application/json' }).end(JSON.stringify(document));
+    if (request.method !== 'GET') response.writeHead(405, { allow: 'GET' }).end('Method Not Allowed\n');
+    else if (path === '/version')
+      send(200, { etcdserver: etcdVersion, etcdcluster: etcdVersion.replace(/\d+$/, '0') });
+    else void this.health().then((health) => send(health ? 200 : 503, { health: String(health) }));
+    return true;
+  }
+
+  /**
+   * Applies a command of `@synod/kv` at most once, from any node, without checking permissions.
+   *
+   * @throws CommandRefusedError when the store refuses it, or another SynodError whose `effect` says whether it may
+   * have been applied.
+   */
+  propose(command: Uint8Array, options?: WriteOptions): Promise<KvResult> {
+    return this.#backend.kv.write(() => command, options);
+  }
+
+  /**
+   * Protects another interface to the same store.
+   *
+   * @param token - A token from `Authenticate`, with or without the prefix `Bearer `.
+   * @throws RpcError when authentication is enabled and the token's user does not have the role `root`.
+   */
+  async authorizeRoot(token: string | undefined): Promise<void> {
+    const { access } = this.#backend;
+    if (access.accounts.isEnabled)
+      await access.authorize(
+        { metadata: () => token, commonName: undefined, timeoutMs: undefined },
+        rootOnly,
+      );
+  }
+
+  /** Ends all streams and pending writes. The replica and the transport stay open. */
+  close(): void {
+    clearInterval(this.#timer);
+    this.#unsubscribe();
+    this.#gate.close();
+    this.#expiry.close();
+    this.#backend.kv.close();
+  }
+
+  #tick(nowMs: number): void {
+    const { kv, machine, settings } = this.#backend;
+    kv.tick(nowMs);
+    this.#expiry.tick(nowMs);
+    this.#watch.tick(nowMs);
+    this.#compactor?.tick(nowMs);
+    if (this.#reclaimed !== machine.compactRevision && !machine.reclaim())
+      this.#reclaimed = machine.compactRevision;
+    if (kv.replica.leader !== undefined) this.#leaderSeenMs = nowMs;
+    // The same delay as in etcd: an ordinary election does not end any stream.
+    else if (nowMs - this.#leaderSeenMs > 3 * settings.electionTimeoutMs)
+      this.#gate.endStreamsThatRequireLeader();
+  }
+
+  /** Work that calls the replica is deferred, because events are reported while it executes a step. */
+  #handleEvent({ event }: HostEvent): void {
+    if (event.type === 'termChanged') this.#backend.term = event.to;
+    else if (event.type === 'stateDiverged') queueMicrotask(() => this.#handleDivergence(event.differing));
+    else if (event.type === 'leaderChanged') {
+      this.#backend.term = event.term;
+      this.#expiry.reset();
+      queueMicrotask(() => this.#expiry.tick(performance.now()));
+    }
+  }
+
+  #handleDivergence(differing: readonly NodeId[]): void {
+    const { kv, members, settings } = this.#backend;
+    if (differing.includes(kv.replica.id)) this.#gate.endStreams(etcdError('corrupt'));
+    if (!settings.corruptAlarm) return;
+    // After a failure, the next comparison of the states raises the alarm.
+    for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});
+  }
+}

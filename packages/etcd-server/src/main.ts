@@ -1,0 +1,76 @@
+#!/usr/bin/env node
+/** The command `npx @synod/etcd-server`: runs an in-memory cluster until it is interrupted or a given command ends. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import { parseArgs } from 'node:util';
+import type { EngineKind } from '@synod/core';
+import { startEtcd } from './start-etcd.js';
+
+const help = `Usage: npx @synod/etcd-server [options] [-- command...]
+
+Runs a cluster with etcd's v3 API (gRPC and JSON) on 127.0.0.1. Data is kept in memory.
+With a command, runs it with ETCDCTL_ENDPOINTS set, and exits with its exit code.
+
+Options:
+  --nodes N        number of nodes, 1 to 9 (default 1)
+  --engine NAME    raft or paxos (default raft)
+  --port PORT      port of the first node, 0 for free ports (default 2379; with a command 0)
+  -h, --help       show this text
+
+Examples:
+  npx @synod/etcd-server
+  npx @synod/etcd-server --nodes 3 -- npm test
+
+For durable data and etcd's own flags, use "synod etcd" from @synod/cluster.`;
+
+const signals = ['SIGINT', 'SIGTERM'] as const;
+
+process.exitCode = await run().catch((error: NodeJS.ErrnoException) => {
+  const advice = error.code === 'EADDRINUSE' ? 'choose another port with --port' : 'see --help';
+  console.error(`error: ${error.message} (${advice})`);
+  return /^(INVALID_ARGUMENT|ERR_PARSE_ARGS)/.test(error.code ?? '') ? 2 : 1;
+});
+
+async function run(): Promise<number> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      nodes: { type: 'string', default: '1' },
+      engine: { type: 'string', default: 'raft' },
+      port: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) {
+    console.log(help);
+    return 0;
+  }
+  const [command, ...commandArguments] = positionals;
+  const port = Number(values.port ?? (command === undefined ? 2379 : 0));
+  const etcd = await startEtcd({ nodes: Number(values.nodes), engine: values.engine as EngineKind, port });
+  const endpoints = etcd.endpoints.join(',');
+  try {
+    if (command !== undefined) return await runCommand(command, commandArguments, endpoints);
+    const interrupted = Promise.race(signals.map((signal) => once(process, signal)));
+    console.log(`ready to serve client requests at ${endpoints}`);
+    await interrupted;
+    return 0;
+  } finally {
+    await etcd.close();
+  }
+}
+
+function runCommand(command: string, commandArguments: string[], endpoints: string): Promise<number> {
+  const child = spawn(command, commandArguments, {
+    stdio: 'inherit',
+    env: { ...process.env, ETCDCTL_ENDPOINTS: endpoints },
+  });
+  for (const signal of signals) process.on(signal, () => child.kill(signal));
+  return new Promise((resolve, reject) => {
+    child.on('error', reject);
+    child.on('exit', (code, signal) =>
+      resolve(signal === null ? (code ?? 1) : 128 + constants.signals[signal]),
+    );
+  });
+}

@@ -1,0 +1,44 @@
+/** Automatic compaction. Every node tracks which revision is due, and the leader proposes the compaction. */
+import { encodeCompact } from '@synod/kv';
+import type { AutoCompaction } from '../settings.js';
+import type { ReplicatedKv } from './replicated-kv.js';
+
+/** Time between compactions in the mode `revision`, in milliseconds. */
+const revisionIntervalMs = 1000;
+/** Number of compactions per retention time in the mode `periodic`. */
+const samplesPerPeriod = 10;
+
+/** Compacts the history at intervals. */
+export class AutoCompactor {
+  readonly #kv: ReplicatedKv;
+  readonly #policy: AutoCompaction;
+  /** The revision at each of the latest intervals, oldest first. */
+  readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
+  #nextMs = 0;
+
+  constructor(kv: ReplicatedKv, policy: AutoCompaction) {
+    this.#kv = kv;
+    this.#policy = policy;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#nextMs) return;
+    const { machine, replica } = this.#kv;
+    const policy = this.#policy;
+    const isPeriodic = policy.mode === 'periodic';
+    this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
+    this.#samples.push({ atMs: nowMs, revision: machine.revision });
+    // The mode `revision` also uses an earlier sample, which gives watches one interval to catch up after a burst.
+    const untilMs = nowMs - (isPeriodic ? policy.ms : revisionIntervalMs);
+    const due = this.#samples
+      .splice(
+        0,
+        this.#samples.findIndex(({ atMs }) => atMs > untilMs),
+      )
+      .at(-1);
+    const revision = (due?.revision ?? 0) - (isPeriodic ? 0 : policy.revisions);
+    if (!replica.isLeader || revision <= machine.compactRevision) return;
+    // After a failure, the next interval tries again.
+    this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});
+  }
+}

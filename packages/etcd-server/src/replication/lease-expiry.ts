@@ -1,0 +1,165 @@
+/**
+ * Expiry of leases. Only the leader has deadlines, on its monotonic clock; it revokes expired leases through the log.
+ *
+ * A lease never expires early, even if two nodes act as leader:
+ * 1. A new leader writes a fencing token to the metadata. When that is applied, it gives every lease its full TTL.
+ * 2. A revocation is applied only while the token of its leader is the current one.
+ * 3. A leader confirms a renewal only if its token is still current after a read barrier. So the deadlines of any later
+ *    leader start after the client sent the renewal.
+ */
+import { randomUUID } from 'node:crypto';
+import { isSynodError } from '@synod/core';
+import { encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
+import { ConflictError, NotReadyError, TimedOutError } from '@synod/replica';
+import { BatchedCalls, type PeerCalls } from './batched-calls.js';
+import type { ReplicatedKv } from './replicated-kv.js';
+
+interface Timer {
+  deadlineMs: number;
+  isRevoking: boolean;
+}
+
+const tokenName = 'leader';
+/** Maximum number of revocations in flight, so that a mass expiry does not block the writes of clients. */
+const revocationsMax = 1000;
+
+/** Renews leases from any node, and expires them while this node is the leader. */
+export class LeaseExpiry {
+  readonly #kv: ReplicatedKv;
+  readonly #graceMs: number;
+  readonly #calls: BatchedCalls;
+  readonly #unsubscribe: () => void;
+  readonly #timers = new Map<bigint, Timer>();
+  /** The fencing token under which the timers were started. */
+  #token: string | undefined;
+  #isTakingOver = false;
+  /** No deadline is earlier than this. */
+  #earliestMs = 0;
+  #revocations = 0;
+
+  constructor(kv: ReplicatedKv, transport: PeerCalls, electionTimeoutMs: number) {
+    this.#kv = kv;
+    this.#graceMs = electionTimeoutMs;
+    this.#calls = new BatchedCalls(
+      transport,
+      'etcd.lease',
+      Math.max(1000, electionTimeoutMs),
+      async (request) => {
+        const bytes = Buffer.from(request);
+        return await this.#answer(bytes.readBigInt64LE(1), bytes[0] === 1);
+      },
+    );
+    this.#unsubscribe = kv.machine.subscribe({
+      onLease: (id, ttlSeconds) => {
+        if (ttlSeconds === undefined) this.#timers.delete(id);
+        else if (this.#isActive) this.#start(id, 0);
+      },
+      onRestore: () => this.reset(),
+    });
+  }
+
+  /** Returns the remaining time of a lease in milliseconds, optionally after renewing it; 0 if expired or unknown. */
+  remainingMs(id: bigint, { renew }: { readonly renew: boolean }): Promise<number> {
+    return this.#kv.retry(async () => {
+      const leader = this.#kv.leader();
+      if (leader === this.#kv.replica.id) return await this.#answer(id, renew);
+      const request = Buffer.alloc(9, Number(renew));
+      request.writeBigInt64LE(id, 1);
+      return await this.#calls.call(leader, request).catch((error: unknown) => {
+        // A renewal is idempotent, so it can be repeated after an unknown outcome too.
+        throw isSynodError(error) && error.effect === 'unknown' ? new TimedOutError(error.message) : error;
+      });
+    });
+  }
+
+  /** Discards all deadlines. Must be called when the leader changes. */
+  reset(): void {
+    this.#token = undefined;
+    this.#timers.clear();
+  }
+
+  /** On the leader, revokes the expired leases. */
+  tick(nowMs: number): void {
+    if (!this.#kv.replica.isLeader) return;
+    if (!this.#isActive) {
+      if (!this.#isTakingOver) void this.#takeOver();
+      return;
+    }
+    if (nowMs < this.#earliestMs) return;
+    let earliestMs = Number.POSITIVE_INFINITY;
+    for (const [id, timer] of this.#timers) {
+      if (this.#revocations >= revocationsMax) return;
+      if (timer.deadlineMs <= nowMs && !timer.isRevoking) void this.#revoke(id, timer);
+      earliestMs = Math.min(earliestMs, timer.deadlineMs);
+    }
+    this.#earliestMs = earliestMs;
+  }
+
+  close(): void {
+    this.#unsubscribe();
+    this.#calls.close();
+    this.reset();
+  }
+
+  get #isActive(): boolean {
+    return this.#token !== undefined && this.#kv.machine.metadata.get(tokenName) === this.#token;
+  }
+
+  async #takeOver(): Promise<void> {
+    const { replica, machine } = this.#kv;
+    const token = `${replica.id} ${randomUUID()}`;
+    this.reset();
+    this.#isTakingOver = true;
+    const create = () => {
+      if (!replica.isLeader) throw new ConflictError('this node is no longer the leader');
+      return encodeSetMetadata([[tokenName, token]]);
+    };
+    try {
+      await this.#kv.write(create, { freesSpace: true });
+      this.#token = token;
+      for (const id of machine.leaseIds()) this.#start(id, this.#graceMs);
+    } catch {
+      // The next tick tries again.
+    }
+    this.#isTakingOver = false;
+  }
+
+  #start(id: bigint, graceMs: number): void {
+    const deadlineMs = performance.now() + this.#ttlMs(id) + graceMs;
+    this.#timers.set(id, { deadlineMs, isRevoking: false });
+    this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
+  }
+
+  #answer(id: bigint, renew: boolean): Promise<number> {
+    return this.#kv.replica.read(() => {
+      if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
+      const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - performance.now();
+      if (remainingMs <= 0) return 0;
+      if (!renew) return Math.ceil(remainingMs);
+      this.#start(id, 0);
+      return this.#ttlMs(id);
+    });
+  }
+
+  async #revoke(id: bigint, timer: Timer): Promise<void> {
+    const create = () => {
+      if (!this.#isActive || this.#timers.get(id) !== timer)
+        throw new ConflictError('the deadline was discarded');
+      // The index protects a lease that is granted with the same id before this command is applied.
+      return encodeRevokeLease(id, this.#kv.machine.leaseIndex(id));
+    };
+    timer.isRevoking = true;
+    this.#revocations++;
+    try {
+      await this.#kv.write(create, { freesSpace: true });
+    } catch {
+      // The next tick tries again.
+      timer.isRevoking = false;
+    }
+    this.#revocations--;
+  }
+
+  #ttlMs(id: bigint): number {
+    return (this.#kv.machine.leaseTtl(id) ?? 0) * 1000;
+  }
+}

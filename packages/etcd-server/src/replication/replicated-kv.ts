@@ -1,0 +1,225 @@
+/**
+ * Reads and writes the replicated store from any node. A follower forwards a command to the leader, and gets the result
+ * when it applies the command itself.
+ *
+ * Every command is conditional on the metadata version at which it was created. This has two uses:
+ * - Users and roles are metadata, so a command is applied only under the permissions that it was checked against.
+ * - Every new leader changes the metadata (see `lease-expiry.ts`). A command that was not applied before that change
+ *   can never be applied, so it is safe to propose it again. Clients therefore get no error when the leader fails.
+ */
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isSynodError } from '@synod/core';
+import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '@synod/kv';
+import {
+  ClosedError,
+  NotLeaderError,
+  OutcomeUnknownError,
+  OverloadedError,
+  type Replica,
+  TimedOutError,
+} from '@synod/replica';
+import { BatchedCalls, type PeerCalls } from './batched-calls.js';
+
+/** Options of a write. */
+export interface WriteOptions {
+  /** Time limit in milliseconds. The server's request timeout is the default and the maximum. */
+  readonly timeoutMs?: number | undefined;
+  /** Whether the command may use the reserve of a full disk, as deletions do. Default `false`. */
+  readonly freesSpace?: boolean;
+}
+
+/** A command that was proposed or forwarded, and has not been applied here. */
+interface Pending {
+  readonly metadataVersion: number;
+  readonly deadlineMs: number;
+  readonly bytes: number;
+  readonly resolve: (result: KvResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Codes of errors that end when a leader is elected and reachable. */
+const transientCodes: ReadonlySet<string> = new Set([
+  'NOT_LEADER',
+  'NO_LEADER',
+  'NOT_READY',
+  'NOT_ADMITTED',
+  'SUPERSEDED',
+  'TIMED_OUT',
+  'METADATA_CHANGED',
+  'NOT_CONNECTED',
+  'DRAINING',
+  'NO_SUCH_METHOD',
+  'LANE_FULL',
+  'TOO_MANY_CALLS',
+]);
+const retryDelayMsMax = 40;
+const pendingMax = 16_384;
+const pendingBytesMax = 64 * 2 ** 20;
+const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
+
+/** The replicated store, as seen from one node. */
+export class ReplicatedKv {
+  readonly replica: Replica<KvResult>;
+  readonly machine: KvStateMachine;
+  readonly #timeoutMs: number;
+  /** Identifies the commands of this server. Random, because commands from before a restart may still be applied. */
+  readonly #origin = randomInt(2 ** 48 - 1);
+  readonly #pending = new Map<number, Pending>();
+  readonly #forward: BatchedCalls;
+  readonly #forwardFreeing: BatchedCalls;
+  readonly #unsubscribe: () => void;
+  #pendingBytes = 0;
+  #lastRequest = 0;
+  #isClosed = false;
+
+  constructor(replica: Replica<KvResult>, machine: KvStateMachine, transport: PeerCalls, timeoutMs: number) {
+    this.replica = replica;
+    this.machine = machine;
+    this.#timeoutMs = timeoutMs;
+    const forward = (method: string, freesSpace: boolean) =>
+      new BatchedCalls(
+        transport,
+        method,
+        timeoutMs,
+        async (command) => (await replica.propose(command, { freesSpace })).index,
+      );
+    this.#forward = forward('etcd.propose', false);
+    this.#forwardFreeing = forward('etcd.proposeFreeing', true);
+    this.#unsubscribe = machine.subscribe({
+      onResult: (origin, request, result) => {
+        if (origin !== this.#origin) return;
+        const pending = this.#take(request);
+        if (result.type === 'refused') pending?.reject(new CommandRefusedError(result.code, result.reason));
+        else pending?.resolve(result);
+      },
+      // Deferred, so that the command that changed the metadata gets its result first.
+      onMetadata: () => queueMicrotask(() => this.#rejectOutdated()),
+      onRestore: () =>
+        this.#reject(
+          () => true,
+          () => new OutcomeUnknownError('a snapshot replaced the state'),
+        ),
+    });
+  }
+
+  /**
+   * Applies a command at most once, and resolves when this node has applied it.
+   *
+   * @param create - Creates the command from the current metadata, or throws. Called again for each attempt.
+   * @throws CommandRefusedError when the store refuses the command, or another SynodError with its `effect`.
+   */
+  write(create: () => Uint8Array, { timeoutMs, freesSpace = false }: WriteOptions = {}): Promise<KvResult> {
+    return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, freesSpace), timeoutMs);
+  }
+
+  /** Resolves when the local state contains every write that was acknowledged before this call. */
+  barrier(timeoutMs?: number): Promise<void> {
+    return this.retry(
+      (deadlineMs) =>
+        this.replica.read(ignore, { timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())) }),
+      timeoutMs,
+    );
+  }
+
+  /** Resolves when the local state can be read, however stale it is. Rejects if it has diverged. */
+  readable(): Promise<unknown> {
+    return this.replica.readBounded(ignore, anyAge);
+  }
+
+  /** Repeats an attempt while it fails without effect because the leader is changing. */
+  async retry<Value>(
+    attempt: (deadlineMs: number) => Promise<Value>,
+    timeoutMs = this.#timeoutMs,
+  ): Promise<Value> {
+    const deadlineMs = performance.now() + Math.min(timeoutMs, this.#timeoutMs);
+    for (let delayMs = 1; !this.#isClosed; delayMs = Math.min(2 * delayMs, retryDelayMsMax)) {
+      try {
+        return await attempt(deadlineMs);
+      } catch (error) {
+        if (!isSynodError(error) || error.effect !== 'none' || !transientCodes.has(error.code)) throw error;
+        await sleep(delayMs);
+        if (performance.now() >= deadlineMs)
+          throw new TimedOutError(`the request timed out (${error.message})`);
+      }
+    }
+    throw new ClosedError('the etcd server');
+  }
+
+  /** Returns the leader, or throws NotLeaderError if none is known. */
+  leader(): string {
+    const { leader } = this.replica;
+    if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
+    return leader;
+  }
+
+  /** Rejects the writes whose deadline has passed. */
+  tick(nowMs: number): void {
+    this.#reject(
+      ({ deadlineMs }) => deadlineMs <= nowMs,
+      () => new OutcomeUnknownError('the write timed out'),
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unsubscribe();
+    this.#forward.close();
+    this.#forwardFreeing.close();
+    this.#reject(
+      () => true,
+      () => new OutcomeUnknownError('the server was closed'),
+    );
+  }
+
+  #propose(command: Uint8Array, deadlineMs: number, freesSpace: boolean): Promise<KvResult> {
+    const leader = this.leader();
+    if (this.#pending.size >= pendingMax || this.#pendingBytes >= pendingBytesMax)
+      throw new OverloadedError(`${this.#pending.size} writes of ${this.#pendingBytes} bytes are pending`);
+    const request = ++this.#lastRequest;
+    const { metadataVersion } = this.machine;
+    const tagged = encodeTagged(command, {
+      origin: this.#origin,
+      request,
+      ifMetadataVersion: metadataVersion,
+    });
+    const sent =
+      leader === this.replica.id
+        ? this.replica.propose(tagged, { freesSpace })
+        : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged);
+    sent.catch((error: unknown) => {
+      // If the outcome is unknown, the command stays pending until the log shows it.
+      if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);
+    });
+    const bytes = tagged.length;
+    this.#pendingBytes += bytes;
+    return new Promise((resolve, reject) => {
+      this.#pending.set(request, { metadataVersion, deadlineMs, bytes, resolve, reject });
+    });
+  }
+
+  #rejectOutdated(): void {
+    this.#reject(
+      ({ metadataVersion }) => metadataVersion < this.machine.metadataVersion,
+      () => new CommandRefusedError('METADATA_CHANGED', 'the leader or the permissions changed'),
+    );
+  }
+
+  #reject(matches: (pending: Pending) => boolean, createError: () => Error): void {
+    let error: Error | undefined;
+    for (const [request, pending] of this.#pending) {
+      if (!matches(pending)) continue;
+      error ??= createError();
+      this.#take(request)?.reject(error);
+    }
+  }
+
+  #take(request: number): Pending | undefined {
+    const pending = this.#pending.get(request);
+    this.#pending.delete(request);
+    this.#pendingBytes -= pending?.bytes ?? 0;
+    return pending;
+  }
+}
+
+function ignore(): void {}

@@ -1,0 +1,222 @@
+/** The service `Auth`: logins, and the management of users and roles. */
+import { randomBytes } from 'node:crypto';
+import { encodeSetMetadata } from '@synod/kv';
+import { type Rule, rootOnly } from '../auth/access-control.js';
+import {
+  type Accounts,
+  accountChanges,
+  type Grant,
+  grantOf,
+  type MetadataChange,
+  permissionOf,
+  root,
+  type User,
+} from '../auth/accounts.js';
+import { Passwords } from '../auth/passwords.js';
+import { etcdError } from '../errors.js';
+import type { AuthenticateRequest, AuthUserChangePasswordRequest, EtcdServices } from '../wire/messages.js';
+import { type Call, RpcError, status } from '../wire/rpc.js';
+import type { Backend } from './backend.js';
+
+type Handlers<Prefix extends string> = Pick<
+  EtcdServices['Auth'],
+  Extract<keyof EtcdServices['Auth'], `${Prefix}${string}`>
+>;
+
+/** Creates the handlers. */
+export function authService(backend: Backend): EtcdServices['Auth'] {
+  const store = new AuthStore(backend);
+  return {
+    AuthEnable: (_, call) =>
+      store.change(call, ({ users }) => {
+        const user = users.get(root);
+        if (user === undefined) throw etcdError('rootUserNotExist');
+        if (!user.roles.includes(root)) throw etcdError('rootRoleNotExist');
+        return [accountChanges.enabled(true)];
+      }),
+    AuthDisable: (_, call) =>
+      store.change(call, () => [accountChanges.enabled(false), accountChanges.secret(undefined)]),
+    AuthStatus: (_, call) =>
+      store.read(call, rootOnly, ({ isEnabled }) => ({
+        enabled: isEnabled,
+        authRevision: backend.machine.metadataVersion,
+      })),
+    Authenticate: async (request, call) => ({
+      token: await store.logIn(request, call),
+      header: backend.header(),
+    }),
+    ...userHandlers(store),
+    ...roleHandlers(store),
+  };
+}
+
+function userHandlers(store: AuthStore): Handlers<'User'> {
+  return {
+    async UserAdd(request, call) {
+      const { name, options } = request;
+      const password = options?.noPassword ? '' : await store.hashOf(request, call);
+      return await store.change(call, ({ users }) => {
+        if (name === '') throw etcdError('userEmpty');
+        if (users.has(name)) throw etcdError('userAlreadyExist');
+        return [accountChanges.user(name, { password, roles: [] })];
+      });
+    },
+    UserGet: ({ name }, call) =>
+      store.read(
+        call,
+        ({ user }) => user === name,
+        (accounts) => ({ roles: userOf(accounts, name).roles }),
+      ),
+    UserList: (_, call) => store.read(call, rootOnly, ({ users }) => ({ users: [...users.keys()].sort() })),
+    UserDelete: ({ name }, call) =>
+      store.change(call, (accounts) => {
+        if (accounts.isEnabled && name === root) throw etcdError('invalidAuthMgmt');
+        userOf(accounts, name);
+        return [accountChanges.user(name, undefined)];
+      }),
+    async UserChangePassword(request, call) {
+      const hash = await store.hashOf(request, call);
+      return await store.change(call, (accounts) => {
+        const { password, roles } = userOf(accounts, request.name);
+        // As in etcd, a user that was created without a password never gets one.
+        return [accountChanges.user(request.name, { password: password === '' ? '' : hash, roles })];
+      });
+    },
+    UserGrantRole: ({ user, role }, call) =>
+      store.change(call, (accounts) => {
+        const { password, roles } = userOf(accounts, user);
+        if (role !== root) grantsOf(accounts, role);
+        return [accountChanges.user(user, { password, roles: [...new Set([...roles, role])].sort() })];
+      }),
+    UserRevokeRole: ({ name, role }, call) =>
+      store.change(call, (accounts) => {
+        if (accounts.isEnabled && name === root && role === root) throw etcdError('invalidAuthMgmt');
+        const user = userOf(accounts, name);
+        if (!user.roles.includes(role)) throw etcdError('roleNotGranted');
+        return [withoutRole(name, user, role)];
+      }),
+  };
+}
+
+function roleHandlers(store: AuthStore): Handlers<'Role'> {
+  return {
+    RoleAdd: ({ name }, call) =>
+      store.change(call, ({ roles }) => {
+        if (name === '') throw etcdError('roleEmpty');
+        if (roles.has(name)) throw etcdError('roleAlreadyExist');
+        return [accountChanges.role(name, [])];
+      }),
+    RoleGet: ({ role }, call) =>
+      store.read(
+        call,
+        ({ roles }) => roles.includes(role),
+        (accounts) => ({ perm: grantsOf(accounts, role).map(permissionOf) }),
+      ),
+    RoleList: (_, call) => store.read(call, rootOnly, ({ roles }) => ({ roles: [...roles.keys()].sort() })),
+    RoleDelete: ({ role }, call) =>
+      store.change(call, (accounts) => {
+        if (accounts.isEnabled && role === root) throw etcdError('invalidAuthMgmt');
+        grantsOf(accounts, role);
+        const holders = [...accounts.users].filter(([, { roles }]) => roles.includes(role));
+        return [
+          accountChanges.role(role, undefined),
+          ...holders.map(([name, user]) => withoutRole(name, user, role)),
+        ];
+      }),
+    RoleGrantPermission: ({ name, perm }, call) =>
+      store.change(call, (accounts) => {
+        if (!perm) throw etcdError('permissionNotGiven');
+        const permissions = [
+          ...withoutRange(grantsOf(accounts, name), grantOf(perm)).map(permissionOf),
+          perm,
+        ];
+        permissions.sort((left, right) => Buffer.compare(left.key, right.key));
+        return [accountChanges.role(name, permissions.map(grantOf))];
+      }),
+    RoleRevokePermission: ({ role, key, rangeEnd }, call) =>
+      store.change(call, (accounts) => {
+        const grants = grantsOf(accounts, role);
+        const remaining = withoutRange(grants, grantOf({ permType: 0, key, rangeEnd }));
+        if (remaining.length === grants.length) throw etcdError('permissionNotGranted');
+        return [accountChanges.role(role, remaining)];
+      }),
+  };
+}
+
+/** Linearizable reads and changes of the accounts. */
+class AuthStore {
+  readonly #backend: Backend;
+  readonly #passwords: Passwords;
+  /** Changes run one at a time, because only one of those planned from the same metadata version can succeed. */
+  #lastChange: Promise<unknown> = Promise.resolve();
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.#passwords = new Passwords(backend.settings.bcryptCost);
+  }
+
+  async read<Fields>(call: Call, rule: Rule, query: (accounts: Accounts) => Fields) {
+    await this.#backend.beforeRead(call, rule);
+    return { ...query(this.#backend.access.accounts), header: this.#backend.header() };
+  }
+
+  async change(call: Call, plan: (accounts: Accounts) => readonly MetadataChange[]) {
+    const backend = this.#backend;
+    await backend.beforeRead(call, rootOnly);
+    const change = this.#lastChange.then(() => {
+      call.signal.throwIfAborted();
+      return backend.write(call, rootOnly, () => encodeSetMetadata(plan(backend.access.accounts)));
+    });
+    this.#lastChange = change.catch(() => {});
+    await change;
+    return { header: backend.header() };
+  }
+
+  async hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, call: Call): Promise<string> {
+    await this.#backend.access.authorize(call, rootOnly);
+    if (password === '' && hashedPassword !== '') return Buffer.from(hashedPassword, 'base64').toString();
+    return await this.#passwords.hash(password, call.signal);
+  }
+
+  async logIn({ name, password }: AuthenticateRequest, call: Call): Promise<string> {
+    const { kv, access } = this.#backend;
+    await kv.barrier(call.timeoutMs);
+    if (access.accounts.isEnabled && access.accounts.secret === undefined) {
+      const secret = () => access.accounts.secret ?? randomBytes(32).toString('base64');
+      // An operator must be able to log in while the disk is full.
+      await kv.write(() => encodeSetMetadata([accountChanges.secret(secret())]), { freesSpace: true });
+    }
+    // The token is bound to these accounts, so it is invalid if the password changes during the comparison.
+    const { accounts } = access;
+    if (!accounts.isEnabled) throw etcdError('authNotEnabled');
+    const hash = accounts.users.get(name)?.password;
+    if (hash === '')
+      throw new RpcError(
+        status.unknown,
+        'auth: authentication failed, password was given for no password user',
+      );
+    if (hash === undefined || !(await this.#passwords.matches(password, hash, call.signal)))
+      throw etcdError('authFailed');
+    return await access.tokens.issue(name, accounts);
+  }
+}
+
+function userOf({ users }: Accounts, name: string): User {
+  const user = users.get(name);
+  if (user === undefined) throw etcdError('userNotFound');
+  return user;
+}
+
+function grantsOf({ roles }: Accounts, name: string): readonly Grant[] {
+  const grants = roles.get(name);
+  if (grants === undefined) throw etcdError('roleNotFound');
+  return grants;
+}
+
+function withoutRole(name: string, { password, roles }: User, role: string): MetadataChange {
+  return accountChanges.user(name, { password, roles: roles.filter((each) => each !== role) });
+}
+
+function withoutRange(grants: readonly Grant[], { key, rangeEnd }: Grant): readonly Grant[] {
+  return grants.filter((grant) => grant.key !== key || grant.rangeEnd !== rangeEnd);
+}

@@ -1,0 +1,116 @@
+/** What all services share: authorized reads and writes, alarms, and response headers. */
+import type { NodeId } from '@synod/core';
+import { encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
+import { AccessControl, type Rule } from '../auth/access-control.js';
+import { etcdError } from '../errors.js';
+import type { ReplicatedKv } from '../replication/replicated-kv.js';
+import type { EtcdSettings } from '../settings.js';
+import { ChangeFeed } from '../watch/change-feed.js';
+import type { ResponseHeader } from '../wire/messages.js';
+import type { Call } from '../wire/rpc.js';
+
+/** A member as etcd's API describes it. */
+export interface EtcdMember {
+  /** An unsigned 64-bit id, not 0. */
+  readonly ID: bigint;
+  /** Empty until the member has started. */
+  readonly name: string;
+  /** Addresses for other members. */
+  readonly peerURLs: readonly string[];
+  /** Addresses for clients. */
+  readonly clientURLs: readonly string[];
+  /** Whether it receives the log without voting. */
+  readonly isLearner: boolean;
+}
+
+/** Lists and changes the members. The program that owns the transport implements it; changes must work on any node. */
+export interface EtcdMembers {
+  /** An unsigned 64-bit id, the same on all nodes. */
+  readonly clusterId: bigint;
+  /** Returns the member id of a node. */
+  idOf(node: NodeId): bigint;
+  /** Returns the members that this node knows. */
+  list(): readonly EtcdMember[];
+  /** Adds a member, and returns its id. */
+  add(peerURLs: readonly string[], isLearner: boolean): Promise<bigint>;
+  /** Removes a member. */
+  remove(id: bigint): Promise<void>;
+  /** Changes the peer addresses of a member. */
+  update(id: bigint, peerURLs: readonly string[]): Promise<void>;
+  /** Makes a learner a voter. */
+  promote(id: bigint): Promise<void>;
+}
+
+/** The store of one node, as the services use it. */
+export class Backend {
+  readonly kv: ReplicatedKv;
+  readonly machine: KvStateMachine;
+  readonly members: EtcdMembers;
+  readonly settings: EtcdSettings;
+  readonly access: AccessControl;
+  readonly feed: ChangeFeed;
+  /** The current term or ballot. */
+  term: number;
+  readonly #memberId: bigint;
+
+  constructor(kv: ReplicatedKv, members: EtcdMembers, settings: EtcdSettings) {
+    this.kv = kv;
+    this.machine = kv.machine;
+    this.members = members;
+    this.settings = settings;
+    this.access = new AccessControl(kv, settings);
+    this.feed = new ChangeFeed(kv.machine);
+    this.term = kv.replica.status().engine.term;
+    this.#memberId = members.idOf(kv.replica.id);
+  }
+
+  header(revision = this.machine.revision): ResponseHeader {
+    return { clusterId: this.members.clusterId, memberId: this.#memberId, revision, raftTerm: this.term };
+  }
+
+  /** Resolves when the caller may read the local state: after a read barrier, unless the read is serializable. */
+  async beforeRead(call: Call, rule: Rule, isSerializable = false): Promise<void> {
+    await (isSerializable ? this.kv.readable() : this.kv.barrier(call.timeoutMs));
+    if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
+  }
+
+  /**
+   * Applies a command if the caller is allowed to.
+   *
+   * @param create - Creates the command for each attempt.
+   * @param space - `quota` if the command adds data that counts towards the quota, `frees` if it deletes data.
+   */
+  async write(
+    call: Call,
+    rule: Rule,
+    create: () => Uint8Array,
+    space?: 'quota' | 'frees',
+  ): Promise<KvResult> {
+    const { access, settings } = this;
+    if (call.requestBytes > settings.requestBytesMax) throw etcdError('requestTooLarge');
+    if (access.accounts.isEnabled) await access.authorize(call, rule);
+    if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
+      // This node may not have applied a compaction yet.
+      await this.kv.barrier(call.timeoutMs);
+      if (this.exceedsQuota(call.requestBytes)) {
+        await this.raiseAlarm('NOSPACE');
+        throw etcdError('noSpace');
+      }
+    }
+    const createChecked = () => {
+      access.check(call, rule);
+      return create();
+    };
+    return await this.kv.write(createChecked, { timeoutMs: call.timeoutMs, freesSpace: space === 'frees' });
+  }
+
+  exceedsQuota(additionalBytes: number): boolean {
+    return this.machine.stats().totalBytes + additionalBytes > this.settings.quotaBytes;
+  }
+
+  /** Activates an alarm for a member, by default this one. */
+  async raiseAlarm(type: 'NOSPACE' | 'CORRUPT', member = this.#memberId): Promise<void> {
+    if (this.machine.alarms.some((alarm) => alarm.type === type && alarm.member === member)) return;
+    await this.kv.write(() => encodeSetAlarm({ member, type }, true), { freesSpace: true });
+  }
+}

@@ -1,0 +1,101 @@
+/** Behaviour common to all methods: error conversion, etcd's "require leader" metadata, and the end of the server. */
+import { etcdError, toEtcdError } from '../errors.js';
+import type { EtcdServices } from '../wire/messages.js';
+import type { Call, RpcError, Sink, Streaming, Unary } from '../wire/rpc.js';
+import { type Method, methods } from '../wire/schema.js';
+
+/** Wraps the handlers of a server. */
+export class CallGate {
+  readonly services: EtcdServices;
+  readonly #hasLeader: () => boolean;
+  readonly #streams = new Map<Sink<unknown>, Call>();
+  #isClosed = false;
+
+  constructor(services: EtcdServices, hasLeader: () => boolean) {
+    this.#hasLeader = hasLeader;
+    this.services = mapMethods((method) =>
+      method.kind === 'unary'
+        ? this.#unary(handlerOf(services, method))
+        : this.#streaming(handlerOf(services, method)),
+    );
+  }
+
+  /** Ends the streams whose clients want to move to another node when this one has no leader. */
+  endStreamsThatRequireLeader(): void {
+    for (const [sink, call] of this.#streams) if (requiresLeader(call)) sink.end(etcdError('noLeader'));
+  }
+
+  endStreams(error: RpcError): void {
+    for (const sink of this.#streams.keys()) sink.end(error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.endStreams(etcdError('stopped'));
+  }
+
+  #unary(handler: Unary<unknown, unknown>): Unary<unknown, unknown> {
+    return async (request, call) => {
+      this.#admit(call);
+      try {
+        return await handler(request, call);
+      } catch (error) {
+        throw toEtcdError(error);
+      }
+    };
+  }
+
+  #streaming(handler: Streaming<unknown, unknown>): Streaming<unknown, unknown> {
+    return (sink, call) => {
+      this.#admit(call);
+      const listener = handler(sink, call);
+      this.#streams.set(sink, call);
+      return {
+        onMessage: (request) =>
+          listener.onMessage(request)?.catch((error: unknown) => sink.end(toEtcdError(error))),
+        onHalfClose: () => listener.onHalfClose?.(),
+        onDrain: () => listener.onDrain?.(),
+        onClose: () => {
+          this.#streams.delete(sink);
+          listener.onClose?.();
+        },
+      };
+    };
+  }
+
+  #admit(call: Call): void {
+    if (this.#isClosed) throw etcdError('stopped');
+    if (!this.#hasLeader() && requiresLeader(call)) throw etcdError('noLeader');
+  }
+}
+
+/**
+ * Returns handlers for a port that opens before its server exists. Until then, calls fail with `no leader`.
+ *
+ * @param server - Returns the server, once it exists.
+ */
+export function deferredServices(
+  server: () => { readonly services: EtcdServices } | undefined,
+): EtcdServices {
+  return mapMethods((method) => (requestOrSink: unknown, call: Call) => {
+    const services = server()?.services;
+    if (services === undefined) throw etcdError('noLeader');
+    return handlerOf<Unary<unknown, unknown>>(services, method)(requestOrSink, call);
+  });
+}
+
+function requiresLeader(call: Call): boolean {
+  return call.metadata('hasleader') === 'true';
+}
+
+function mapMethods(create: (method: Method) => unknown): EtcdServices {
+  const services: Record<string, object> = {};
+  for (const method of methods.filter(({ service }) => !service.startsWith('grpc.')))
+    services[method.group] = { ...services[method.group], [method.method]: create(method) };
+  // The type and the list of methods are generated from the same schema.
+  return services as unknown as EtcdServices;
+}
+
+function handlerOf<Handler>(services: EtcdServices, { group, method }: Method): Handler {
+  return Reflect.get(Reflect.get(services, group), method);
+}

@@ -1,0 +1,94 @@
+/** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
+import { randomInt } from 'node:crypto';
+import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
+import { anyUser } from '../auth/access-control.js';
+import { etcdError, toEtcdError } from '../errors.js';
+import type { LeaseExpiry } from '../replication/lease-expiry.js';
+import type { EtcdServices, LeaseGrantRequest } from '../wire/messages.js';
+import { type Call, RpcError } from '../wire/rpc.js';
+import type { Backend } from './backend.js';
+import { canWriteLease } from './kv-service.js';
+
+/** etcd's maximum. */
+const ttlSecondsMax = 9_000_000_000;
+/** Maximum number of renewals in flight per stream. */
+const renewalsMax = 1000;
+
+/** Creates the handlers. */
+export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease'] {
+  const { machine } = backend;
+  return {
+    LeaseGrant: async (request, call) => ({
+      ...(await grantLease(backend, call, request)),
+      header: backend.header(),
+    }),
+    async LeaseRevoke({ ID }, call) {
+      if (ID === 0n) throw etcdError('leaseNotFound');
+      // The permission depends on the attached keys, so this node must know the current ones.
+      if (backend.access.accounts.isEnabled) await backend.kv.barrier(call.timeoutMs);
+      const result = await backend.write(
+        call,
+        (rights) => canWriteLease(rights, ID, machine),
+        () => encodeRevokeLease(ID),
+        'frees',
+      );
+      return { header: backend.header(result.type === 'done' ? result.revision : undefined) };
+    },
+    LeaseKeepAlive: keepAlive(backend, expiry),
+    async LeaseTimeToLive({ ID, keys: withKeys }, call) {
+      const keys = () => (withKeys ? machine.leaseKeys(ID) : []);
+      await backend.beforeRead(call, anyUser);
+      const remainingMs = await expiry.remainingMs(ID, { renew: false });
+      backend.access.check(call, (rights) => keys().every((key) => rights.canRead({ key })));
+      const grantedTTL = machine.leaseTtl(ID);
+      if (grantedTTL === undefined) return { header: backend.header(), ID, TTL: -1 };
+      // The lease has always been running for some time, so a new lease of 60 seconds reports 59, as in etcd.
+      const TTL = Math.floor(Math.max(0, remainingMs - 1) / 1000);
+      return { header: backend.header(), ID, TTL, grantedTTL, keys: keys() };
+    },
+    async LeaseLeases(_, call) {
+      await backend.beforeRead(call, anyUser);
+      return { header: backend.header(), leases: Array.from(machine.leaseIds(), (ID) => ({ ID })) };
+    },
+  };
+}
+
+/** Grants a lease, with a random id if the request has none. Returns its id and its TTL in seconds. */
+export async function grantLease(
+  backend: Backend,
+  call: Call,
+  { ID, TTL }: LeaseGrantRequest,
+): Promise<LeaseGrantRequest> {
+  if (TTL > ttlSecondsMax) throw etcdError('leaseTTLTooLarge');
+  // Positive, and always 16 hexadecimal digits long.
+  const id = ID === 0n ? (BigInt(randomInt(2 ** 28, 2 ** 31)) << 32n) | BigInt(randomInt(2 ** 32)) : ID;
+  const ttlSeconds = Math.max(TTL, Math.ceil((1.5 * backend.settings.electionTimeoutMs) / 1000));
+  await backend.write(call, anyUser, () => encodeGrantLease({ id, ttlSeconds }), 'quota');
+  return { ID: id, TTL: ttlSeconds };
+}
+
+/**
+ * Renews leases concurrently, and answers in the order of the requests. As in etcd, it needs no token, because a
+ * stream outlives the token that it was opened with.
+ */
+function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']['LeaseKeepAlive'] {
+  return (sink) => {
+    let answered = Promise.resolve();
+    let inFlight = 0;
+    return {
+      onMessage({ ID }) {
+        // Taken first, so that a revocation after the renewal has a higher revision than the header.
+        const header = backend.header();
+        const renewal = expiry.remainingMs(ID, { renew: true }).catch(toEtcdError);
+        answered = answered.then(async () => {
+          const outcome = await renewal;
+          inFlight--;
+          if (outcome instanceof RpcError) sink.end(outcome);
+          else sink.write({ header, ID, TTL: outcome / 1000 });
+        });
+        return ++inFlight >= renewalsMax ? answered : undefined;
+      },
+      onHalfClose: () => void answered.then(() => sink.end()),
+    };
+  };
+}

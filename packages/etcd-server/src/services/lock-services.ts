@@ -1,0 +1,185 @@
+/**
+ * The services `Lock` and `Election`. Both use the keys of etcd's client-side recipe, so the two can be mixed: each
+ * contender creates the key `NAME/LEASE`, and the key with the lowest create revision is the owner.
+ */
+import {
+  encodeTransaction,
+  intervalOf,
+  type KeyRange,
+  type KeyValue,
+  type Operation,
+  prefixRangeEnd,
+  readPut,
+  readTransaction,
+  type Transaction,
+} from '@synod/kv';
+import type { Subscriber } from '../watch/change-feed.js';
+import type { CampaignRequest, EtcdServices, LeaderKey } from '../wire/messages.js';
+import { type Call, RpcError, status } from '../wire/rpc.js';
+import type { Backend } from './backend.js';
+import { keyOf } from './kv-messages.js';
+import { transact } from './kv-service.js';
+import { grantLease } from './lease-service.js';
+
+/** TTL of the lease that is created for a request without one, as in etcd. */
+const defaultTtlSeconds = 60;
+
+/** Creates the handlers of `Lock`. */
+export function lockService(backend: Backend): EtcdServices['Lock'] {
+  return {
+    async Lock({ name, lease }, call) {
+      const { key } = await acquire(backend, call, { name, lease, value: new Uint8Array() });
+      return { header: backend.header(), key };
+    },
+    async Unlock(request, call) {
+      const result = await transact(backend, call, {
+        success: [{ type: 'deleteRange', key: keyOf(request) }],
+      });
+      return { header: backend.header(readTransaction(result).revision) };
+    },
+  };
+}
+
+/** Creates the handlers of `Election`. */
+export function electionService(backend: Backend): EtcdServices['Election'] {
+  return {
+    Campaign: async (request, call) => ({
+      leader: await acquire(backend, call, request),
+      header: backend.header(),
+    }),
+    async Proclaim({ leader, value }, call) {
+      const { key, rev, lease } = required(leader);
+      const put = ifCreatedAt(key, rev, { type: 'put', key, value, lease });
+      const result = rev > 0 ? readTransaction(await transact(backend, call, put)) : undefined;
+      if (!result?.succeeded) throw new RpcError(status.unknown, 'election: not leader');
+      return { header: backend.header(result.revision) };
+    },
+    async Leader({ name }, call) {
+      const range = contendersOf(name);
+      await backend.beforeRead(call, (rights) => rights.canRead(range));
+      const kv = ownerOf(backend, range);
+      if (kv === undefined) throw new RpcError(status.unknown, 'election: no leader');
+      return { header: backend.header(), kv };
+    },
+    Observe: observe(backend),
+    async Resign({ leader }, call) {
+      const { key, rev } = required(leader);
+      const result = await transact(backend, call, ifCreatedAt(key, rev, { type: 'deleteRange', key }));
+      return { header: backend.header(readTransaction(result).revision) };
+    },
+  };
+}
+
+/** Creates the caller's key and waits until it is the owner. */
+async function acquire(backend: Backend, call: Call, request: CampaignRequest): Promise<LeaderKey> {
+  const { name, value } = request;
+  const { machine } = backend;
+  const range = contendersOf(name);
+  await backend.access.authorize(call, (rights) => rights.canRead(range));
+  const lease = request.lease || (await grantLease(backend, call, { ID: 0n, TTL: defaultTtlSeconds })).ID;
+  const key = Buffer.concat([range.key, Buffer.from(lease.toString(16))]);
+  const { prevKv, revision } = readPut(
+    await transact(backend, call, { success: [{ type: 'put', key, value, lease, prevKv: true }] }),
+  );
+  const rev = prevKv?.createRevision ?? revision;
+  const exists = () => machine.get(key)?.createRevision === rev;
+  try {
+    while (exists()) {
+      const sort = { target: 'createRevision', order: 'descending' } as const;
+      const [predecessor] = machine.range({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 }).kvs;
+      if (predecessor === undefined) break;
+      await nextChange(backend, [predecessor.key, key], call.signal);
+    }
+    await backend.kv.barrier();
+    call.signal.throwIfAborted();
+  } catch (error) {
+    // The key stays if another call with this lease has written it, because that call may have acquired the lock.
+    const compares = [{ key, target: 'modRevision', result: 'equal', value: rev }] as const;
+    await backend.kv.write(() => encodeTransaction({ compares, success: [{ type: 'deleteRange', key }] }), {
+      freesSpace: true,
+    });
+    throw error;
+  }
+  if (!exists()) throw new RpcError(status.unknown, 'mutex: session is expired');
+  return { name, key, rev, lease };
+}
+
+/** Resolves when one of the keys may have changed. */
+function nextChange({ feed }: Backend, keys: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    const end = () => {
+      for (const subscriber of subscribers) feed.delete(subscriber);
+      signal.removeEventListener('abort', end);
+      if (signal.aborted) reject(signal.reason);
+      else resolve();
+    };
+    const subscribers = keys.map((key) => ({ interval: intervalOf({ key }), onChanges: end, onGap: end }));
+    for (const subscriber of subscribers) feed.add(subscriber);
+    signal.addEventListener('abort', end);
+  });
+}
+
+/** Streams the owner's key whenever it changes. A client that reads too slowly gets only the latest one. */
+function observe(backend: Backend): EtcdServices['Election']['Observe'] {
+  return (sink, call) => {
+    let subscriber: Subscriber | undefined;
+    let range: KeyRange<Uint8Array> | undefined;
+    let sent: KeyValue | undefined;
+    let state: 'open' | 'full' | 'closed' = 'open';
+    const send = () => {
+      const kv = range && state === 'open' ? ownerOf(backend, range) : undefined;
+      if (
+        kv === undefined ||
+        (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0)
+      )
+        return;
+      sent = kv;
+      if (!sink.write({ header: backend.header(), kv })) state = 'full';
+    };
+    return {
+      async onMessage({ name }) {
+        const contenders = contendersOf(name);
+        await backend.beforeRead(call, (rights) => rights.canRead(contenders));
+        if (state === 'closed' || range !== undefined) return;
+        range = contenders;
+        subscriber = { interval: intervalOf(range), onChanges: send, onGap: send };
+        backend.feed.add(subscriber);
+        send();
+      },
+      onDrain() {
+        state = 'open';
+        send();
+      },
+      onClose() {
+        state = 'closed';
+        if (subscriber !== undefined) backend.feed.delete(subscriber);
+      },
+    };
+  };
+}
+
+function contendersOf(name: Uint8Array): KeyRange<Uint8Array> {
+  const key = Buffer.concat([name, Buffer.from('/')]);
+  return { key, rangeEnd: prefixRangeEnd(key) };
+}
+
+function ownerOf({ machine }: Backend, range: KeyRange<Uint8Array>): KeyValue | undefined {
+  return machine.range({ ...range, sort: { target: 'createRevision' }, limit: 1 }).kvs[0];
+}
+
+function ifCreatedAt(
+  key: Uint8Array,
+  revision: number,
+  operation: Operation<Uint8Array>,
+): Transaction<Uint8Array> {
+  return {
+    compares: [{ key: keyOf({ key }), target: 'createRevision', result: 'equal', value: revision }],
+    success: [operation],
+  };
+}
+
+function required(leader: LeaderKey | undefined): LeaderKey {
+  if (!leader) throw new RpcError(status.unknown, '"leader" field must be provided');
+  return leader;
+}

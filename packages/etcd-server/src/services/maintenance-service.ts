@@ -1,0 +1,103 @@
+/** The service `Maintenance`: status, alarms, hashes, snapshots and leadership transfer. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { encodeSetAlarm } from '@synod/kv';
+import { rootOnly } from '../auth/access-control.js';
+import { etcdError } from '../errors.js';
+import { etcdVersion } from '../settings.js';
+import type { AlarmMember, AlarmRequest, EtcdServices, StatusResponse } from '../wire/messages.js';
+import { type Call, RpcError, status } from '../wire/rpc.js';
+import type { Backend } from './backend.js';
+
+// In the order of the values of etcd's enums.
+const alarmTypes = [undefined, 'NOSPACE', 'CORRUPT'] as const;
+const alarmActions = ['get', 'activate', 'deactivate'] as const;
+/** etcd reports sizes in whole pages, and never 0. */
+const pageBytes = 4096;
+
+/** Creates the handlers. */
+export function maintenanceService(backend: Backend): EtcdServices['Maintenance'] {
+  const { machine, access, members } = backend;
+  const { replica } = backend.kv;
+  return {
+    Status: () => statusOf(backend),
+    Alarm: async (request, call) => ({
+      alarms: await alarm(backend, request, call),
+      header: backend.header(),
+    }),
+    async Defragment(_, call) {
+      await access.authorize(call, rootOnly);
+      while (machine.reclaim()) await nextTurn();
+      return {};
+    },
+    async Hash(_, call) {
+      await access.authorize(call, rootOnly);
+      return { header: backend.header(), hash: machine.hashAt().hash };
+    },
+    async HashKV({ revision }, call) {
+      await access.authorize(call, rootOnly);
+      const { hash, compactRevision } = machine.hashAt(Math.max(0, revision));
+      return {
+        header: backend.header(),
+        hash,
+        compactRevision: compactRevision === 0 ? -1 : compactRevision,
+      };
+    },
+    Snapshot: (_, call) => ({
+      async onMessage() {
+        await backend.beforeRead(call, rootOnly, true);
+        throw new RpcError(status.unimplemented, 'snapshots in the format of etcd are not supported');
+      },
+    }),
+    async MoveLeader({ targetID }, call) {
+      await access.authorize(call, rootOnly);
+      if (!replica.isLeader) throw etcdError('notLeader');
+      const target = replica
+        .status()
+        .engine.membership.members.find(({ id }) => members.idOf(id) === targetID);
+      if (target?.role !== 'voter') throw etcdError('badLeaderTransferee');
+      if (target.id !== replica.id && (await replica.transferLeadership(target.id)) !== target.id)
+        throw new RpcError(status.unavailable, 'etcdserver: leader changed');
+      return {};
+    },
+  };
+}
+
+function statusOf(backend: Backend): StatusResponse {
+  const { machine, members, kv } = backend;
+  const { engine, appliedIndex } = kv.replica.status();
+  const dbSize = Math.max(1, Math.ceil(machine.stats().totalBytes / pageBytes)) * pageBytes;
+  const alarms = machine.alarms.map(({ member, type }) => `memberID:${member} alarm:${type} `);
+  const header = backend.header();
+  return {
+    header,
+    version: etcdVersion,
+    dbSize,
+    dbSizeInUse: dbSize,
+    leader: engine.leader === undefined ? 0n : members.idOf(engine.leader),
+    raftIndex: engine.commitIndex,
+    raftTerm: engine.term,
+    raftAppliedIndex: appliedIndex,
+    errors: engine.leader === undefined ? [etcdError('noLeader').message, ...alarms] : alarms,
+    isLearner: members.list().some(({ ID, isLearner }) => isLearner && ID === header.memberId),
+  };
+}
+
+/** Lists, activates or deactivates alarms. Returns those that were listed or changed. */
+async function alarm(backend: Backend, request: AlarmRequest, call: Call): Promise<readonly AlarmMember[]> {
+  const { memberID } = request;
+  const action = alarmActions[request.action];
+  const type = alarmTypes[request.alarm];
+  await backend.kv.barrier(call.timeoutMs);
+  const active = backend.machine.alarms.filter((each) => type === undefined || each.type === type);
+  if (action === 'get')
+    return active.map((each) => ({ memberID: each.member, alarm: alarmTypes.indexOf(each.type) }));
+  if (action === undefined || type === undefined) return [];
+  if (action === 'deactivate' && !active.some(({ member }) => member === memberID)) return [];
+  await backend.write(
+    call,
+    rootOnly,
+    () => encodeSetAlarm({ member: memberID, type }, action === 'activate'),
+    'frees',
+  );
+  return [{ memberID, alarm: request.alarm }];
+}

@@ -1,0 +1,105 @@
+/** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
+import { intervalOf } from '@synod/kv';
+import { etcdError, toEtcdError } from '../errors.js';
+import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
+import type { EtcdServices, WatchCreateRequest } from '../wire/messages.js';
+import { type Call, status } from '../wire/rpc.js';
+import type { Backend } from './backend.js';
+
+/** Maximum number of watches on one node. */
+const watchesMax = 500_000;
+/** Time for catching up in one event-loop iteration, in milliseconds. */
+const turnMsMax = 5;
+/** The status codes that refuse one watch instead of ending the stream, with their names in etcd's reasons. */
+const refusals: Readonly<Record<number, string>> = {
+  [status.invalidArgument]: 'InvalidArgument',
+  [status.permissionDenied]: 'PermissionDenied',
+  [status.resourceExhausted]: 'ResourceExhausted',
+  [status.unauthenticated]: 'Unauthenticated',
+};
+
+/** The watch streams of one node. */
+export class WatchService {
+  readonly #backend: Backend;
+  readonly #context: WatchContext;
+  readonly #streams = new Set<WatchStream>();
+  readonly #scheduled = new Set<WatchStream>();
+  #turn: NodeJS.Immediate | undefined;
+  #progressMs = performance.now();
+  #watches = 0;
+
+  readonly handlers: EtcdServices['Watch'] = {
+    Watch: (sink, call) => {
+      const stream = new WatchStream(this.#context, sink);
+      this.#streams.add(stream);
+      return {
+        onMessage: async ({ createRequest, cancelRequest, progressRequest }) => {
+          if (createRequest) await this.#create(stream, createRequest, call);
+          else if (cancelRequest) stream.cancel(cancelRequest.watchId);
+          else if (progressRequest) stream.requestProgress();
+        },
+        onDrain: () => stream.drain(),
+        onClose: () => {
+          stream.close();
+          this.#streams.delete(stream);
+          this.#scheduled.delete(stream);
+        },
+      };
+    },
+  };
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.#context = {
+      machine: backend.machine,
+      feed: backend.feed,
+      fragmentBytes: backend.settings.requestBytesMax,
+      header: (revision) => backend.header(revision),
+      schedule: (stream) => {
+        this.#scheduled.add(stream);
+        this.#turn ??= setImmediate(() => this.#catchUp());
+      },
+      count: (watches) => {
+        this.#watches += watches;
+      },
+    };
+  }
+
+  /** Number of open watches. */
+  get watches(): number {
+    return this.#watches;
+  }
+
+  /** Sends progress notifications when they are due. */
+  tick(nowMs: number): void {
+    if (nowMs - this.#progressMs < this.#backend.settings.progressIntervalMs) return;
+    this.#progressMs = nowMs;
+    for (const stream of this.#streams) stream.notifyProgress();
+  }
+
+  async #create(stream: WatchStream, request: WatchCreateRequest, call: Call): Promise<void> {
+    const range = {
+      key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
+      rangeEnd: request.rangeEnd,
+    };
+    try {
+      if (this.#watches >= watchesMax) throw etcdError('requestTooManyRequests');
+      await this.#backend.beforeRead(call, (rights) => rights.canRead(range), true);
+      if (this.#streams.has(stream)) stream.create(intervalOf(range), request);
+    } catch (error) {
+      const { code, message } = toEtcdError(error);
+      if (refusals[code] === undefined) throw error;
+      stream.refuse(`rpc error: code = ${refusals[code]} desc = ${message}`);
+    }
+  }
+
+  #catchUp(): void {
+    const endMs = performance.now() + turnMsMax;
+    for (const stream of this.#scheduled) {
+      this.#scheduled.delete(stream);
+      stream.catchUp();
+      if (performance.now() >= endMs) break;
+    }
+    this.#turn = this.#scheduled.size > 0 ? setImmediate(() => this.#catchUp()) : undefined;
+  }
+}

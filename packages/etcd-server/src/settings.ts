@@ -1,0 +1,128 @@
+/** Settings of a server, their defaults and their validation. */
+import { describeValue, InvalidArgumentError, parseInteger, parseKnown } from '@synod/core';
+import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
+
+/** Settings of a server. They may differ between nodes and may change at a restart. */
+export interface EtcdSettings {
+  /** Maximum size of a write request in bytes, up to 128 MiB. Default 1.5 MiB. */
+  readonly requestBytesMax: number;
+  /** Maximum length of each list in a transaction, up to 4096. Default 128. */
+  readonly transactionOperationsMax: number;
+  /** Size of the store, including its history, at which the alarm `NOSPACE` is raised. In bytes; default 2 GiB. */
+  readonly quotaBytes: number;
+  /** How much history automatic compaction keeps. Default: no automatic compaction. */
+  readonly autoCompaction: AutoCompaction | undefined;
+  /** Whether to remove the store's size limit on history, so that only compaction discards it. Default `true`. */
+  readonly keepsHistory: boolean;
+  /**
+   * Election timeout in milliseconds. Default 1000. As in etcd, the minimum lease TTL is 1.5 times this value, and
+   * requests time out after twice this value plus 5 seconds.
+   */
+  readonly electionTimeoutMs: number;
+  /** Time between progress notifications of an idle watch, in milliseconds. Default 10 minutes. */
+  readonly progressIntervalMs: number;
+  /** Whether a diverged replica raises the alarm `CORRUPT`, which stops the whole cluster. Default `true`. */
+  readonly corruptAlarm: boolean;
+  /** Cost factor of password hashes, 4 to 31. Default 10. */
+  readonly bcryptCost: number;
+  /** Kind of authentication tokens. Default: `simple` with 300 seconds. */
+  readonly tokens: TokenSettings;
+  /** Whether the common name of a client certificate is used as the user name. Default `false`. */
+  readonly commonNameAuth: boolean;
+}
+
+/** Keeps the latest `revisions` revisions, or the revisions of the latest `ms` milliseconds. */
+export type AutoCompaction =
+  | { readonly mode: 'revision'; readonly revisions: number }
+  | { readonly mode: 'periodic'; readonly ms: number };
+
+/**
+ * A `simple` token expires `ttlSeconds` after its last use. A `jwt` token expires `ttlSeconds` after it was issued, and
+ * is signed with a `method` such as `RS256`. Keys are in PEM format; for the `HS` methods, `privateKey` is the secret.
+ */
+export type TokenSettings =
+  | { readonly type: 'simple'; readonly ttlSeconds: number }
+  | {
+      readonly type: 'jwt';
+      readonly method: string;
+      readonly privateKey?: string | Uint8Array | undefined;
+      readonly publicKey?: string | Uint8Array | undefined;
+      readonly ttlSeconds: number;
+    };
+
+/** Size limits under which every accepted request can be replicated. */
+export interface SizeLimits {
+  /** For {@link ClientProtocols}. */
+  readonly messageBytesMax: number;
+  /** For the replica. */
+  readonly commandBytesMax: number;
+  /** For the transport. */
+  readonly transport: Partial<TransportLimits>;
+}
+
+/** The version of etcd that the server reports. Clients use it to select features. */
+export const etcdVersion = '3.4.23';
+
+const defaults: EtcdSettings = {
+  requestBytesMax: 1.5 * 2 ** 20,
+  transactionOperationsMax: 128,
+  quotaBytes: 2 * 2 ** 30,
+  autoCompaction: undefined,
+  keepsHistory: true,
+  electionTimeoutMs: 1000,
+  progressIntervalMs: 600_000,
+  corruptAlarm: true,
+  bcryptCost: 10,
+  tokens: { type: 'simple', ttlSeconds: 300 },
+  commonNameAuth: false,
+};
+
+/** Applies the defaults. Throws an InvalidArgumentError for an unknown setting or a value out of range. */
+export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings {
+  const settings = { ...defaults, ...parseKnown(given, 'settings', Object.keys(defaults)) };
+  const { autoCompaction, tokens } = settings;
+  parseInteger(settings.requestBytesMax, 'requestBytesMax', 1, 2 ** 27);
+  parseInteger(settings.transactionOperationsMax, 'transactionOperationsMax', 1, 4096);
+  parseInteger(settings.quotaBytes, 'quotaBytes', 1);
+  parseInteger(settings.electionTimeoutMs, 'electionTimeoutMs', 1, 2 ** 29);
+  parseInteger(settings.progressIntervalMs, 'progressIntervalMs', 1);
+  parseInteger(settings.bcryptCost, 'bcryptCost', 4, 31);
+  for (const name of ['keepsHistory', 'corruptAlarm', 'commonNameAuth'] as const)
+    checkChoice(settings[name], name, [true, false]);
+  checkChoice(tokens?.type, 'tokens.type', ['simple', 'jwt']);
+  parseInteger(tokens.ttlSeconds, 'tokens.ttlSeconds', 1);
+  if (autoCompaction === undefined) return settings;
+  checkChoice(autoCompaction?.mode, 'autoCompaction.mode', ['revision', 'periodic']);
+  if (autoCompaction.mode === 'periodic') parseInteger(autoCompaction.ms, 'autoCompaction.ms', 1);
+  else parseInteger(autoCompaction.revisions, 'autoCompaction.revisions', 1);
+  return settings;
+}
+
+/**
+ * Derives the limits of the other components from the server's.
+ *
+ * @param requestBytesMax - See {@link EtcdSettings.requestBytesMax}.
+ */
+export function sizeLimits(requestBytesMax = defaults.requestBytesMax): SizeLimits {
+  // The same margin as etcd has between a request and a gRPC message.
+  const overheadBytes = 512 * 1024;
+  const commandBytesMax = Math.max(requestBytesMax, defaults.requestBytesMax) + overheadBytes;
+  const frameBytesMax = Math.max(commandBytesMax + overheadBytes, defaultTransportLimits.frameBytesMax);
+  return {
+    messageBytesMax: requestBytesMax + overheadBytes,
+    commandBytesMax,
+    transport: {
+      frameBytesMax,
+      protocolLaneBytesMax: 4 * frameBytesMax,
+      snapshotLaneBytesMax: frameBytesMax,
+      callBytesMax: 4 * frameBytesMax,
+      callLaneBytesMax: 2 * frameBytesMax,
+    },
+  };
+}
+
+/** Throws an InvalidArgumentError unless a value is one of the choices. */
+export function checkChoice(value: unknown, name: string, choices: readonly unknown[]): void {
+  if (!choices.includes(value))
+    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be ${choices.join(' or ')}`);
+}

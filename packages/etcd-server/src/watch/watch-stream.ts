@@ -1,0 +1,270 @@
+/**
+ * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from
+ * the store's history: it started in the past, its client reads slowly, or a snapshot replaced the state. So a slow
+ * client needs only a small buffer, and every watch either gets each event once and in order, or is canceled because
+ * the history was compacted.
+ */
+import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
+import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../wire/messages.js';
+import type { Sink } from '../wire/rpc.js';
+import { type ChangeFeed, matchChanges, type Subscriber } from './change-feed.js';
+import { IntervalIndex } from './interval-index.js';
+
+/** What the streams of one node share. */
+export interface WatchContext {
+  readonly machine: KvStateMachine;
+  readonly feed: ChangeFeed;
+  /** Size from which responses are fragmented, for watches that allow it. */
+  readonly fragmentBytes: number;
+  header(revision?: number): ResponseHeader;
+  /** Arranges a later call of the stream's `catchUp`. */
+  schedule(stream: WatchStream): void;
+  /** Reports that watches were added or, if negative, removed. */
+  count(watches: number): void;
+}
+
+interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify'> {
+  readonly id: bigint;
+  readonly wants: Readonly<Record<Change['type'], boolean>>;
+  /** Events of earlier revisions were sent or were not requested. */
+  nextRevision: number;
+  /** Whether it had no event since the last progress interval. */
+  isIdle: boolean;
+}
+
+/** The id in responses that belong to no single watch. */
+const noWatch = -1n;
+const filterTypes = { noPut: 0, noDelete: 1 };
+const deleteEvent = 1;
+/** Size of the queue, and of one step of catching up. One revision can exceed it. */
+const queueBytesMax = 512 * 1024;
+const changesPerStepMax = 5000;
+/** Upper bound for the encoded size of an event without its keys and values. */
+const eventOverheadBytes = 128;
+
+/** One call of `Watch`. */
+export class WatchStream {
+  readonly #context: WatchContext;
+  readonly #sink: Sink<WatchResponse>;
+  readonly #watches = new Map<bigint, Watch>();
+  readonly #unsynced = new Set<Watch>();
+  /** Responses that wait for the sink, and the bytes that were added since the queue was last empty. */
+  #queue: WatchResponse[] = [];
+  #queuedBytes = 0;
+  #isFull = false;
+  #isProgressRequested = false;
+  #nextId = 0n;
+
+  constructor(context: WatchContext, sink: Sink<WatchResponse>) {
+    this.#context = context;
+    this.#sink = sink;
+  }
+
+  create(interval: KeyInterval, request: WatchCreateRequest): void {
+    const { machine, feed, header, count } = this.#context;
+    const problem = this.#problemOf(interval, request.watchId);
+    if (problem !== undefined) {
+      this.refuse(problem);
+      return;
+    }
+    const { prevKv, fragment, progressNotify, filters } = request;
+    const watch: Watch = {
+      id: request.watchId === 0n ? this.#freeId() : request.watchId,
+      interval,
+      prevKv,
+      fragment,
+      progressNotify,
+      wants: { put: !filters.includes(filterTypes.noPut), delete: !filters.includes(filterTypes.noDelete) },
+      nextRevision: request.startRevision === 0 ? machine.revision + 1 : Math.max(1, request.startRevision),
+      isIdle: true,
+      onChanges: (revision, changes) => {
+        if (revision < watch.nextRevision) return;
+        if (this.#queuedBytes >= queueBytesMax) this.#unsync(watch, revision);
+        else this.#sendEvents(watch, revision, eventsOf(watch, revision, changes));
+      },
+      onGap: (revision) => this.#unsync(watch, revision),
+    };
+    this.#watches.set(watch.id, watch);
+    count(1);
+    if (watch.nextRevision > machine.revision) feed.add(watch);
+    else this.#unsync(watch, watch.nextRevision);
+    this.#send({ header: header(), watchId: watch.id, created: true });
+  }
+
+  /** Answers a create request without creating a watch. */
+  refuse(cancelReason: string): void {
+    this.#send({
+      header: this.#context.header(),
+      watchId: noWatch,
+      created: true,
+      canceled: true,
+      cancelReason,
+    });
+  }
+
+  cancel(watchId: bigint, compactRevision = 0): void {
+    const watch = this.#watches.get(watchId);
+    if (watch === undefined) return;
+    this.#remove(watch);
+    this.#send({ header: this.#context.header(), watchId, canceled: true, compactRevision });
+  }
+
+  /** Sends the current revision, as soon as all events up to it were sent. */
+  requestProgress(): void {
+    this.#isProgressRequested = this.#unsynced.size > 0;
+    // A client resumes after the reported revision, so it must not get one below the start of a watch.
+    if (!this.#isProgressRequested && [...this.#watches.values()].every((watch) => this.#isCurrent(watch)))
+      this.#send({ header: this.#context.header(), watchId: noWatch });
+  }
+
+  /** Sends the current revision to the idle watches that asked for progress notifications. */
+  notifyProgress(): void {
+    if (this.#isFull) return;
+    for (const watch of this.#watches.values()) {
+      if (watch.progressNotify && watch.isIdle && this.#isCurrent(watch))
+        this.#send({ header: this.#context.header(), watchId: watch.id });
+      watch.isIdle = true;
+    }
+  }
+
+  /** Sends the next part of the history to the unsynced watches. */
+  catchUp(): void {
+    const { machine, feed, schedule } = this.#context;
+    for (const { id, nextRevision } of this.#unsynced)
+      if (nextRevision < machine.compactRevision) this.cancel(id, machine.compactRevision);
+    if (this.#isFull) return;
+    const { through, events } = this.#readHistory();
+    for (const watch of this.#unsynced) {
+      watch.nextRevision = Math.max(watch.nextRevision, through + 1);
+      if (through === machine.revision) {
+        this.#unsynced.delete(watch);
+        feed.add(watch);
+      }
+      // Some clients resume after the header's revision, so it is the last one that was read, not the current one.
+      this.#sendEvents(watch, through, events.get(watch) ?? []);
+    }
+    if (this.#unsynced.size > 0) schedule(this);
+    else if (this.#isProgressRequested) this.requestProgress();
+  }
+
+  /** Continues after the sink was full. */
+  drain(): void {
+    const queue = this.#queue;
+    this.#queue = [];
+    this.#isFull = false;
+    for (const response of queue) this.#send(response);
+    if (this.#queue.length > 0) return;
+    this.#queuedBytes = 0;
+    if (this.#unsynced.size > 0 || this.#isProgressRequested) this.#context.schedule(this);
+  }
+
+  close(): void {
+    for (const watch of this.#watches.values()) this.#remove(watch);
+  }
+
+  #problemOf({ first, end }: KeyInterval, id: bigint): string | undefined {
+    if (end !== undefined && first >= end) return 'mvcc: watcher range is empty';
+    if (id !== 0n && this.#watches.has(id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
+    return undefined;
+  }
+
+  #freeId(): bigint {
+    while (this.#watches.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  #isCurrent(watch: Watch): boolean {
+    return !this.#unsynced.has(watch) && watch.nextRevision <= this.#context.machine.revision + 1;
+  }
+
+  #unsync(watch: Watch, revision: number): void {
+    if (!this.#watches.has(watch.id)) return;
+    watch.nextRevision = Math.max(watch.nextRevision, revision);
+    this.#context.feed.delete(watch);
+    this.#unsynced.add(watch);
+    this.#context.schedule(this);
+  }
+
+  #remove(watch: Watch): void {
+    this.#context.feed.delete(watch);
+    this.#context.count(-1);
+    this.#unsynced.delete(watch);
+    this.#watches.delete(watch.id);
+  }
+
+  /** Reads the next revisions once for all unsynced watches. */
+  #readHistory(): { readonly through: number; readonly events: ReadonlyMap<Watch, Event[]> } {
+    const { machine } = this.#context;
+    const index = new IntervalIndex<Watch>();
+    const events = new Map<Watch, Event[]>();
+    let first = machine.revision;
+    for (const watch of this.#unsynced) {
+      index.add(watch);
+      events.set(watch, []);
+      first = Math.min(first, watch.nextRevision);
+    }
+    let bytes = 0;
+    let read = 0;
+    for (const { revision, changes } of machine.changesSince(first)) {
+      for (const [watch, matching] of matchChanges(index, changes)) {
+        if (revision < watch.nextRevision) continue;
+        for (const event of eventsOf(watch, revision, matching)) {
+          events.get(watch)?.push(event);
+          bytes += bytesOf(event);
+        }
+      }
+      read += changes.length;
+      if (bytes >= queueBytesMax || read >= changesPerStepMax) return { through: revision, events };
+    }
+    return { through: machine.revision, events };
+  }
+
+  #sendEvents(watch: Watch, revision: number, all: readonly Event[]): void {
+    if (all.length === 0) return;
+    watch.isIdle = false;
+    const header = this.#context.header(revision);
+    let events: Event[] = [];
+    let bytes = 0;
+    for (const event of all) {
+      if (watch.fragment && events.length > 0 && bytes + bytesOf(event) > this.#context.fragmentBytes) {
+        this.#send({ header, watchId: watch.id, events, fragment: true }, bytes);
+        events = [];
+        bytes = 0;
+      }
+      events.push(event);
+      bytes += bytesOf(event);
+    }
+    this.#send({ header, watchId: watch.id, events }, bytes);
+  }
+
+  #send(response: WatchResponse, bytes = 0): void {
+    if (this.#isFull) {
+      this.#queue.push(response);
+      this.#queuedBytes += bytes;
+    } else this.#isFull = !this.#sink.write(response);
+  }
+}
+
+function eventsOf(
+  { wants, prevKv: wantsPrevious }: Watch,
+  revision: number,
+  changes: readonly Change[],
+): Event[] {
+  return changes
+    .filter(({ type }) => wants[type])
+    .map((change) => {
+      const prevKv = wantsPrevious ? change.prevKv : undefined;
+      if (change.type === 'put') return { kv: change.kv, prevKv };
+      return { type: deleteEvent, kv: { key: change.key, modRevision: revision }, prevKv };
+    });
+}
+
+function bytesOf({ kv, prevKv }: Event): number {
+  return (
+    eventOverheadBytes +
+    (kv?.key?.length ?? 0) +
+    (kv?.value?.length ?? 0) +
+    (prevKv?.key?.length ?? 0) +
+    (prevKv?.value?.length ?? 0)
+  );
+}
