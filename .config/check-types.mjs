@@ -3,7 +3,6 @@
 // `node .config/check-types.mjs libraries` stops after the declarations, which are all that a release needs.
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
-import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import ts from 'typescript';
 import { exitCode, root, workspaces } from './pm.mjs';
@@ -18,7 +17,7 @@ const pages = typed.filter(({ config }) => config.compilerOptions?.noEmit === tr
 const wrong = typed.flatMap(wrongReferences);
 for (const complaint of wrong) console.error(complaint);
 for (const { directory } of libraries) forgetLostDeclarations(directory);
-const compiler = createRequire(import.meta.url).resolve('typescript/bin/tsc');
+const compiler = path.join(root, 'node_modules/typescript-native/bin/tsc');
 const justLibraries = process.argv[2] === 'libraries';
 const projects = justLibraries
   ? libraries.map(({ directory }) => directory)

@@ -124,6 +124,6 @@ export default {
       conditionNames: ['@synod/source', 'import', 'node', 'default', 'types'],
       extensions: ['.ts', '.tsx', '.mts', '.js', '.mjs', '.json'],
     },
-    tsConfig: { fileName: path.join(root, '.config/tsconfig.lint.json') },
+    tsConfig: { fileName: path.join(root, 'tsconfig.json') },
   },
 };

@@ -8,6 +8,9 @@ import { createRequire } from 'node:module';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { promisify } from 'node:util';
+import * as attw from '@arethetypeswrong/core';
+import { publint } from 'publint';
+import { formatMessage } from 'publint/utils';
 import { cleanEnvironment, root, workspaces } from './pm.mjs';
 import { runGuides } from './release-guides.mjs';
 import { startRegistry } from './release-registry.mjs';
@@ -18,6 +21,9 @@ const compiler = resolve('typescript/bin/tsc');
 const nodeTypes = path.dirname(resolve('@types/node/package.json'));
 const publicPackages = workspaces().filter(({ manifest }) => manifest.private !== true);
 const exampleTimeoutMs = 60_000;
+const npmEnvironment = cleanEnvironment();
+// Only npm connects to other machines, and loading additional certificates takes 100 ms in each process.
+delete process.env.NODE_EXTRA_CA_CERTS;
 
 // Lower priority: the tests may run at the same time and have deadlines, this check has none.
 os.setPriority(10);
@@ -53,7 +59,7 @@ function checkLockFile() {
 async function packAll() {
   const chosen = publicPackages.flatMap(({ name }) => ['--filter', name]);
   const args = ['--recursive', ...chosen, 'pack', '--pack-destination', scratch];
-  await run('pnpm', args, { cwd: root, env: cleanEnvironment(), maxBuffer: 1 << 26 });
+  await run('pnpm', args, { cwd: root, env: npmEnvironment, maxBuffer: 1 << 26 });
   return new Map(publicPackages.map((subject) => [subject.name, path.join(scratch, tarballName(subject))]));
 }
 
@@ -63,15 +69,12 @@ function tarballName({ name, manifest }) {
 
 async function checkPackage({ name, directory, manifest }) {
   const before = failures;
-  const tarball = tarballs.get(name);
+  const tarball = new Uint8Array(fs.readFileSync(tarballs.get(name)));
   if (!manifest.scripts?.prepack?.includes('prepack.mjs'))
     fail(name, 'its script "prepack" must run .config/prepack.mjs, or it can be packed without its types');
-  await attempt(name, 'publint', () => tool('publint', ['run', tarball, '--strict']));
+  await attempt(name, 'publint', () => checkManifest(tarball));
   const isLibrary = manifest.exports?.['.'] !== undefined;
-  if (isLibrary) {
-    const attw = ['--profile', 'esm-only', '--no-emoji', '--no-color', '--format', 'ascii', tarball];
-    await attempt(name, 'attw', () => tool('@arethetypeswrong/cli', attw));
-  }
+  if (isLibrary) await attempt(name, 'attw', () => checkTypes(tarball));
   const consumer = path.join(scratch, path.basename(directory));
   const installed = await attempt(name, 'install', () => install(consumer, name, directory));
   let said = '';
@@ -96,15 +99,23 @@ async function attempt(name, what, action) {
   }
 }
 
-/** Runs the only command of an installed tool. */
-async function tool(name, args) {
-  const file = path.join(root, 'node_modules', name, 'package.json');
-  const { bin } = JSON.parse(fs.readFileSync(file, 'utf8'));
-  const entry = typeof bin === 'string' ? bin : Object.values(bin)[0];
-  return run(process.execPath, [path.join(path.dirname(file), entry), ...args], {
-    cwd: scratch,
-    maxBuffer: 1 << 26,
+async function checkManifest(tarball) {
+  const { messages, pkg } = await publint({
+    pack: { tarball: tarball.buffer },
+    strict: true,
+    level: 'error',
   });
+  if (messages.length > 0) throw new Error(messages.map((message) => formatMessage(message, pkg)).join('\n'));
+}
+
+/** Checks that TypeScript finds the right declarations, as `attw --profile esm-only` does. */
+async function checkTypes(tarball) {
+  const analysis = await attw.checkPackage(attw.createPackageFromTarballData(tarball));
+  assert.ok(analysis.types, 'the package has no types');
+  const problems = analysis.problems.filter(
+    ({ resolutionKind }) => !['node10', 'node16-cjs'].includes(resolutionKind),
+  );
+  assert.deepEqual(problems, []);
 }
 
 /** Installs a package, and the others that its example imports. */
@@ -121,7 +132,7 @@ async function install(consumer, name, directory) {
 }
 
 async function npm(cwd, args) {
-  const options = { cwd, env: cleanEnvironment(), maxBuffer: 1 << 26 };
+  const options = { cwd, env: npmEnvironment, maxBuffer: 1 << 26 };
   const { stdout } = await run('npm', [...args, '--loglevel=error'], options);
   return stdout.trim();
 }
@@ -184,6 +195,7 @@ async function compile(consumer, files) {
     noUncheckedIndexedAccess: true,
     exactOptionalPropertyTypes: true,
     skipLibCheck: false,
+    skipDefaultLibCheck: true,
     rewriteRelativeImportExtensions: true,
     types: ['node'],
     typeRoots: [path.dirname(nodeTypes)],

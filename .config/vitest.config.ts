@@ -2,6 +2,7 @@
 // `simulations` and `e2e` (whole programs as real processes) use the build output.
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { constantExports } from './constant-exports.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const sourceFirst = ['@synod/source', 'module', 'node', 'development|production'];
@@ -35,6 +36,7 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 export default defineConfig({
   root,
   cacheDir: '.config/.cache/vite',
+  plugins: [constantExports],
   resolve: { conditions: sourceFirst },
   ssr: { resolve: { conditions: sourceFirst, externalConditions: sourceFirst } },
   test: {

@@ -137,7 +137,7 @@ describe('the conformance suite detects an engine that', () => {
       createEngine: (start, limits) => withBug(createRaftEngine({ ...limits, ...start }), change),
       codec: raftMessageCodec,
     });
-    const failed = broken.filter(({ run }) => {
+    const isDetected = broken.some(({ run }) => {
       try {
         run();
         return false;
@@ -145,6 +145,6 @@ describe('the conformance suite detects an engine that', () => {
         return true;
       }
     });
-    expect(failed.length).toBeGreaterThan(0);
+    expect(isDetected).toBe(true);
   });
 });
