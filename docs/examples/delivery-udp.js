@@ -47,7 +47,7 @@ const finished = new Promise((resolve) => {
   let isFinished = false;
   /** As much as there is room for, and the rest when there is room again. */
   function offer() {
-    const next = wanted.slice(end.nextSequence, end.nextSequence + end.roomBlocks);
+    const next = wanted.slice(end.nextSequence, end.nextSequence + end.freeBlocks);
     if (next.length > 0)
       sender.step({ type: 'offer', blocks: next.map((text) => new TextEncoder().encode(text)) });
     if (end.nextSequence < wanted.length || isFinished) return;

@@ -94,7 +94,7 @@ describe('recordings of real nodes', () => {
 
   it('that are invalid are refused with file and line', async () => {
     const file = path.join(directory, 'n1.1.jsonl');
-    await fs.writeFile(file, '{"atUs":1,"node":"n1","life":1,"input":{"type":"tick"}}\n');
+    await fs.writeFile(file, '{"atUs":1,"node":"n1","run":1,"input":{"type":"tick"}}\n');
     const { code, stderr } = await runSynod(['replay', file]);
     expect(code).toBe(1);
     expect(stderr).toMatch(/n1\.1\.jsonl, line 1: the recording has no start line for process start 1 of n1/);

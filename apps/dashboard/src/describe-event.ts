@@ -124,7 +124,7 @@ const runtimeEvents: Readonly<Record<string, Describe>> = {
     const peer = name(details, 'peer');
     return { ...info('nodes', `has no connection to ${peer}`), pluralText: `have no connection to ${peer}` };
   },
-  welcomed: ignored,
+  acceptedByPeer: ignored,
   admitted: () => ({
     ...info('nodes', 'is admitted to the cluster'),
     pluralText: 'are admitted to the cluster',
@@ -133,7 +133,7 @@ const runtimeEvents: Readonly<Record<string, Describe>> = {
     warning('nodes', `is refused by ${name(details, 'peer')}${becauseOfRefusal(details)}`),
   peerRefused: (details) => warning('nodes', `refuses ${name(details, 'peer')}${becauseOfRefusal(details)}`),
   storageFull: () => warning('nodes', 'refuses writes because its disk is full'),
-  storageHasRoom: () => notice('nodes', 'accepts writes again because its disk has free space'),
+  storageHasSpace: () => notice('nodes', 'accepts writes again because its disk has free space'),
   failed: (details) => warning('nodes', `stops for safety${because(details)}`),
   closed: () => info('nodes', 'closes'),
 };
@@ -149,7 +149,7 @@ const storageAndTransportEvents: Readonly<Record<string, Describe>> = {
       `removes an incomplete record of ${number(details, 'bytes')} bytes from the end of ${name(details, 'file')}`,
     ),
   full: ignored,
-  roomFound: ignored,
+  spaceAvailable: ignored,
   listening: ignored,
   dropped: ignored,
   damaged: (details) =>

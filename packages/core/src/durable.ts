@@ -201,9 +201,9 @@ export interface IncarnationRegister {
 /**
  * Free space of a storage that keeps working when its disk is full. A save that an engine has requested cannot be
  * withdrawn, so it waits for space. Requests that can still be refused, above all proposals, are refused by the caller
- * while {@link StorageRoom.isFull} is true.
+ * while {@link StorageSpace.isFull} is true.
  */
-export interface StorageRoom {
+export interface StorageSpace {
   /** Whether the disk is full. Saves may still succeed, from the space that the storage has reserved. */
   readonly isFull: boolean;
   /**
@@ -228,7 +228,7 @@ export interface NodeStorage {
    */
   group(group: GroupId): GroupStorage;
   /** Free space on the disk; absent in a storage that fails permanently when the disk is full. */
-  readonly room?: StorageRoom;
+  readonly space?: StorageSpace;
   /**
    * Maximum length in bytes of one write that {@link GroupStorage.save} accepts: its entries, each counted by
    * `entryBytes`, its hard state and 64 bytes. Absent in a storage without this limit.

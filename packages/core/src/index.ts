@@ -50,7 +50,7 @@ export type {
   SnapshotMeta,
   SnapshotReader,
   SnapshotWriter,
-  StorageRoom,
+  StorageSpace,
 } from './durable.js';
 export {
   EffectExecutor,

@@ -156,7 +156,7 @@ describe('back-pressure', () => {
     const pair = new Pair({ windowBlocks: 4 }).open();
     const blocks = upTo(3).map((number) => Uint8Array.of(number));
     pair.sender.step({ type: 'offer', nowMs: 0, blocks });
-    expect([pair.sender.roomBlocks, pair.sender.nextSequence]).toEqual([1, 3]);
+    expect([pair.sender.freeBlocks, pair.sender.nextSequence]).toEqual([1, 3]);
     pair.sender.step({ type: 'offer', nowMs: 0, blocks });
     const effects = pair.sender.takeEffects();
     expect(effects?.refused).toEqual([

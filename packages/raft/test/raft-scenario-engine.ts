@@ -85,10 +85,10 @@ function describeFields(message: RaftMessage): readonly string[] {
     case 'installSnapshot':
       return ['installSnapshot', `covers ${formatPosition(message.meta)}`, ...sessionOf(message)];
     case 'readRequest':
-      return ['readRequest', `request ${message.request} of life ${message.startNumber}`];
+      return ['readRequest', `request ${message.request} of start ${message.startNumber}`];
     case 'readAnswer': {
       const answer = message.index === undefined ? 'cannot be confirmed' : `read at ${message.index}`;
-      return ['readAnswer', `request ${message.request} of life ${message.startNumber}: ${answer}`];
+      return ['readAnswer', `request ${message.request} of start ${message.startNumber}: ${answer}`];
     }
     default:
       return [plainName(message)];

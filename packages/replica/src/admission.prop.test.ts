@@ -1,10 +1,10 @@
 import type { Incarnation, NodeId } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Admission, answerHello, welcomesNeeded } from './admission.js';
+import { Admission, acceptancesNeeded, answerHello } from './admission.js';
 
 const node = 'x';
-const lives = ['1'.repeat(32), '2'.repeat(32)] as const;
+const incarnations = ['1'.repeat(32), '2'.repeat(32)] as const;
 
 /** Peers with their records, and two incarnations of one node that connect to them in any order. */
 class World {
@@ -14,28 +14,28 @@ class World {
 
   constructor(voters: number) {
     this.peers = Array.from({ length: voters - 1 }, (_, position) => `p${position}`);
-    this.#admissions = lives.map(() => new Admission(node, [node, ...this.peers], false));
+    this.#admissions = incarnations.map(() => new Admission(node, [node, ...this.peers], false));
   }
 
   /** One incarnation connects to one peer, unless it was admitted or refused. */
-  meet(life: number, peer: NodeId): void {
-    const admission = this.#admissions[life];
-    const incarnation = lives[life];
-    if (admission === undefined || incarnation === undefined || this.#lost.has(life)) return;
+  meet(disk: number, peer: NodeId): void {
+    const admission = this.#admissions[disk];
+    const incarnation = incarnations[disk];
+    if (admission === undefined || incarnation === undefined || this.#lost.has(disk)) return;
     const answer = answerHello({ id: node, incarnation }, this.#records.get(peer));
     if (answer === 'record') this.#records.set(peer, incarnation);
     if (typeof answer === 'string') {
-      admission.welcomedBy(peer);
+      admission.acceptedBy(peer);
       if (admission.isEarned) admission.admit();
     } else if (admission.refusedBy(peer, answer) === 'lost') {
-      this.#lost.add(life);
+      this.#lost.add(disk);
     }
   }
 
   readonly #lost = new Set<number>();
 
-  admitted(life: number): boolean {
-    return this.#admissions[life]?.admitted === true;
+  admitted(disk: number): boolean {
+    return this.#admissions[disk]?.admitted === true;
   }
 
   /** The peer loses its disk, and its record with it. */
@@ -51,7 +51,7 @@ describe('admission', () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 9 }), meetings, (voters, steps) => {
         const world = new World(voters);
-        for (const [life, who] of steps) world.meet(life, world.peers[who % world.peers.length] ?? '');
+        for (const [disk, who] of steps) world.meet(disk, world.peers[who % world.peers.length] ?? '');
         expect(world.admitted(0) && world.admitted(1)).toBe(false);
       }),
       { numRuns: 2000 },
@@ -73,21 +73,21 @@ describe('admission', () => {
 
   it('admits a first incarnation that reaches a majority of the others, and a single node immediately', () => {
     for (let voters = 1; voters <= 9; voters++) {
-      const needed = welcomesNeeded(voters - 1, true);
+      const needed = acceptancesNeeded(voters - 1, true);
       const admission = new Admission(node, [node, ...new World(voters).peers], false);
       for (const peer of new World(voters).peers.slice(0, needed)) {
         expect(admission.isEarned).toBe(false);
-        admission.welcomedBy(peer);
+        admission.acceptedBy(peer);
       }
       expect(admission.isEarned).toBe(true);
     }
   });
 
   it('needs min(majority, others) acceptances', () => {
-    expect([1, 2, 3, 4, 5, 6, 7].map((voters) => welcomesNeeded(voters - 1, true))).toEqual([
+    expect([1, 2, 3, 4, 5, 6, 7].map((voters) => acceptancesNeeded(voters - 1, true))).toEqual([
       0, 1, 2, 3, 3, 4, 4,
     ]);
-    expect(welcomesNeeded(3, false)).toBe(2);
+    expect(acceptancesNeeded(3, false)).toBe(2);
   });
 
   it('is safe after a membership change if a majority of the new voters has recorded all incarnations', () => {
@@ -95,18 +95,18 @@ describe('admission', () => {
       const told = Math.floor(voters / 2) + 1;
       // The node that lost its disk may be one of those that have recorded the incarnations.
       const unaware = voters - told;
-      expect(unaware).toBeLessThan(welcomesNeeded(voters - 1, true));
+      expect(unaware).toBeLessThan(acceptancesNeeded(voters - 1, true));
     }
   });
 
   it('counts the current voters after a peer has reported them', () => {
     const admission = new Admission('n9', ['n1', 'n2', 'n3'], false);
-    admission.welcomedBy('n1');
+    admission.acceptedBy('n1');
     admission.votersAre(['n4', 'n5', 'n6'], 40);
     admission.votersAre(['n1', 'n4', 'n5'], 20);
-    admission.welcomedBy('n4');
+    admission.acceptedBy('n4');
     expect(admission.isEarned).toBe(false);
-    admission.welcomedBy('n6');
+    admission.acceptedBy('n6');
     expect(admission.isEarned).toBe(true);
   });
 });

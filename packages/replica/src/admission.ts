@@ -34,7 +34,7 @@ import type { AdmissionStatus } from './host.js';
  * @param others - Number of voters other than the node itself.
  * @param isVoter - Whether the node is a voter too.
  */
-export function welcomesNeeded(others: number, isVoter: boolean): number {
+export function acceptancesNeeded(others: number, isVoter: boolean): number {
   return Math.min(majority(others + (isVoter ? 1 : 0)), others);
 }
 
@@ -63,10 +63,10 @@ export function answerHello(
 export class Admission {
   readonly #id: NodeId;
   #others: ReadonlySet<NodeId> = new Set();
-  #welcomesNeeded = 0;
+  #acceptancesNeeded = 0;
   /** Index of the entry that contains the voters; below 0 while they are not known. */
   #votersIndex = -1;
-  readonly #welcomes = new Set<NodeId>();
+  readonly #acceptances = new Set<NodeId>();
   readonly #refusals = new Map<NodeId, HelloRefusal>();
   #admitted: boolean;
 
@@ -82,8 +82,8 @@ export class Admission {
   }
 
   /** Number of other voters that must accept this node before it takes part for the first time. */
-  get welcomesNeeded(): number {
-    return this.#welcomesNeeded;
+  get acceptancesNeeded(): number {
+    return this.#acceptancesNeeded;
   }
 
   /**
@@ -97,7 +97,7 @@ export class Admission {
     if (index <= this.#votersIndex) return;
     this.#votersIndex = index;
     this.#others = new Set(voters.filter((voter) => voter !== this.#id));
-    this.#welcomesNeeded = welcomesNeeded(this.#others.size, voters.includes(this.#id));
+    this.#acceptancesNeeded = acceptancesNeeded(this.#others.size, voters.includes(this.#id));
   }
 
   /** Whether this node takes part. */
@@ -107,12 +107,12 @@ export class Admission {
 
   /** Whether enough peers have accepted this node for it to be admitted. */
   get isEarned(): boolean {
-    return this.#votersIndex >= 0 && this.welcomes >= this.welcomesNeeded;
+    return this.#votersIndex >= 0 && this.acceptances >= this.acceptancesNeeded;
   }
 
   /** Number of voters that are known to have recorded this node's incarnation. */
-  get welcomes(): number {
-    return this.#welcomedBy().length;
+  get acceptances(): number {
+    return this.#acceptedBy().length;
   }
 
   /**
@@ -120,9 +120,9 @@ export class Admission {
    *
    * @param peer - The peer. It counts only if it is a voter.
    */
-  welcomedBy(peer: NodeId): void {
+  acceptedBy(peer: NodeId): void {
     this.#refusals.delete(peer);
-    this.#welcomes.add(peer);
+    this.#acceptances.add(peer);
   }
 
   /**
@@ -147,13 +147,13 @@ export class Admission {
   status(): AdmissionStatus {
     return {
       admitted: this.#admitted,
-      welcomedBy: this.#welcomedBy(),
-      welcomesNeeded: this.welcomesNeeded,
+      acceptedBy: this.#acceptedBy(),
+      acceptancesNeeded: this.acceptancesNeeded,
       refusedBy: [...this.#refusals].map(([peer, refusal]) => ({ peer, refusal })),
     };
   }
 
-  #welcomedBy(): readonly NodeId[] {
-    return [...this.#welcomes].filter((peer) => this.#others.has(peer)).sort();
+  #acceptedBy(): readonly NodeId[] {
+    return [...this.#acceptances].filter((peer) => this.#others.has(peer)).sort();
   }
 }

@@ -58,14 +58,14 @@ export class DiskSpaceWatch {
 
   /** Advances the time by one tick. */
   tick(): void {
-    const { room } = this.#storage;
-    if (room?.isFull !== true) return this.#hasRoom();
+    const { space } = this.#storage;
+    if (space?.isFull !== true) return this.#hasSpace();
     if (this.#ticksFull === 0) this.#emit({ type: 'storageFull' });
     const ticks = this.#ticksFull++;
     if (ticks % this.#retryTicks !== 0) return;
     const isTransferDue = this.#checks++ >= this.#nextTransfer;
     // Failures of the storage are reported by the saves that it rejects.
-    room.retry().catch(() => undefined);
+    space.retry().catch(() => undefined);
     for (const user of this.#users.values()) {
       user.shortenLog();
       // If no other node can take over, this node stays leader and still answers reads.
@@ -86,10 +86,10 @@ export class DiskSpaceWatch {
     let cancel: () => void = () => undefined;
     const full = new Promise<void>((resolve) => {
       const check = () => {
-        if (this.#storage.room?.isFull === true) resolve();
+        if (this.#storage.space?.isFull === true) resolve();
         else cancel = clock.after(closeRetryMs, check);
       };
-      if (this.#storage.room !== undefined) check();
+      if (this.#storage.space !== undefined) check();
     });
     try {
       await Promise.race([work, full]);
@@ -98,12 +98,12 @@ export class DiskSpaceWatch {
     }
   }
 
-  #hasRoom(): void {
+  #hasSpace(): void {
     if (this.#ticksFull === 0) return;
     this.#ticksFull = 0;
     this.#checks = 0;
     this.#nextTransfer = 0;
     this.#transferPause = transferPauseFirst;
-    this.#emit({ type: 'storageHasRoom' });
+    this.#emit({ type: 'storageHasSpace' });
   }
 }

@@ -21,7 +21,7 @@ import {
   type GroupStorage,
   type NodeId,
   type PendingSave,
-  type StorageRoom,
+  type StorageSpace,
 } from '@synod/core';
 import type { EventStream } from './event-stream.js';
 import type { ReplicaSettings } from './limits.js';
@@ -48,7 +48,7 @@ export interface DriverParts<Message extends EngineMessage> {
   readonly engine: ConsensusEngine<Message>;
   readonly storage: GroupStorage;
   /** State of the disk space; `undefined` if the storage does not report it. */
-  readonly room: StorageRoom | undefined;
+  readonly space: StorageSpace | undefined;
   /**
    * Added to the first save. It is then durable before any message that relies on it is sent, and needs no sync of its
    * own.
@@ -217,9 +217,9 @@ export class EngineDriver<Message extends EngineMessage> {
 
   /** Saves that wait for disk space keep their entries in memory, so their size is limited. */
   #mayTakeEffects(): boolean {
-    const { settings, room } = this.#parts;
+    const { settings, space } = this.#parts;
     if (this.#savesInFlight >= settings.savesInFlightMax) return false;
-    if (room?.isFull !== true) return true;
+    if (space?.isFull !== true) return true;
     let bytes = 0;
     for (const { write } of this.#executor.pending)
       for (const { data } of write?.entries ?? []) bytes += entryBytes(data.length);

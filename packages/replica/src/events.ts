@@ -74,19 +74,24 @@ export type RuntimeEvent =
   /** The disk of this node is full. Proposals are refused here until there is space again. */
   | { readonly type: 'storageFull' }
   /** There is disk space again. */
-  | { readonly type: 'storageHasRoom' }
+  | { readonly type: 'storageHasSpace' }
   /** The group became quiescent: it gets no ticks until something happens. `at` is its last entry. */
-  | { readonly type: 'slept'; readonly leader: NodeId; readonly at: LogPosition }
+  | { readonly type: 'quiesced'; readonly leader: NodeId; readonly at: LogPosition }
   /** The group is no longer quiescent and gets ticks again. */
-  | { readonly type: 'woke'; readonly reason: string }
+  | { readonly type: 'unquiesced'; readonly reason: string }
   /** A payload of a peer was dropped. */
   | { readonly type: 'payloadDropped'; readonly peer: NodeId; readonly reason: string }
   /** A connection to a peer was opened. */
   | { readonly type: 'peerUp'; readonly peer: NodeId }
   /** The connection to a peer was lost. */
   | { readonly type: 'peerDown'; readonly peer: NodeId; readonly reason: string }
-  /** A peer has recorded this node's incarnation; `welcomes` of the `needed` peers have done so. */
-  | { readonly type: 'welcomed'; readonly peer: NodeId; readonly welcomes: number; readonly needed: number }
+  /** A peer has recorded this node's incarnation; `acceptances` of the `needed` peers have done so. */
+  | {
+      readonly type: 'acceptedByPeer';
+      readonly peer: NodeId;
+      readonly acceptances: number;
+      readonly needed: number;
+    }
   /** This node was admitted, which is durable, and takes part from now on. */
   | { readonly type: 'admitted' }
   /** A peer refused this node. */

@@ -1,5 +1,5 @@
 /** Explains what a replica is doing or waiting for. */
-import type { StorageRoom } from '@synod/core';
+import type { StorageSpace } from '@synod/core';
 import type { ReplicaState } from './replica.js';
 
 /** State of the replica that the explanation depends on, in addition to the engine's. */
@@ -8,7 +8,7 @@ export interface ReplicaSituation {
   readonly failure: Error | undefined;
   readonly diverged: Error | undefined;
   readonly admissionGap: () => string;
-  readonly room: StorageRoom | undefined;
+  readonly space: StorageSpace | undefined;
   readonly isRestoring: boolean;
   /** Reason why a snapshot that this node needs was refused here. */
   readonly tooLarge: string | undefined;
@@ -20,13 +20,13 @@ export interface ReplicaSituation {
 
 /** Returns the explanation. `ofEngine` is the engine's own explanation. */
 export function explain(ofEngine: string, situation: ReplicaSituation): string {
-  const { state, failure, diverged, admissionGap, room, isRestoring, tooLarge } = situation;
+  const { state, failure, diverged, admissionGap, space, isRestoring, tooLarge } = situation;
   const { snapshotFailure, skipWaitsFor } = situation;
   if (failure !== undefined) return failure.message;
   if (state === 'closed') return 'the replica is closed';
   if (state === 'waitingForAdmission') return admissionGap();
   if (diverged !== undefined) return diverged.message;
-  if (room?.isFull === true)
+  if (space?.isFull === true)
     return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
   if (isRestoring) return 'the state machine is being restored from a snapshot';
   if (skipWaitsFor !== undefined) return skipWaitsFor;

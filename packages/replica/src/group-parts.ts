@@ -12,7 +12,7 @@ import type {
   Membership,
   MessageCodec,
   NodeId,
-  StorageRoom,
+  StorageSpace,
   Transport,
 } from '@synod/core';
 import type { ReplicaFailedError } from './errors.js';
@@ -38,7 +38,7 @@ export interface GroupParts<Message extends EngineMessage, Result> {
   /** Identity that the first save adds to the storage. */
   readonly identityToRecord: GroupIdentity | undefined;
   /** State of the disk space; `undefined` if the storage does not report it. */
-  readonly room: StorageRoom | undefined;
+  readonly space: StorageSpace | undefined;
   readonly transport: Transport;
   readonly settings: ReplicaSettings;
   /** Commands that are not passed to the state machine. */

@@ -92,7 +92,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   readonly #receiver: SnapshotReceiver<Message>;
   readonly #intake: PayloadIntake<Message>;
   #state: ReplicaState = 'waitingForAdmission';
-  #quiescence: QuiescenceState = 'awake';
+  #quiescence: QuiescenceState = 'active';
   #currentMembership: CurrentMembership;
   #diverged: StateDivergedError | undefined;
   /** Number of ticks for which this replica has been a diverged leader. */
@@ -100,7 +100,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #isAdmitted = false;
   #ticksToWait: number;
   #idleTicks = 0;
-  #sleeps = 0;
+  #quiescences = 0;
   #failure: ReplicaFailedError | undefined;
   #rejectFailed: (error: ReplicaFailedError) => void = () => undefined;
   #closing: Promise<void> | undefined;
@@ -117,7 +117,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.failed.catch(() => undefined);
     const emit = (event: RuntimeEvent) => parts.events.emit(group, event);
     const failed = (cause: unknown) => this.#fail('replica', cause);
-    this.#proposals = new Proposals(settings, tickMs, parts.room);
+    this.#proposals = new Proposals(settings, tickMs, parts.space);
     this.#reads = new Reads(settings, tickMs, clock);
     this.#leader = new LeaderWatch(id, settings, tickMs);
     const status = engine.status();
@@ -199,7 +199,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     const isDue = failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts, overdueFactorMax);
     // On a full disk, snapshots can fail until commands that free space have made the state smaller. So these commands
     // are accepted; the storage's reserve limits them.
-    if (isDue && !(options?.freesSpace === true && this.#parts.room?.isFull === true)) {
+    if (isDue && !(options?.freesSpace === true && this.#parts.space?.isFull === true)) {
       const reason = `the log has reached its maximum size without a snapshot, and snapshots fail: ${failure}`;
       return Promise.reject(new OverloadedError(reason));
     }
@@ -280,7 +280,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       ...this.#applyLoop.progress,
       diverged: this.#diverged !== undefined,
       snapshotFailure: this.#taker.failure,
-      asleep: this.#quiescence === 'asleep',
+      quiescent: this.#quiescence === 'quiescent',
       pendingProposals: this.#proposals.pending,
       pendingReads: this.#reads.pending,
       savesInFlight: this.#driver.savesInFlight,
@@ -299,7 +299,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       messagesReceived: this.#intake.messages,
       payloadsDropped: this.#intake.dropped,
       entriesApplied: this.#applyLoop.entries,
-      sleeps: this.#sleeps,
+      quiescences: this.#quiescences,
       snapshotsSaved: this.#taker.saved,
       snapshotsSent: this.#sender.sent,
       snapshotsReceived: this.#receiver.received,
@@ -378,8 +378,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   setQuiescence(quiescence: QuiescenceState): void {
     this.#quiescence = quiescence;
     this.#idleTicks = 0;
-    if (quiescence === 'asleep') this.#sleeps++;
-    else if (quiescence === 'awake') this.#reads.distrustLease();
+    if (quiescence === 'quiescent') this.#quiescences++;
+    else if (quiescence === 'active') this.#reads.distrustLease();
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. */
@@ -390,7 +390,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   /** Processes a payload from a peer. The bytes are valid only during the call. */
   receive(from: NodeId, payload: Uint8Array): void {
     // While quiescence is only offered, answers to earlier messages still arrive and must not cancel the offer.
-    if (this.#quiescence === 'asleep') this.#wakeFor(`${from} sent a message`, from);
+    if (this.#quiescence === 'quiescent') this.#wakeFor(`${from} sent a message`, from);
     this.#intake.receive(from, payload);
   }
 
@@ -432,7 +432,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
 
   #wakeFor(reason: string, causedBy?: NodeId): void {
     this.#idleTicks = 0;
-    if (this.#quiescence !== 'awake') this.#parts.wakeFor(reason, causedBy);
+    if (this.#quiescence !== 'active') this.#parts.wakeFor(reason, causedBy);
   }
 
   #turnHooks(): TurnHooks<Message> {

@@ -92,7 +92,7 @@ export type HostMessage =
       readonly type: 'rollCall';
       readonly from: GroupId;
       readonly through: GroupId;
-      readonly sleeping: readonly QuiescentGroup[];
+      readonly groups: readonly QuiescentGroup[];
     };
 
 /** Messages about quiescent groups. */
@@ -134,8 +134,8 @@ export function writeHostMessage(writer: ByteWriter, message: HostMessage): void
     case 'rollCall':
       writer.varint(message.from);
       writer.varint(message.through);
-      writer.varint(message.sleeping.length);
-      for (const { group, term } of message.sleeping) {
+      writer.varint(message.groups.length);
+      for (const { group, term } of message.groups) {
         writer.varint(group);
         writer.varint(term);
       }
@@ -256,8 +256,8 @@ function readRollCall(reader: ByteReader): HostMessage {
   const through = reader.varint();
   // A group and its term take at least two bytes.
   const count = reader.count(reader.remaining / 2, 'quiescent groups');
-  const sleeping: QuiescentGroup[] = [];
+  const groups: QuiescentGroup[] = [];
   for (let position = 0; position < count; position++)
-    sleeping.push({ group: reader.varint(), term: reader.varint() });
-  return { type: 'rollCall', from, through, sleeping };
+    groups.push({ group: reader.varint(), term: reader.varint() });
+  return { type: 'rollCall', from, through, groups };
 }

@@ -63,9 +63,9 @@ export interface AdmissionStatus {
   /** Whether the node takes part. */
   readonly admitted: boolean;
   /** Peers that have recorded its incarnation, as far as known since the process started; ascending. */
-  readonly welcomedBy: readonly NodeId[];
+  readonly acceptedBy: readonly NodeId[];
   /** Number of such peers that it needs before it takes part for the first time. */
-  readonly welcomesNeeded: number;
+  readonly acceptancesNeeded: number;
   /** Peers that refused this node at the last attempt, with their reasons. */
   readonly refusedBy: readonly { readonly peer: NodeId; readonly refusal: HelloRefusal }[];
 }
@@ -87,7 +87,7 @@ export interface HostStatus {
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
   /** Number of quiescent groups. */
-  readonly asleep: number;
+  readonly quiescent: number;
   /** Open groups. */
   readonly groups: readonly GroupId[];
 }

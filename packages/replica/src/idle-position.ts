@@ -12,10 +12,10 @@ export interface IdlePosition {
 }
 
 /**
- * Quiescence state: the replica gets ticks (`awake`), gets none while the members are asked to agree (`offering`), or
- * is quiescent (`asleep`).
+ * Quiescence state: the replica gets ticks (`active`), gets none while the members are asked to agree (`offering`), or
+ * is quiescent (`quiescent`).
  */
-export type QuiescenceState = 'awake' | 'offering' | 'asleep';
+export type QuiescenceState = 'active' | 'offering' | 'quiescent';
 
 /** Methods of a replica that quiescence needs. */
 export interface PausableReplica {

@@ -7,7 +7,7 @@ import {
   type EngineMessage,
   type MessageCodec,
   type NodeId,
-  type StorageRoom,
+  type StorageSpace,
 } from '@synod/core';
 import type { EngineDriver } from './engine-driver.js';
 import {
@@ -34,7 +34,7 @@ export interface IntakeParts<Message extends EngineMessage> {
   readonly receiver: SnapshotReceiver<Message>;
   readonly skips: SkipAgreement;
   /** State of the disk space; `undefined` if the storage does not report it. */
-  readonly room: StorageRoom | undefined;
+  readonly space: StorageSpace | undefined;
   /** Called when a payload or a message is dropped. */
   readonly dropped: (peer: NodeId, reason: string) => void;
 }
@@ -85,7 +85,7 @@ export class PayloadIntake<Message extends EngineMessage> {
   }
 
   #decodeMessages(from: NodeId, payload: Uint8Array): void {
-    const { codec, id, driver, room } = this.#parts;
+    const { codec, id, driver, space } = this.#parts;
     // The payload is copied once for all messages, because the engine keeps views of their entries. `slice()` cannot be
     // used: for a `Buffer` it shares the memory.
     const reader = new ByteReader(new Uint8Array(payload));
@@ -96,7 +96,7 @@ export class PayloadIntake<Message extends EngineMessage> {
         this.#drop(from, 'a message offered a snapshot outside of a snapshot transfer');
         continue;
       }
-      if (codec.carriesEntries?.(message) === true && !hasSpaceFor(room, 'entries')) {
+      if (codec.carriesEntries?.(message) === true && !hasSpaceFor(space, 'entries')) {
         this.#drop(from, 'there is no space for entries on the disk');
         continue;
       }

@@ -21,7 +21,7 @@ import {
   type ProposedCommand,
   type Refusal,
   StorageFullError,
-  type StorageRoom,
+  type StorageSpace,
   SynodError,
 } from '@synod/core';
 import { type CallEnd, CallTable } from './call-table.js';
@@ -66,7 +66,7 @@ interface QueuedChange {
 /** Proposals of one replica. */
 export class Proposals<Result> {
   readonly #settings: ReplicaSettings;
-  readonly #room: StorageRoom | undefined;
+  readonly #space: StorageSpace | undefined;
   readonly #calls: CallTable<ProposalCall<Result>>;
   #queued: ProposedCommand[] = [];
   #changes: QueuedChange[] = [];
@@ -76,9 +76,9 @@ export class Proposals<Result> {
   /** Number of inputs in which they were passed to the engine. */
   #batches = 0;
 
-  constructor(settings: ReplicaSettings, tickMs: number, room?: StorageRoom) {
+  constructor(settings: ReplicaSettings, tickMs: number, space?: StorageSpace) {
     this.#settings = settings;
-    this.#room = room;
+    this.#space = space;
     this.#calls = new CallTable<ProposalCall<Result>>(tickMs, settings.callTimeoutMs, {
       errorOf: endError,
       left: ({ bytes }) => {
@@ -192,7 +192,7 @@ export class Proposals<Result> {
   #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {
     const { commandBytesMax, pendingProposalsMax, pendingBytesMax } = this.#settings;
     // A proposal must be refused here at the latest, because an entry cannot be withdrawn once the engine has it.
-    if (!hasSpaceFor(this.#room, freesSpace ? 'commandsThatFreeSpace' : 'commands'))
+    if (!hasSpaceFor(this.#space, freesSpace ? 'commandsThatFreeSpace' : 'commands'))
       return new StorageFullError('a proposal');
     if (bytes > commandBytesMax) {
       return new CommandTooLargeError(`command has ${bytes} bytes: at most ${commandBytesMax} are allowed`);

@@ -81,7 +81,7 @@ export class Quiescence {
   }
 
   /** Number of quiescent groups. */
-  get asleep(): number {
+  get quiescent(): number {
     return this.#paused.size - this.#offering.size;
   }
 
@@ -110,7 +110,7 @@ export class Quiescence {
     const pause = this.#paused.get(group);
     if (pause === undefined) return;
     this.#forget(pause);
-    pause.replica.setQuiescence('awake');
+    pause.replica.setQuiescence('active');
     const { leader } = pause.idlePosition;
     const others = leader === this.#parts.id ? pause.others : [leader];
     for (const peer of others) this.#outbox.add(peer, { type: 'wake', group });
@@ -184,7 +184,7 @@ export class Quiescence {
       case 'wake':
         return this.wakeFor(message.group, `the group is not quiescent on ${from}`, from);
       case 'rollCall':
-        return this.#handleRollCall(from, message.from, message.through, message.sleeping);
+        return this.#handleRollCall(from, message.from, message.through, message.groups);
       default:
         return unreachable(message);
     }
@@ -260,18 +260,18 @@ export class Quiescence {
     const groupsMax = Math.min(rollCallGroupsMax, Math.floor(payloadBytesMax / rollCallGroupBytes) - 2);
     let from = 0;
     for (let start = 0; start === 0 || start < all.length; start += groupsMax) {
-      const sleeping = all.slice(start, start + groupsMax);
+      const groups = all.slice(start, start + groupsMax);
       const isLast = start + groupsMax >= all.length;
-      const through = isLast ? 0xffff_ffff : (sleeping.at(-1)?.group ?? 0);
-      this.#outbox.add(peer.id, { type: 'rollCall', from, through, sleeping });
+      const through = isLast ? 0xffff_ffff : (groups.at(-1)?.group ?? 0);
+      this.#outbox.add(peer.id, { type: 'rollCall', from, through, groups });
       from = through + 1;
     }
   }
 
   /** Processes the list of groups that are quiescent on a member's host and led by this node. */
-  #handleRollCall(peer: NodeId, from: GroupId, through: GroupId, sleeping: readonly QuiescentGroup[]): void {
+  #handleRollCall(peer: NodeId, from: GroupId, through: GroupId, groups: readonly QuiescentGroup[]): void {
     const termOf = new Map<GroupId, Term>();
-    for (const { group, term } of sleeping) {
+    for (const { group, term } of groups) {
       termOf.set(group, term);
       const own = this.#paused.get(group);
       const isKnown = own?.idlePosition.leader === this.#parts.id && own.idlePosition.term === term;
@@ -315,20 +315,20 @@ export class Quiescence {
     const { replica, idlePosition, others } = pause;
     pause.awaited = undefined;
     this.#offering.delete(pause);
-    replica.setQuiescence('asleep');
+    replica.setQuiescence('quiescent');
     if (idlePosition.leader !== this.#parts.id)
       this.#peer(idlePosition.leader).followed.add(replica.group, idlePosition.term);
     for (const peer of others) this.#peer(peer).led.add(replica.group, idlePosition.term);
     const { leader, term, index } = idlePosition;
-    this.#parts.events.emit(replica.group, { type: 'slept', leader, at: { index, term } });
+    this.#parts.events.emit(replica.group, { type: 'quiesced', leader, at: { index, term } });
   }
 
   #wake(pause: Pause, reason: string, causedBy?: NodeId): void {
     const { replica, idlePosition, awaited } = pause;
     this.#forget(pause);
-    replica.setQuiescence('awake');
+    replica.setQuiescence('active');
     this.#parts.setTicking(replica.group, true);
-    if (awaited === undefined) this.#parts.events.emit(replica.group, { type: 'woke', reason });
+    if (awaited === undefined) this.#parts.events.emit(replica.group, { type: 'unquiesced', reason });
     // A leader wakes the other members by its heartbeats. A follower must wake its leader explicitly, because without
     // heartbeats it would start an election.
     if (idlePosition.leader === this.#parts.id || idlePosition.leader === causedBy) return;

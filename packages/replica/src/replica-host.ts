@@ -187,7 +187,7 @@ class Host implements ReplicaHost, TransportHandler {
       founders: () => this.#founding?.identity.founders,
       voters: () => this.#voters(),
       introduced: (_, { founders: theirs, voters, index }) => this.#learn(theirs, voters, index),
-      matched: (peer) => this.#welcomedBy(peer),
+      matched: (peer) => this.#acceptedBy(peer),
       refused: ({ peer, group, refusal }) => this.#events.emit(group, { type: 'peerRefused', peer, refusal }),
     });
     this.#quiescence = new Quiescence({
@@ -264,7 +264,7 @@ class Host implements ReplicaHost, TransportHandler {
       storage,
       identityToRecord: identityToRecord(recovered.identity, identity),
       ticksToWait: ticksToWait(recovered.identity, identity, this.#tickMs),
-      room: this.#storage.room,
+      space: this.#storage.space,
       transport: this.#transport,
       settings,
       ...resolveSnapshotInterval(options),
@@ -304,7 +304,7 @@ class Host implements ReplicaHost, TransportHandler {
       admission: this.#admission.status(),
       mismatches: this.#identities.mismatches,
       connected: this.#transport.connected(),
-      asleep: this.#quiescence.asleep,
+      quiescent: this.#quiescence.quiescent,
       groups: [...this.#groups.keys()].sort((left, right) => left - right),
     };
   }
@@ -464,12 +464,12 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   /** Records that a connected peer of the same cluster has recorded this node's incarnation. */
-  #welcomedBy(peer: NodeId): void {
+  #acceptedBy(peer: NodeId): void {
     if (this.#state !== 'running') return;
-    this.#admission.welcomedBy(peer);
+    this.#admission.acceptedBy(peer);
     if (this.#admission.admitted) return;
-    const { welcomes, welcomesNeeded: needed } = this.#admission;
-    this.#emit({ type: 'welcomed', peer, welcomes, needed });
+    const { acceptances, acceptancesNeeded: needed } = this.#admission;
+    this.#emit({ type: 'acceptedByPeer', peer, acceptances, needed });
     this.#admitIfEarned();
   }
 
@@ -524,12 +524,12 @@ class Host implements ReplicaHost, TransportHandler {
   #admissionGap(): string {
     if (this.#founding === undefined)
       return `${this.id} joins a cluster but has not reached any of its nodes yet: start them, or check their addresses`;
-    const { welcomes, welcomesNeeded } = this.#admission;
-    if (welcomes >= welcomesNeeded)
+    const { acceptances, acceptancesNeeded } = this.#admission;
+    if (acceptances >= acceptancesNeeded)
       return `${this.id} was accepted by enough voters and is recording its admission`;
     return (
-      `${this.id} does not take part yet: at its first start ${welcomesNeeded} other voters must accept it, but only ` +
-      `${welcomes} did. Start the other nodes`
+      `${this.id} does not take part yet: at its first start ${acceptancesNeeded} other voters must accept it, but only ` +
+      `${acceptances} did. Start the other nodes`
     );
   }
 

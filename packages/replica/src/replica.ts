@@ -155,7 +155,7 @@ export interface ReplicaStatus {
   /** Why the latest snapshot failed, if it did. */
   readonly snapshotFailure?: string | undefined;
   /** Whether the group is quiescent here: nothing is pending, and its engine gets no ticks until something happens. */
-  readonly asleep: boolean;
+  readonly quiescent: boolean;
   /** Number of proposals without an outcome. */
   readonly pendingProposals: number;
   /** Number of pending reads. */
@@ -200,7 +200,7 @@ export interface ReplicaMetrics {
   /** Entries processed, including those without a command. */
   readonly entriesApplied: number;
   /** Number of times that the group became quiescent here. */
-  readonly sleeps: number;
+  readonly quiescences: number;
   /** Snapshots of the state machine that became durable. */
   readonly snapshotsSaved: number;
   /** Snapshots that became durable at a peer. */

@@ -4,7 +4,7 @@
  * own term is committed (Raft §8), and commands that free space take effect only when they are committed. Both
  * therefore use the storage's reserve, as long as enough of it is left for votes.
  */
-import type { StorageRoom } from '@synod/core';
+import type { StorageSpace } from '@synod/core';
 
 /** Fraction of the reserve that must be left for each use. 1 means that the reserve must not be used. */
 const shares = { commands: 1, commandsThatFreeSpace: 1 / 4, entries: 1 / 8 } as const;
@@ -12,9 +12,9 @@ const shares = { commands: 1, commandsThatFreeSpace: 1 / 4, entries: 1 / 8 } as 
 /**
  * Returns whether there is space for something that can still be refused.
  *
- * @param room - State of the disk space; `undefined` if the storage does not report it.
+ * @param space - State of the disk space; `undefined` if the storage does not report it.
  * @param use - Kind of data: commands from callers, or entries from a leader.
  */
-export function hasSpaceFor(room: StorageRoom | undefined, use: keyof typeof shares): boolean {
-  return room?.isFull !== true || (room.reserveLeft ?? 0) > shares[use];
+export function hasSpaceFor(space: StorageSpace | undefined, use: keyof typeof shares): boolean {
+  return space?.isFull !== true || (space.reserveLeft ?? 0) > shares[use];
 }

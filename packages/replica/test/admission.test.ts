@@ -31,8 +31,8 @@ describe('a node before its admission', () => {
     expect(replica.status()).toMatchObject({ state: 'waitingForAdmission' });
     expect(host.status().admission).toEqual({
       admitted: false,
-      welcomedBy: [],
-      welcomesNeeded: 2,
+      acceptedBy: [],
+      acceptancesNeeded: 2,
       refusedBy: [],
     });
     await host.close();
@@ -76,7 +76,7 @@ describe('a node before its admission', () => {
     transport.handler.onRefused('n3', { code: 'UNKNOWN_NODE', reason: 'not configured yet' });
     expect(host.status().admission.refusedBy.map(({ peer }) => peer)).toEqual(['n3']);
     transport.connect('n3');
-    expect(host.status().admission).toMatchObject({ welcomedBy: ['n3'], refusedBy: [] });
+    expect(host.status().admission).toMatchObject({ acceptedBy: ['n3'], refusedBy: [] });
   });
 });
 

@@ -20,7 +20,7 @@ import { add, type Count, Counter } from './counter.js';
 class FillableDisk {
   isFull = false;
   /** Whether writes succeed on the full disk after the storage has freed its reserve. */
-  hasRoomOfReserve = false;
+  hasSpaceOfReserve = false;
   #isReserveGone = false;
   readonly fileSystem: FileSystem;
 
@@ -40,7 +40,7 @@ class FillableDisk {
   }
 
   #takes(path: string): boolean {
-    return !this.isFull || (this.hasRoomOfReserve && this.#isReserveGone && path !== 'reserve');
+    return !this.isFull || (this.hasSpaceOfReserve && this.#isReserveGone && path !== 'reserve');
   }
 
   #watched(path: string, file: FileHandle): FileHandle {
@@ -161,7 +161,7 @@ describe('a full disk', () => {
 
     full.disk.isFull = false;
     await expect.poll(() => full.counter.total, { timeout: 10_000 }).toBe(total);
-    await expect.poll(story).toContain('storageHasRoom');
+    await expect.poll(story).toContain('storageHasSpace');
     expect(await open).toBe(total === 61 ? 'applied' : 'unknown');
     await (await leading(nodes)).replica.propose(add(1));
     await expect
@@ -174,7 +174,7 @@ describe('a full disk', () => {
     const before = await leading(nodes);
     await before.replica.propose(add(1));
     for (const { disk } of nodes) {
-      disk.hasRoomOfReserve = true;
+      disk.hasSpaceOfReserve = true;
       disk.isFull = true;
     }
     // Each node detects the full disk with its next save, and then also tries to transfer its leadership.

@@ -129,8 +129,10 @@ export class ManyGroups {
   }
 
   /** Returns whether every running replica of every group is quiescent. */
-  get allAsleep(): boolean {
-    return [...this.nodes.values()].every(({ host, replicas }) => host.status().asleep === replicas.length);
+  get allQuiescent(): boolean {
+    return [...this.nodes.values()].every(
+      ({ host, replicas }) => host.status().quiescent === replicas.length,
+    );
   }
 
   async tick(count = 1): Promise<void> {
@@ -152,7 +154,7 @@ export class ManyGroups {
   /** Returns the reasons why replicas of a group resumed, in order. */
   wakesOf(group: GroupId): readonly string[] {
     return this.events.flatMap(({ node, group: of, event }) =>
-      of === group && event.type === 'woke' ? [`${node}: ${event.reason}`] : [],
+      of === group && event.type === 'unquiesced' ? [`${node}: ${event.reason}`] : [],
     );
   }
 

@@ -43,7 +43,7 @@ class QuiescenceTrial {
     this.many.network.heal();
     this.many.loses = () => false;
     for (const id of this.many.ids) if (!this.many.nodes.has(id)) await this.many.start(id);
-    await this.many.until(() => this.many.allAsleep, 400);
+    await this.many.until(() => this.many.allQuiescent, 400);
     await Promise.all(this.#under);
   }
 
@@ -118,7 +118,7 @@ describe('groups that are quiescent between calls', () => {
     try {
       await trial.run(600);
       expect(trial.answered).toBeGreaterThan(20);
-      expect(trial.many.events.filter(({ event }) => event.type === 'slept').length).toBeGreaterThan(30);
+      expect(trial.many.events.filter(({ event }) => event.type === 'quiesced').length).toBeGreaterThan(30);
       for (const history of trial.histories) {
         const result = checkHistory(model, history.operations());
         expect(result.verdict).toBe('linearizable');

@@ -57,7 +57,7 @@ beforeEach(async () => {
   }
   const peers = ids.map((id, position) => ({ id, address: transports[position]?.address?.url ?? '' }));
   for (const transport of transports) transport.updatePeers(peers);
-  await eventually(() => allAsleep());
+  await eventually(() => allQuiescent());
 });
 
 afterEach(async () => {
@@ -66,8 +66,8 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-function allAsleep(): boolean {
-  return [...nodes.values()].every(({ host }) => host.status().asleep === groups);
+function allQuiescent(): boolean {
+  return [...nodes.values()].every(({ host }) => host.status().quiescent === groups);
 }
 
 function leaderOf(group: number): Replica<Count> | undefined {
@@ -86,7 +86,7 @@ describe('fifty quiescent groups over WebSockets', () => {
     expect(totals.map((applied) => applied?.result.total)).toEqual(
       Array.from({ length: groups }, (_, group) => group % 7),
     );
-    await eventually(() => allAsleep());
+    await eventually(() => allQuiescent());
     const dead = leaderOf(0)?.id ?? '';
     await nodes.get(dead)?.host.close();
     nodes.delete(dead);

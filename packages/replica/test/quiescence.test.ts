@@ -19,9 +19,9 @@ async function start(options?: ManyOptions): Promise<ManyGroups> {
   return many;
 }
 
-async function startAsleep(options?: ManyOptions): Promise<ManyGroups> {
+async function startQuiescent(options?: ManyOptions): Promise<ManyGroups> {
   await start(options);
-  await many.until(() => many.allAsleep);
+  await many.until(() => many.allQuiescent);
   return many;
 }
 
@@ -35,27 +35,27 @@ afterEach(() => many.stopAll());
 
 describe('an idle group', () => {
   it('becomes quiescent on all members, and its engines send nothing more', async () => {
-    await startAsleep();
+    await startQuiescent();
     const sent = ['n1', 'n2', 'n3'].map((id) => many.replica(many.node(id)).metrics().messagesSent);
     await many.tick(100);
-    expect(many.allAsleep).toBe(true);
+    expect(many.allQuiescent).toBe(true);
     expect(['n1', 'n2', 'n3'].map((id) => many.replica(many.node(id)).metrics().messagesSent)).toEqual(sent);
-    expect(many.replica(many.leaderOf(0)).status()).toMatchObject({ asleep: true, state: 'running' });
-    expect(many.events.filter(({ event }) => event.type === 'slept').length).toBe(3);
+    expect(many.replica(many.leaderOf(0)).status()).toMatchObject({ quiescent: true, state: 'running' });
+    expect(many.events.filter(({ event }) => event.type === 'quiesced').length).toBe(3);
     expect(many.wakesOf(0)).toEqual([]);
   });
 
   it('does not become quiescent without quiesceAfterTicks', async () => {
     await start({ quiesceAfterTicks: 0 });
     await many.tick(100);
-    expect(many.ids.map((id) => many.node(id).host.status().asleep)).toEqual([0, 0, 0]);
+    expect(many.ids.map((id) => many.node(id).host.status().quiescent)).toEqual([0, 0, 0]);
   });
 
   it('with one member becomes quiescent', async () => {
     many = new ManyGroups();
     Object.assign(many, { ids: ['n1'] });
     await many.startAll().catch(() => undefined);
-    await many.until(() => many.node('n1').host.status().asleep === 1);
+    await many.until(() => many.node('n1').host.status().quiescent === 1);
     const { result } = await many.replica(many.node('n1')).propose(add(2));
     expect(result.total).toBe(2);
   });
@@ -65,17 +65,17 @@ describe('an idle group', () => {
     const [absent] = many.followersOf(0);
     await many.stop(absent?.id ?? '');
     await many.tick(60);
-    expect([...many.nodes.values()].map(({ host }) => host.status().asleep)).toEqual([0, 0]);
+    expect([...many.nodes.values()].map(({ host }) => host.status().quiescent)).toEqual([0, 0]);
   });
 
   it('needs the same number of payloads between hosts for one and two hundred groups', async () => {
     const counts: number[] = [];
     for (const groups of [1, 200]) {
-      await startAsleep({ groups });
+      await startQuiescent({ groups });
       const before = many.payloads;
       await many.tick(20);
       counts.push(many.payloads - before);
-      expect(many.allAsleep).toBe(true);
+      expect(many.allQuiescent).toBe(true);
       await many.stopAll();
     }
     expect(counts[0]).toBe(counts[1]);
@@ -85,17 +85,17 @@ describe('an idle group', () => {
 
 describe('a quiescent group resumes', () => {
   it('for a command on its leader, which is committed immediately, and becomes quiescent again', async () => {
-    await startAsleep();
+    await startQuiescent();
     const replica = many.replica(many.leaderOf(0));
     const outcome = replica.propose(add(3));
     await settled(12);
     expect((await outcome).result.total).toBe(3);
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(many.ids.map((id) => many.node(id).counters[0]?.total)).toEqual([3, 3, 3]);
   });
 
   it('for a command on a follower, which names the leader, without an election', async () => {
-    await startAsleep();
+    await startQuiescent();
     const leader = many.leaderOf(0);
     const [follower] = many.followersOf(0);
     const before = many.replica(leader).status().engine.term;
@@ -104,16 +104,16 @@ describe('a quiescent group resumes', () => {
       leader: leader?.id,
     });
     await many.tick(1);
-    expect(many.replica(leader).status().asleep).toBe(false);
-    await many.until(() => many.allAsleep);
+    expect(many.replica(leader).status().quiescent).toBe(false);
+    await many.until(() => many.allQuiescent);
     expect(many.replica(leader).status().engine.term).toBe(before);
   });
 
   it('for a read on any node, which is answered', async () => {
-    await startAsleep();
+    await startQuiescent();
     await many.replica(many.leaderOf(0)).propose(add(4));
     for (const id of many.ids) {
-      await many.until(() => many.allAsleep);
+      await many.until(() => many.allQuiescent);
       const node = many.node(id);
       const read = many.replica(node).read(() => node.counters[0]?.total);
       await settled(20);
@@ -124,7 +124,7 @@ describe('a quiescent group resumes', () => {
   it('when its leader crashes, and elects another within two election timeouts', async () => {
     const ticks: number[] = [];
     for (let seed = 0; seed < 10; seed++) {
-      await startAsleep({ seed });
+      await startQuiescent({ seed });
       const dead = many.leaderOf(0);
       await many.stop(dead?.id ?? '');
       ticks.push(await many.until(() => many.leaderOf(0)));
@@ -141,7 +141,7 @@ describe('a quiescent group resumes', () => {
   });
 
   it('when its leader stops sending on an open connection, and elects another two election timeouts after this is detected', async () => {
-    await startAsleep();
+    await startQuiescent();
     const old = many.leaderOf(0);
     many.loses = ({ from, to }) => from === old?.id || to === old?.id;
     await many.until(
@@ -149,12 +149,12 @@ describe('a quiescent group resumes', () => {
       noticed + twoElectionTimeouts,
     );
     many.loses = () => false;
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(many.replica(old).leader).toBe(many.leaderOf(0)?.id);
   });
 
   it('only on the leader when a follower fails; the others stay quiescent until it returns', async () => {
-    await startAsleep({ groups: 20 });
+    await startQuiescent({ groups: 20 });
     const [gone = ''] = many.followersOf(0).map(({ id }) => id);
     const led = Array.from({ length: 20 }, (_, group) => group).filter(
       (group) => many.leaderOf(group)?.id !== gone,
@@ -163,18 +163,18 @@ describe('a quiescent group resumes', () => {
     await many.tick(60);
     for (const group of led) {
       expect(many.wakesOf(group)).toEqual([]);
-      expect(many.replica(many.leaderOf(group), group).status().asleep).toBe(true);
+      expect(many.replica(many.leaderOf(group), group).status().quiescent).toBe(true);
     }
     const before = led.map((group) => many.replica(many.leaderOf(group), group).status().engine.term);
     await many.start(gone);
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(led.map((group) => many.replica(many.leaderOf(group), group).status().engine.term)).toEqual(
       before,
     );
   });
 
   it('when a partitioned follower returns, which gets heartbeats before it can start an election', async () => {
-    await startAsleep({ groups: 10 });
+    await startQuiescent({ groups: 10 });
     const [cut = ''] = many.followersOf(0).map(({ id }) => id);
     const terms = () =>
       Array.from(
@@ -187,13 +187,13 @@ describe('a quiescent group resumes', () => {
     many.network.heal();
     await many.tick(10);
     const before = terms();
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(terms()).toEqual(before);
     expect(many.wakesOf(0).some((wake) => wake.endsWith(`the host of ${cut} is available again`))).toBe(true);
   });
 
   it('for a message of a peer, even without a message between hosts', async () => {
-    await startAsleep();
+    await startQuiescent();
     const leader = many.leaderOf(0);
     const [follower] = many.followersOf(0);
     many.loses = ({ group }) => group === hostGroup;
@@ -204,7 +204,7 @@ describe('a quiescent group resumes', () => {
   });
 
   it('on a leader that lost its quorum, which then steps down', async () => {
-    await startAsleep();
+    await startQuiescent();
     const leader = many.leaderOf(0);
     for (const { id } of many.followersOf(0)) await many.stop(id);
     await many.until(() => many.replica(leader).leader === undefined, twoElectionTimeouts);
@@ -212,7 +212,7 @@ describe('a quiescent group resumes', () => {
   });
 
   it("when only the leader's replica is closed, but not its host", async () => {
-    await startAsleep();
+    await startQuiescent();
     const leader = many.leaderOf(0);
     await many.replica(leader).close();
     await many.until(() => {
@@ -230,9 +230,9 @@ describe('lost messages between hosts', () => {
     await many.until(() => many.leaderOf(0));
     const term = many.replica(many.leaderOf(0)).status().engine.term;
     await many.tick(100);
-    expect(many.ids.map((id) => many.node(id).host.status().asleep)).toEqual([0, 0, 0]);
+    expect(many.ids.map((id) => many.node(id).host.status().quiescent)).toEqual([0, 0, 0]);
     many.loses = () => false;
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(many.replica(many.leaderOf(0)).status().engine.term).toBe(term);
   });
 
@@ -242,10 +242,10 @@ describe('lost messages between hosts', () => {
     await many.startAll();
     await many.until(() => many.leaderOf(0));
     const term = many.replica(many.leaderOf(0)).status().engine.term;
-    await many.until(() => many.ids.some((id) => many.node(id).host.status().asleep > 0));
-    await many.until(() => many.ids.every((id) => many.node(id).host.status().asleep === 0));
+    await many.until(() => many.ids.some((id) => many.node(id).host.status().quiescent > 0));
+    await many.until(() => many.ids.every((id) => many.node(id).host.status().quiescent === 0));
     many.loses = () => false;
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(many.replica(many.leaderOf(0)).status().engine.term).toBe(term);
   });
 
@@ -258,13 +258,13 @@ describe('lost messages between hosts', () => {
     many.events.length = 0;
     many.loses = (payload) => payload.from === mute?.id && holding('agree')(payload);
     await many.tick(60);
-    const slept = many.events.filter(({ event }) => event.type === 'slept').map(({ node }) => node);
-    expect(slept.length).toBeGreaterThan(0);
-    expect(slept).not.toContain(leader?.id);
+    const quiesced = many.events.filter(({ event }) => event.type === 'quiesced').map(({ node }) => node);
+    expect(quiesced.length).toBeGreaterThan(0);
+    expect(quiesced).not.toContain(leader?.id);
   });
 
   it('about a closed leader are compensated by comparing the lists of groups', async () => {
-    await startAsleep({ groups: 3 });
+    await startQuiescent({ groups: 3 });
     const leader = many.leaderOf(1);
     many.loses = holding('wake');
     await many.replica(leader, 1).close();
@@ -279,7 +279,7 @@ describe('lost messages between hosts', () => {
   });
 
   it('about an active follower are compensated by comparing the lists of groups', async () => {
-    await startAsleep({ groups: 3 });
+    await startQuiescent({ groups: 3 });
     const leader = many.leaderOf(2);
     const [follower] = many.followersOf(2);
     many.loses = holding('wake');
@@ -291,12 +291,12 @@ describe('lost messages between hosts', () => {
     many.loses = () => false;
     const woken = () => many.wakesOf(2).some((wake) => wake.startsWith(`${leader?.id}:`));
     expect(await many.until(woken)).toBeLessThanOrEqual(10);
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
     expect(many.leaderOf(2)?.id).toBe(leader?.id);
   });
 
   it('that are malformed are dropped and reported', async () => {
-    await startAsleep();
+    await startQuiescent();
     const [from, to] = ['n1', 'n2'];
     many.loses = ({ payload, group }) => {
       if (group === hostGroup) payload.fill(0xff);
@@ -306,13 +306,13 @@ describe('lost messages between hosts', () => {
     many.loses = () => false;
     const dropped = many.events.filter(({ event }) => event.type === 'payloadDropped');
     expect(dropped.some(({ node }) => node === from || node === to)).toBe(true);
-    await many.until(() => many.allAsleep);
+    await many.until(() => many.allQuiescent);
   });
 });
 
 describe('a leader that was quiescent', () => {
   it('asks its quorum before it answers a lease read, because another leader may have been elected', async () => {
-    await startAsleep();
+    await startQuiescent();
     const leader = many.leaderOf(0);
     const replica = many.replica(leader);
     const before = replica.metrics().messagesSent;
@@ -323,7 +323,7 @@ describe('a leader that was quiescent', () => {
   });
 
   it('and was partitioned in the meantime answers no reads in any mode', async () => {
-    await startAsleep();
+    await startQuiescent();
     const old = many.leaderOf(0);
     // It gets the heartbeats of the other hosts, so it stays quiescent, but no messages of their groups; its own
     // messages are lost.
@@ -335,7 +335,7 @@ describe('a leader that was quiescent', () => {
     const outcome = many.replica(many.leaderOf(0)).propose(add(9));
     await many.tick(4);
     await outcome;
-    expect(many.replica(old).status().asleep).toBe(true);
+    expect(many.replica(old).status().quiescent).toBe(true);
     const reads = (['lease', 'index'] as const).map((mode) =>
       many
         .replica(old)

@@ -87,7 +87,7 @@ describe('a failing snapshot() of the state machine', () => {
     counter.snapshot = () => {
       throw new Error('ENOSPC');
     };
-    Object.assign(storage, { room: { isFull: true, retry: () => Promise.resolve() } });
+    Object.assign(storage, { space: { isFull: true, retry: () => Promise.resolve() } });
     await tick(3);
     expect(replica.status().state).toBe('running');
     await host.close();

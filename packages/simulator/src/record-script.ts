@@ -60,7 +60,7 @@ export function recordScript<
       const { codec } = engine;
       const recorder = new EngineRecorder({
         node,
-        life: starts,
+        run: starts,
         codec,
         nowUs: () => atUs,
         write: recording.write,

@@ -37,14 +37,14 @@ function replay(lines: readonly string[]): RecordingReplay<RaftMessage> {
 describe('recordings of a run', () => {
   it('can be replayed for every start of every engine with the same result', () => {
     const { lines } = record();
-    const lives = replay(lines).lives();
-    expect(lives.length).toBeGreaterThan(script.nodes);
-    for (const { difference, end, checks } of lives) {
+    const runs = replay(lines).runs();
+    expect(runs.length).toBeGreaterThan(script.nodes);
+    for (const { difference, end, checks } of runs) {
       expect(difference).toBeUndefined();
       expect(end).toBeDefined();
       expect(checks).toBeGreaterThan(0);
     }
-    expect(lives.reduce((sum, { steps }) => sum + steps, 0)).toBeGreaterThan(500);
+    expect(runs.reduce((sum, { steps }) => sum + steps, 0)).toBeGreaterThan(500);
   });
 
   it('do not change the run', () => {
@@ -58,17 +58,17 @@ describe('recordings of a run', () => {
       return 'input' in read && read.input.type === 'tick';
     });
     expect(gone).toBeGreaterThan(0);
-    const lives = replay(lines.filter((_, at) => at !== gone)).lives();
-    expect(lives.filter(({ difference }) => difference !== undefined)).toHaveLength(1);
+    const runs = replay(lines.filter((_, at) => at !== gone)).runs();
+    expect(runs.filter(({ difference }) => difference !== undefined)).toHaveLength(1);
   });
 
   it('rejects a line that is not an input', () => {
     expect(() => readRecordedInput('tick', raftMessageCodec)).toThrow(/JSON/);
-    expect(() => readRecordedInput('{"atUs":1,"node":"n1","life":1}', raftMessageCodec)).toThrow(
+    expect(() => readRecordedInput('{"atUs":1,"node":"n1","run":1}', raftMessageCodec)).toThrow(
       /contains an input/,
     );
     const odd =
-      '{"atUs":1,"node":"n1","life":1,"input":{"type":"receive","from":"n2","to":"n1","bytes":"xy"}}';
+      '{"atUs":1,"node":"n1","run":1,"input":{"type":"receive","from":"n2","to":"n1","bytes":"xy"}}';
     expect(() => readRecordedInput(odd, raftMessageCodec)).toThrow(/hexadecimal/);
   });
 });

@@ -102,7 +102,7 @@ export class StorageFailedError extends SynodError {
  *
  * @param error - Any rejection reason of a file system.
  */
-export function isNoRoom(error: unknown): boolean {
+export function isOutOfSpace(error: unknown): boolean {
   return hasCode(error, 'ENOSPC', 'EDQUOT');
 }
 

@@ -60,7 +60,7 @@ const spareFactorMax = 2;
 const sparesMax = 2;
 /**
  * Maximum size of one group's writes that wait for disk space. Further writes of the group are refused, so that a
- * caller that ignores {@link StorageRoom.isFull} cannot exhaust the memory. The replica runtime stops earlier.
+ * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops earlier.
  */
 const waitingBytesMax = 48 * 1024 * 1024;
 
@@ -101,17 +101,17 @@ export class GroupCommit {
     return this.#failure;
   }
 
-  /** See {@link StorageRoom.isFull}. */
+  /** See {@link StorageSpace.isFull}. */
   get isFull(): boolean {
     return this.#isWaitingForSpace || !this.#reserve.isComplete;
   }
 
-  /** See {@link StorageRoom.reserveLeft}. */
+  /** See {@link StorageSpace.reserveLeft}. */
   get reserveLeft(): number {
     return this.#isWaitingForSpace ? 0 : this.#reserve.left;
   }
 
-  /** See {@link StorageRoom.retry}. */
+  /** See {@link StorageSpace.retry}. */
   async retry(): Promise<void> {
     if (!this.isFull || this.#closed || this.#failure !== undefined) return;
     this.#isRetryRequested = true;
@@ -267,7 +267,7 @@ export class GroupCommit {
 
   #leaveFullState(): void {
     this.#isWaitingForSpace = false;
-    if (this.#reserve.isComplete) this.#limits.emit({ type: 'roomFound' });
+    if (this.#reserve.isComplete) this.#limits.emit({ type: 'spaceAvailable' });
   }
 
   async #reclaimSpace(): Promise<void> {
@@ -275,7 +275,7 @@ export class GroupCommit {
     if (this.#isWaitingForSpace || this.#reserve.isComplete) return;
     try {
       await this.#compactor.compact();
-      if (await this.#reserve.restore()) this.#limits.emit({ type: 'roomFound' });
+      if (await this.#reserve.restore()) this.#limits.emit({ type: 'spaceAvailable' });
     } catch (error) {
       if (error instanceof StorageFullError) return;
       this.fail(isStorageError(error) ? error : new StorageFailedError('compacting the log', error));

@@ -10,7 +10,7 @@ import {
   parseNodeId,
   StorageFullError,
 } from '@synod/core';
-import { isNoRoom, StorageClosedError, StorageFailedError } from './errors.js';
+import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { encodeIdentity, type Identity, identityPath } from './identity-file.js';
 import { replaceFile } from './replace-file.js';
 
@@ -110,7 +110,7 @@ export class IncarnationFile implements IncarnationRegister {
       await this.#replace(encodeIdentity(next));
     } catch (error) {
       // A full disk is not fatal: the incomplete file is discarded, and the change was never acknowledged.
-      if (isNoRoom(error)) throw new StorageFullError('the register of incarnations', error);
+      if (isOutOfSpace(error)) throw new StorageFullError('the register of incarnations', error);
       const failure = new StorageFailedError('writing the register of incarnations', error);
       this.#storage.fail(failure);
       throw failure;
@@ -123,7 +123,7 @@ export class IncarnationFile implements IncarnationRegister {
       await replaceFile(this.#fileSystem, identityPath, contents);
     } catch (error) {
       // The incomplete temporary file is deleted and written again, so its content does not matter.
-      if (!isNoRoom(error) || !(await this.#storage.releaseReserve(contents.length))) throw error;
+      if (!isOutOfSpace(error) || !(await this.#storage.releaseReserve(contents.length))) throw error;
       await replaceFile(this.#fileSystem, identityPath, contents);
     }
   }

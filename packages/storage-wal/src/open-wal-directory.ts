@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createDirectory } from './create-directory.js';
 import { lockDirectory } from './directory-lock.js';
-import { isNoRoom } from './errors.js';
+import { isOutOfSpace } from './errors.js';
 import { nodeFileSystem } from './node-file-system.js';
 import { openWal } from './open-wal.js';
 import { reservePath } from './reserve.js';
@@ -30,7 +30,7 @@ import type { WalStorage } from './wal-storage.js';
 export async function openWalDirectory(directory: string, settings: WalSettings = {}): Promise<WalStorage> {
   await createDirectory(directory);
   const unlock = await lockDirectory(directory).catch(async (error: unknown) => {
-    if (!isNoRoom(error)) throw error;
+    if (!isOutOfSpace(error)) throw error;
     await rm(join(directory, reservePath), { force: true });
     return lockDirectory(directory);
   });
@@ -62,8 +62,8 @@ class LockedStorage implements WalStorage {
     return this.#storage.incarnations;
   }
 
-  get room(): WalStorage['room'] {
-    return this.#storage.room;
+  get space(): WalStorage['space'] {
+    return this.#storage.space;
   }
 
   get writeBytesMax(): number {

@@ -5,7 +5,7 @@
  */
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
 import { closedMarkPath } from './closed-mark.js';
-import { isNoRoom, StorageCorruptError } from './errors.js';
+import { isOutOfSpace, StorageCorruptError } from './errors.js';
 import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './identity-file.js';
 import { listSegments, type RecoveredLog, recoverLog } from './recovery.js';
 import { readWhole, replaceFile, rootDirectory, temporarySuffix } from './replace-file.js';
@@ -45,7 +45,7 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
   try {
     return await open(options, limits);
   } catch (error) {
-    if (!isNoRoom(error)) throw error;
+    if (!isOutOfSpace(error)) throw error;
   }
   // Opening writes a little. On a copy-on-write file system even overwriting needs space, which the reserve provides.
   // Every step may be repeated, as after a crash.
@@ -53,7 +53,7 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
     await options.fileSystem.remove(reservePath);
     return await open(options, limits);
   } catch (error) {
-    throw isNoRoom(error) ? new StorageFullError('opening the storage', error) : error;
+    throw isOutOfSpace(error) ? new StorageFullError('opening the storage', error) : error;
   }
 }
 

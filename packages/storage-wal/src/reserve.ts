@@ -5,7 +5,7 @@
  * as soon as there is space. Once the whole file exists again, the disk no longer counts as full.
  */
 import type { FileHandle, FileSystem } from '@synod/core';
-import { isNoRoom } from './errors.js';
+import { isOutOfSpace } from './errors.js';
 
 /** Path of the file. */
 export const reservePath = 'reserve';
@@ -60,7 +60,7 @@ export class Reserve {
         await file.close();
       }
     } catch (error) {
-      if (!isNoRoom(error)) throw error;
+      if (!isOutOfSpace(error)) throw error;
     }
     return this.isComplete;
   }

@@ -15,7 +15,7 @@ import {
   StorageFullError,
 } from '@synod/core';
 import { beginBatch, sealBatch } from './batch.js';
-import { isNoRoom, StorageFailedError } from './errors.js';
+import { isOutOfSpace, StorageFailedError } from './errors.js';
 import { encodeSegmentEnd } from './record.js';
 import type { SegmentFile } from './recovery.js';
 import {
@@ -158,7 +158,7 @@ export class SegmentChain {
       await this.#file.write([batch.view(), ...ahead], start);
       this.#fileBytes = Math.max(this.#fileBytes, end);
     } catch (error) {
-      if (!isNoRoom(error)) throw error;
+      if (!isOutOfSpace(error)) throw error;
       await this.#undoAppend();
       if (ahead.length === 0) throw new StorageFullError(`a batch of ${batch.length} bytes`, error);
       await this.#put(batch, []);
@@ -285,7 +285,7 @@ async function convertFullError<Value>(work: () => Promise<Value>): Promise<Valu
   try {
     return await work();
   } catch (error) {
-    if (isNoRoom(error)) throw new StorageFullError('a new segment', error);
+    if (isOutOfSpace(error)) throw new StorageFullError('a new segment', error);
     throw error;
   }
 }

@@ -7,7 +7,7 @@ import {
   type SnapshotWriter,
 } from '@synod/core';
 import { beginFrame, endFrame } from '@synod/integrity';
-import { isNoRoom, SnapshotFailedError } from './errors.js';
+import { isOutOfSpace, SnapshotFailedError } from './errors.js';
 import { directoryOf } from './replace-file.js';
 import {
   chunkMark,
@@ -160,7 +160,7 @@ export class SnapshotFileWriter implements SnapshotWriter {
       await this.#init.file.write(parts, this.#position);
     } catch (error) {
       // The log can shrink only after a snapshot, so snapshots may use the reserved space too.
-      if (!isNoRoom(error) || !(await this.#init.releaseSpace())) throw error;
+      if (!isOutOfSpace(error) || !(await this.#init.releaseSpace())) throw error;
       await this.#init.file.write(parts, this.#position);
     }
   }

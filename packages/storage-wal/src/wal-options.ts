@@ -80,7 +80,7 @@ export type WalEvent =
    */
   | { readonly type: 'full'; readonly left: 'reserve' | 'nothing' }
   /** There is space again, and the whole reserve is restored. */
-  | { readonly type: 'roomFound' }
+  | { readonly type: 'spaceAvailable' }
   /** A write or sync failed: the storage accepts nothing more. */
   | { readonly type: 'failed'; readonly error: Error };
 

@@ -12,10 +12,10 @@ import {
   type SnapshotMeta,
   type SnapshotReader,
   type SnapshotWriter,
-  type StorageRoom,
+  type StorageSpace,
 } from '@synod/core';
 import { closedMarkPath, encodeClosedMark } from './closed-mark.js';
-import { isNoRoom, StorageClosedError, StorageFailedError } from './errors.js';
+import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { GroupCommit, type WalStats } from './group-commit.js';
 import { GroupLog } from './group-log.js';
 import { GroupSnapshots } from './group-snapshots.js';
@@ -48,7 +48,7 @@ export interface WalStorage extends NodeStorage {
   /** State of the storage when it was opened. */
   readonly recovery: RecoveryReport;
   /** Free space on the disk. While the disk is full, saves wait until there is space or the storage is closed. */
-  readonly room: StorageRoom;
+  readonly space: StorageSpace;
   /** Maximum length of one write in bytes. */
   readonly writeBytesMax: number;
   /** Returns the counters since it was opened. */
@@ -124,8 +124,8 @@ export class NodeWal implements WalStorage {
     return this.#incarnations;
   }
 
-  /** See {@link WalStorage.room}. */
-  get room(): StorageRoom {
+  /** See {@link WalStorage.space}. */
+  get space(): StorageSpace {
     return this.#commit;
   }
 
@@ -175,7 +175,7 @@ export class NodeWal implements WalStorage {
       await this.#markClosed();
     } catch (error) {
       // Without this mark, the next open treats the log as after a crash, which loses nothing.
-      if (isNoRoom(error)) return;
+      if (isOutOfSpace(error)) return;
       throw new StorageFailedError('marking the log as closed', error);
     }
   }

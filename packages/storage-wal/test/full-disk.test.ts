@@ -17,7 +17,7 @@ async function openListened(disk: SimulatedDrive, settings: WalSettings) {
   const events: string[] = [];
   const onEvent = (event: WalEvent) => {
     if (event.type === 'full') events.push(`full, ${event.left} left`);
-    else if (event.type === 'roomFound' || event.type === 'failed') events.push(event.type);
+    else if (event.type === 'spaceAvailable' || event.type === 'failed') events.push(event.type);
   };
   return { storage: await openOn(disk, { ...settings, onEvent }), events };
 }
@@ -54,15 +54,15 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
         .then(() => order.push(index)),
     );
     expect(await isSettled(Promise.race(saves))).toBe(false);
-    expect(storage.room.isFull).toBe(true);
-    await storage.room.retry();
+    expect(storage.space.isFull).toBe(true);
+    await storage.space.retry();
     expect(order).toEqual([]);
     empty(disk);
-    await storage.room.retry();
+    await storage.space.retry();
     await Promise.all(saves);
     expect(order).toEqual([2, 3, 4, 5]);
-    expect(storage.room.isFull).toBe(false);
-    expect(events).toEqual(['full, nothing left', 'roomFound']);
+    expect(storage.space.isFull).toBe(false);
+    expect(events).toEqual(['full, nothing left', 'spaceAvailable']);
     await storage.close();
     expect(indexesOf((await openOn(disk)).group(0))).toEqual([1, 2, 3, 4, 5]);
   });
@@ -76,7 +76,7 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     empty(disk);
     await storage.group(1).save(writeOf([entryOf(1)]));
     await waiting;
-    expect(events).toEqual(['full, nothing left', 'roomFound']);
+    expect(events).toEqual(['full, nothing left', 'spaceAvailable']);
   });
 
   it('rejects changes of the incarnation register, and stays usable', async () => {
@@ -144,16 +144,16 @@ describe('the reserve', () => {
     expect(disk.bytesOf('reserve').length).toBe(4000);
     disk.limitFreeSpace(0);
     await storage.group(0).save(writeOf([entryOf(1, 1, 900)], { hardState: Uint8Array.of(1) }));
-    expect(storage.room.isFull).toBe(true);
+    expect(storage.space.isFull).toBe(true);
     expect(disk.files()).not.toContain('reserve');
     await storage.group(0).save(writeOf([], { hardState: Uint8Array.of(2) }));
-    await storage.room.retry();
-    expect(storage.room.isFull).toBe(true);
+    await storage.space.retry();
+    expect(storage.space.isFull).toBe(true);
     disk.limitFreeSpace(10_000);
-    await storage.room.retry();
-    expect(storage.room.isFull).toBe(false);
+    await storage.space.retry();
+    expect(storage.space.isFull).toBe(false);
     expect(disk.bytesOf('reserve').length).toBe(4000);
-    expect(events).toEqual(['full, reserve left', 'roomFound']);
+    expect(events).toEqual(['full, reserve left', 'spaceAvailable']);
     await storage.close();
   });
 
@@ -162,15 +162,15 @@ describe('the reserve', () => {
     const { storage } = await openListened(disk, { reserveBytes: 1 << 20 });
     disk.limitFreeSpace(0);
     await storage.group(0).save(writeOf([entryOf(1, 1, 1000)]));
-    expect(storage.room.reserveLeft).toBe(3 / 4);
+    expect(storage.space.reserveLeft).toBe(3 / 4);
     const tooLarge = storeSnapshot(storage.group(0), 1, new Uint8Array(900_000));
     expect(await rejectionOf(tooLarge)).toMatchObject({ code: 'SNAPSHOT_FAILED' });
-    expect(storage.room.reserveLeft).toBe(1 / 2);
+    expect(storage.space.reserveLeft).toBe(1 / 2);
     await storage.group(0).save(writeOf([entryOf(2, 1, 1000)]));
     // The space of the snapshot is free and reserved again.
-    await storage.room.retry();
-    expect(storage.room.reserveLeft).toBeGreaterThan(3 / 4);
-    expect(storage.room.isFull).toBe(true);
+    await storage.space.retry();
+    expect(storage.space.reserveLeft).toBeGreaterThan(3 / 4);
+    expect(storage.space.isFull).toBe(true);
     await storage.close();
   });
 
@@ -179,7 +179,7 @@ describe('the reserve', () => {
     const { storage } = await openListened(disk, settings);
     disk.limitFreeSpace(0);
     await storeSnapshot(storage.group(0), 5, new Uint8Array(900).fill(7));
-    expect(storage.room.isFull).toBe(true);
+    expect(storage.space.isFull).toBe(true);
     const other = newDrive();
     const { storage: second } = await openListened(other, settings);
     other.limitFreeSpace(0);
@@ -224,9 +224,9 @@ describe('the reserve', () => {
     await storage.group(0).save(writeOf([entryOf(101, 1, 1000)]));
     await storeSnapshot(storage.group(0), 100, Uint8Array.of(1));
     await storage.group(0).save(writeOf([], { discardThrough: { index: 100, term: 1 } }));
-    await storage.room.retry();
-    expect(storage.room.isFull).toBe(false);
-    expect(events).toEqual(['full, reserve left', 'roomFound']);
+    await storage.space.retry();
+    expect(storage.space.isFull).toBe(false);
+    expect(events).toEqual(['full, reserve left', 'spaceAvailable']);
     expect(storage.stats().logBytes).toBeLessThan(5000);
     disk.crash(new Random(1));
     expect(indexesOf((await openOn(disk)).group(0))).toEqual([101]);
@@ -238,11 +238,11 @@ describe('the reserve', () => {
     disk.limitFreeSpace(2000);
     const { storage, events } = await openListened(disk, settings);
     expect(events).toEqual(['full, reserve left']);
-    expect(storage.room.isFull).toBe(true);
+    expect(storage.space.isFull).toBe(true);
     await storage.group(0).save(writeOf([entryOf(1)]));
     disk.limitFreeSpace(10_000);
-    await storage.room.retry();
-    expect(storage.room.isFull).toBe(false);
+    await storage.space.retry();
+    expect(storage.space.isFull).toBe(false);
     await storage.close();
     expect(indexesOf((await openOn(disk)).group(0))).toEqual([1]);
     expect(disk.files()).not.toContain('reserve');

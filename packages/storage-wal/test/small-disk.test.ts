@@ -58,11 +58,11 @@ describe.skipIf(disk === undefined)('a disk of 12 MiB', () => {
     }
     // Preallocation and the reserve use part of the disk.
     expect(last).toBeGreaterThan(12);
-    expect(storage.room.isFull).toBe(true);
+    expect(storage.space.isFull).toBe(true);
     await rm(file);
-    await storage.room.retry();
+    await storage.space.retry();
     await held;
-    expect(storage.room.isFull).toBe(false);
+    expect(storage.space.isFull).toBe(false);
     await storage.close();
     const again = await openWalDirectory(directory);
     expect(again.recovery.closedCleanly).toBe(true);
@@ -75,11 +75,11 @@ describe.skipIf(disk === undefined)('a disk of 12 MiB', () => {
     const directory = await mkdtemp(join(folder, 'node-'));
     const storage = await openWalDirectory(directory, { segmentBytesMax: 64 * mebibyte });
     let last = 0;
-    while (!storage.room.isFull) await storage.group(0).save(writeOf([entryOf(++last, 1, 100_000)]));
+    while (!storage.space.isFull) await storage.group(0).save(writeOf([entryOf(++last, 1, 100_000)]));
     await storeSnapshot(storage.group(0), last, new Uint8Array(500_000).fill(1));
     await storage.group(0).save(writeOf([], { discardThrough: { index: last, term: 1 } }));
-    await storage.room.retry();
-    expect(storage.room.isFull).toBe(false);
+    await storage.space.retry();
+    expect(storage.space.isFull).toBe(false);
     expect(storage.stats().logBytes).toBeLessThan(mebibyte);
     await storage.close();
     const again = await openWalDirectory(directory);

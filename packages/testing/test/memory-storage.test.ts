@@ -12,15 +12,15 @@ let disks = 0;
 
 function newDisk(): StorageDisk {
   const incarnation = `${++disks}`.padStart(32, '0');
-  let life: MemoryNodeStorage | undefined;
+  let storage: MemoryNodeStorage | undefined;
   return {
     async open() {
-      life = life?.reopen() ?? new MemoryNodeStorage(incarnation);
-      return life;
+      storage = storage?.reopen() ?? new MemoryNodeStorage(incarnation);
+      return storage;
     },
-    crash: () => life?.fail('the process was killed'),
-    failSyncs: () => life?.fail('the disk is broken'),
-    fill: () => life?.fail('no space is left'),
+    crash: () => storage?.fail('the process was killed'),
+    failSyncs: () => storage?.fail('the disk is broken'),
+    fill: () => storage?.fail('no space is left'),
   };
 }
 

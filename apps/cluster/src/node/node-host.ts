@@ -417,9 +417,9 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #problems(): Pick<NodeStatusDocument, 'problems'> {
     const { diverged, snapshotFailure } = this.#replica?.status() ?? {};
     const problems = [
-      ...(this.#storage?.room.isFull === true ? [storageFullProblem] : []),
+      ...(this.#storage?.space.isFull === true ? [storageFullProblem] : []),
       ...(diverged === true ? [stateDivergedProblem] : []),
-      ...(snapshotFailure === undefined || this.#storage?.room.isFull === true
+      ...(snapshotFailure === undefined || this.#storage?.space.isFull === true
         ? []
         : [snapshotFailedProblem(snapshotFailure)]),
       ...this.#certificates.problems(),
@@ -433,7 +433,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const stats = this.#machine.stats();
     return {
       replica: { ...runtime, ...this.#replica.metrics() },
-      storage: { ...this.#storage?.stats(), full: this.#storage?.room.isFull },
+      storage: { ...this.#storage?.stats(), full: this.#storage?.space.isFull },
       transport: { ...this.#transport?.stats(), admission: this.#host?.status().admission },
       keyValue: withHash ? { ...stats, hash: this.#machine.hash() } : stats,
     };

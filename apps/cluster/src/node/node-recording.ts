@@ -55,7 +55,7 @@ export class NodeRecording<Message extends EngineMessage> {
     this.#onEvent = onEvent;
     this.#recorder = new EngineRecorder({
       node,
-      life: run,
+      run,
       codec,
       nowUs: () => Math.round((performance.timeOrigin + performance.now()) * 1_000),
       write: (line) => this.#append(line),

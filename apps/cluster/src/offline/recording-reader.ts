@@ -81,7 +81,7 @@ async function replayFiles<Message extends EngineMessage>(
         throw new DecodeError(`these are recordings of ${recorded} and of ${kind}: replay them separately`);
       return engine.create({ ...options, ...start });
     },
-    onEffects: ({ atUs, node, life: run }, effects) => {
+    onEffects: ({ atUs, node, run }, effects) => {
       for (const event of effects.events) if (isSelected(event)) events.push({ atUs, node, run, event });
     },
   });
@@ -99,7 +99,7 @@ async function replayFiles<Message extends EngineMessage>(
     if (tail !== '') truncated.push(file);
   }
   events.sort((left, right) => left.atUs - right.atUs);
-  return { runs: replay.lives(), events, truncated };
+  return { runs: replay.runs(), events, truncated };
 }
 
 function filesAt(place: string): readonly string[] {
@@ -132,7 +132,7 @@ export function describeRun(run: ReplayedEngine): string {
       : `${end.type}: ${end.reason}`;
   const verdict = difference ?? `${checks} of ${checks} fingerprints match`;
   const final = fingerprint === undefined ? '' : `, final fingerprint ${fingerprint}`;
-  return `${node} run ${run.life}: ${entries} entries recovered, ${steps} steps, ${verdict}${final}; ${ended}`;
+  return `${node} run ${run.run}: ${entries} entries recovered, ${steps} steps, ${verdict}${final}; ${ended}`;
 }
 
 /**

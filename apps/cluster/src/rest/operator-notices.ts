@@ -47,7 +47,7 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
   switch (event.type) {
     case 'storageFull':
       return `warning ${storageFullProblem.message}`;
-    case 'storageHasRoom':
+    case 'storageHasSpace':
       return 'notice the disk has free space again';
     case 'snapshotFailed':
       return `warning ${snapshotFailedProblem(String(fieldOf(event, 'reason'))).message}`;

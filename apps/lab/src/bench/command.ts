@@ -200,7 +200,7 @@ const measure: Readonly<
     const rows: Row[] = cases.map((each) => ({
       over: each.over,
       groups: each.groups,
-      quiescence: each.sleep ? 'yes' : 'no',
+      quiescence: each.quiesce ? 'yes' : 'no',
       'open, CPU ms': each.openMs,
       'settle, CPU ms': each.settleMs,
       'settle, ms': each.settleElapsedMs,
@@ -230,11 +230,11 @@ const measure: Readonly<
 };
 
 const idleCases: readonly IdleCase[] = [
-  { over: 'memory', groups: 1000, sleep: false },
-  { over: 'memory', groups: 1000, sleep: true },
-  { over: 'websocket', groups: 1000, sleep: false },
-  { over: 'websocket', groups: 1000, sleep: true },
-  { over: 'websocket', groups: 10_000, sleep: true },
+  { over: 'memory', groups: 1000, quiesce: false },
+  { over: 'memory', groups: 1000, quiesce: true },
+  { over: 'websocket', groups: 1000, quiesce: false },
+  { over: 'websocket', groups: 1000, quiesce: true },
+  { over: 'websocket', groups: 10_000, quiesce: true },
 ];
 
 const engineNotes =

@@ -22,7 +22,7 @@ export interface IdleCase {
   /** Groups on each of the three hosts. */
   readonly groups: number;
   /** Whether idle groups quiesce. */
-  readonly sleep: boolean;
+  readonly quiesce: boolean;
 }
 
 /** Results of one case. */
@@ -67,12 +67,12 @@ interface Environment {
 export async function measureIdleGroups(
   directory: string,
   durationMs: number,
-  { over, groups, sleep }: IdleCase,
+  { over, groups, quiesce }: IdleCase,
 ): Promise<IdleGroups> {
   const program = fileURLToPath(new URL('./idle-groups-process.js', import.meta.url));
   const child = spawn(
     process.execPath,
-    [program, directory, String(durationMs), over, String(groups), String(sleep)],
+    [program, directory, String(durationMs), over, String(groups), String(quiesce)],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
   let output = '';
@@ -103,7 +103,7 @@ export async function runIdleGroups(
         storage: await environment.storageOf(id),
         transport: environment.transportOf(id),
         tickMs,
-        quiesceAfterTicks: idle.sleep ? 20 : 0,
+        quiesceAfterTicks: idle.quiesce ? 20 : 0,
       }),
     ),
   );
@@ -112,10 +112,12 @@ export async function runIdleGroups(
   const cpuBefore = process.cpuUsage();
   const nodes = hosts.map((host) => openGroups(host, idle.groups));
   const openMs = processorMs(cpuBefore);
-  const settleElapsedMs = await timed(() => until(() => nodes.every((node) => isSettled(node, idle.sleep))));
+  const settleElapsedMs = await timed(() =>
+    until(() => nodes.every((node) => isSettled(node, idle.quiesce))),
+  );
   const settleMs = processorMs(cpuBefore) - openMs;
   const wakeMs = await timed(() => commandInSome(nodes));
-  await until(() => nodes.every((node) => isSettled(node, idle.sleep)));
+  await until(() => nodes.every((node) => isSettled(node, idle.quiesce)));
   const measured = await measureIdling(durationMs, environment);
   await Promise.all(hosts.map((host) => host.close()));
   await rm(folder, { recursive: true, force: true });
@@ -154,8 +156,8 @@ function openGroups(host: ReplicaHost, groups: number): Node {
   return { host, replicas };
 }
 
-function isSettled({ host, replicas }: Node, sleep: boolean): boolean {
-  if (sleep) return host.status().asleep === replicas.length;
+function isSettled({ host, replicas }: Node, quiesce: boolean): boolean {
+  if (quiesce) return host.status().quiescent === replicas.length;
   return replicas.every(({ leader }) => leader !== undefined);
 }
 

@@ -129,8 +129,8 @@ class Exchange {
   #offer(): void {
     const first = this.#sender.nextSequence;
     const room = Math.min(
-      this.#sender.roomBlocks,
-      Math.floor(this.#sender.roomBytes / blockBytes),
+      this.#sender.freeBlocks,
+      Math.floor(this.#sender.freeBytes / blockBytes),
       offerBlocks,
     );
     const count = Math.min(room, this.#options.blocks - first);

@@ -164,7 +164,7 @@ class FaultRun {
   #offer(): void {
     const { first, blocks } = this.#parameters;
     const next = this.#sender.nextSequence;
-    const room = Math.min(this.#sender.roomBlocks, Math.floor(this.#sender.roomBytes / blockBytes));
+    const room = Math.min(this.#sender.freeBlocks, Math.floor(this.#sender.freeBytes / blockBytes));
     const count = Math.min(room, first + blocks - next, this.#random.integer(1, 9));
     if (count <= 0 || this.#random.chance(0.3)) return;
     const offered = Array.from({ length: count }, (_, place) => numberedBlock(next + place));

@@ -24,9 +24,9 @@ it('a recorded run can be replayed with the limits that were drawn from the seed
     });
     const text = await fs.readFile(file, 'utf8');
     for (const line of text.trimEnd().split('\n')) replay.line(line);
-    const lives = replay.lives();
-    expect(lives.length).toBeGreaterThanOrEqual(script.nodes);
-    expect(lives.map(({ difference }) => difference)).toEqual(lives.map(() => undefined));
+    const runs = replay.runs();
+    expect(runs.length).toBeGreaterThanOrEqual(script.nodes);
+    expect(runs.map(({ difference }) => difference)).toEqual(runs.map(() => undefined));
   } finally {
     await fs.rm(folder, { recursive: true });
   }

@@ -60,7 +60,7 @@ const situations: Partial<Record<WalEvent['type'], string>> = {
   entriesMoved: 'live entries moved',
   tornTailCut: 'torn tail truncated',
   full: 'disk full',
-  roomFound: 'disk space available again',
+  spaceAvailable: 'disk space available again',
 };
 
 /** Situations that a large batch with the real write-ahead log must reach, in addition to those of every batch. */

@@ -23,7 +23,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
   /** The engine's node. */
   readonly node: NodeId;
   /** Number of the process start, from 1. In one recording, each start of a node needs a different number. */
-  readonly life: number;
+  readonly run: number;
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
   /** Returns the time in microseconds. If several nodes share a clock, their recordings can be compared by time. */
@@ -60,7 +60,7 @@ const reasonCharactersMax = 200;
  * @example
  * ```ts
  * const lines: string[] = [];
- * const recorder = new EngineRecorder({ node: 'n1', life: 1, codec: raftMessageCodec, nowUs, write: (line) => lines.push(line) });
+ * const recorder = new EngineRecorder({ node: 'n1', run: 1, codec: raftMessageCodec, nowUs, write: (line) => lines.push(line) });
  * const engine = recorder.watch(createRaftEngine({ ...start, ...limits }), start, limits);
  * // use `engine` instead of the original one, then:
  * recorder.end('closed');
@@ -83,7 +83,7 @@ export class EngineRecorder<Message extends EngineMessage> {
    */
   constructor(options: RecorderOptions<Message>) {
     this.#options = options;
-    parseInteger(options.life, 'life', 1);
+    parseInteger(options.run, 'run', 1);
     this.#bytesMax = parseInteger(options.bytesMax ?? Number.MAX_SAFE_INTEGER, 'bytesMax', 4_096);
     this.#checkEveryUs = parseInteger(options.checkEveryUs ?? 1_000_000, 'checkEveryUs', 0);
   }
@@ -121,7 +121,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     const { group, membership, seed, recovered, limits } = start;
     const { discarded, snapshot, hardState, entries } = recovered;
     const begin: RecordedStart = {
-      format: 1,
+      format: 2,
       engine: engine.kind,
       group,
       membership,
@@ -213,8 +213,8 @@ export class EngineRecorder<Message extends EngineMessage> {
   }
 
   #place() {
-    const { node, life, nowUs } = this.#options;
-    return { atUs: nowUs(), node, life };
+    const { node, run, nowUs } = this.#options;
+    return { atUs: nowUs(), node, run };
   }
 
   /** Writes a line. If the recording would exceed its maximum size, ends it instead and returns false. */

@@ -22,8 +22,8 @@ export type RecordedOptions = Readonly<Record<string, unknown>>;
 
 /** Creation options of an engine. The entries that it recovered follow, one per line. */
 export interface RecordedStart extends Omit<EngineStart, 'id' | 'recovered'> {
-  /** Version of the format: 1. */
-  readonly format: 1;
+  /** Version of the format: 2. */
+  readonly format: 2;
   /** The protocol. */
   readonly engine: EngineKind;
   /** The engine's other options. */
@@ -83,16 +83,16 @@ export function writeRecordedLine<Message extends EngineMessage>(
   line: RecordedLine<Message>,
   codec: MessageCodec<Message>,
 ): string {
-  const { atUs, node, life } = line;
-  if ('input' in line) return JSON.stringify({ atUs, node, life, input: stepToJson(line.input, codec) });
+  const { atUs, node, run } = line;
+  if ('input' in line) return JSON.stringify({ atUs, node, run, input: stepToJson(line.input, codec) });
   if ('recovered' in line) {
     const { index, term, kind, data } = line.recovered;
-    return JSON.stringify({ atUs, node, life, recovered: { index, term, kind, data: hexOf(data) } });
+    return JSON.stringify({ atUs, node, run, recovered: { index, term, kind, data: hexOf(data) } });
   }
   if (!('start' in line)) return JSON.stringify(line);
   const { hardState, ...start } = line.start;
   const bytes = hardState === undefined ? {} : { hardState: hexOf(hardState) };
-  return JSON.stringify({ atUs, node, life, start: { ...start, ...bytes } });
+  return JSON.stringify({ atUs, node, run, start: { ...start, ...bytes } });
 }
 
 /**
@@ -107,7 +107,7 @@ export function readRecordedLine<Message extends EngineMessage>(
   codec: MessageCodec<Message>,
 ): RecordedLine<Message> {
   const fields = new JsonFields(parseJson(text), 'a line of a recording');
-  const place = { atUs: readMoment(fields), node: fields.nodeId('node'), life: fields.integer('life') };
+  const place = { atUs: readMoment(fields), node: fields.nodeId('node'), run: fields.integer('run') };
   if (fields.has('input')) return { ...place, input: stepFromJson(fields.object('input'), codec) };
   if (fields.has('start')) return { ...place, start: readStart(fields.object('start')) };
   if (fields.has('recovered')) return { ...place, recovered: readEntry(fields.object('recovered')) };
@@ -117,7 +117,7 @@ export function readRecordedLine<Message extends EngineMessage>(
   }
   if (fields.has('end')) return { ...place, end: readEnd(fields.object('end')) };
   throw new DecodeError(
-    'a line of a recording contains an input, start, recovered entry, check or end in addition to atUs, node and life',
+    'a line of a recording contains an input, start, recovered entry, check or end in addition to atUs, node and run',
   );
 }
 
@@ -167,12 +167,12 @@ function readMoment(fields: JsonFields): number {
 }
 
 function readStart(fields: JsonFields): RecordedStart {
-  if (fields.raw('format') !== 1)
-    throw new DecodeError(`the recording has format ${String(fields.raw('format'))}: this version reads 1`);
+  if (fields.raw('format') !== 2)
+    throw new DecodeError(`the recording has format ${String(fields.raw('format'))}: this version reads 2`);
   const engine = fields.text('engine');
   if (engine !== 'raft' && engine !== 'paxos') throw new DecodeError(`${engine} is not an engine kind`);
   return {
-    format: 1,
+    format: 2,
     engine,
     group: fields.integer('group'),
     membership: fields.object('membership').membership(),

@@ -46,7 +46,7 @@ export interface ReplayedEngine {
   /** The node. */
   readonly node: NodeId;
   /** Number of the process start. */
-  readonly life: number;
+  readonly run: number;
   /** The group. */
   readonly group: GroupId;
   /** Number of recovered entries. */
@@ -75,12 +75,12 @@ export interface ReplayedEngine {
  *   createEngine: (start, options) => createRaftEngine({ ...options, ...start }),
  * });
  * for (const line of lines) replay.line(line);
- * for (const { node, life, difference } of replay.lives()) console.log(node, life, difference ?? 'the same');
+ * for (const { node, run, difference } of replay.runs()) console.log(node, run, difference ?? 'the same');
  * ```
  */
 export class RecordingReplay<Message extends EngineMessage> {
   readonly #options: ReplayOptions<Message>;
-  readonly #lives = new Map<string, EngineReplay<Message>>();
+  readonly #runs = new Map<string, EngineReplay<Message>>();
 
   /** @param options - Codec, engine factory and listener. */
   constructor(options: ReplayOptions<Message>) {
@@ -95,16 +95,16 @@ export class RecordingReplay<Message extends EngineMessage> {
    */
   line(text: string): void {
     const line = readRecordedLine(text, this.#options.codec);
-    const key = `${line.node} ${line.life}`;
-    const known = this.#lives.get(key);
+    const key = `${line.node} ${line.run}`;
+    const known = this.#runs.get(key);
     if ('start' in line) {
       if (known !== undefined)
-        throw new DecodeError(`process start ${line.life} of ${line.node} occurs twice in this recording`);
-      this.#lives.set(key, new EngineReplay(line, line.start, this.#options));
+        throw new DecodeError(`process start ${line.run} of ${line.node} occurs twice in this recording`);
+      this.#runs.set(key, new EngineReplay(line, line.start, this.#options));
       return;
     }
     if (known === undefined)
-      throw new DecodeError(`the recording has no start line for process start ${line.life} of ${line.node}`);
+      throw new DecodeError(`the recording has no start line for process start ${line.run} of ${line.node}`);
     if ('recovered' in line) known.recovered(line.recovered);
     else if ('input' in line) known.step(line, line.input);
     else if ('check' in line) known.compare(line.check.steps, line.check.fingerprint);
@@ -112,8 +112,8 @@ export class RecordingReplay<Message extends EngineMessage> {
   }
 
   /** Returns the results of all engines, in the order of their starts. */
-  lives(): readonly ReplayedEngine[] {
-    return [...this.#lives.values()].map((life) => life.report());
+  runs(): readonly ReplayedEngine[] {
+    return [...this.#runs.values()].map((run) => run.report());
   }
 }
 
@@ -195,10 +195,10 @@ class EngineReplay<Message extends EngineMessage> {
         `the replayed engine threw at step ${this.#steps}, but the recording contains no failure: ${this.#thrown}`,
       );
     const isWhole = this.#entries.length === this.#start.entries;
-    const { node, life } = this.#place;
+    const { node, run } = this.#place;
     return {
       node,
-      life,
+      run,
       group: this.#start.group,
       entries: this.#entries.length,
       steps: this.#steps,
@@ -242,7 +242,7 @@ class EngineReplay<Message extends EngineMessage> {
   }
 
   #name(): string {
-    return `process start ${this.#place.life} of ${this.#place.node}`;
+    return `process start ${this.#place.run} of ${this.#place.node}`;
   }
 }
 

@@ -117,7 +117,7 @@ function record(bytesMax?: number, made: EngineStart = start): Recorded {
   let now = 1_000;
   const recorder = new EngineRecorder<Word>({
     node: made.id,
-    life: 1,
+    run: 1,
     codec,
     nowUs: () => now,
     write: (line) => lines.push(line),
@@ -141,7 +141,7 @@ function replayed(lines: readonly string[], weight = 1) {
     },
   });
   for (const line of lines) replay.line(line);
-  return { lives: replay.lives(), made };
+  return { runs: replay.runs(), made };
 }
 
 function drive({ engine }: Recorded, steps: readonly EngineStep<Word>[]): void {
@@ -155,7 +155,7 @@ describe('a recorded step', () => {
   it.each(everyStep.map((step) => [step.type, step] as const))(
     'of type %s is decoded unchanged',
     (_, input) => {
-      const recorded = { atUs: 12.5, node: 'n1', life: 2, input };
+      const recorded = { atUs: 12.5, node: 'n1', run: 2, input };
       expect(readRecordedInput(writeRecordedInput(recorded, codec), codec)).toEqual(recorded);
     },
   );
@@ -166,12 +166,12 @@ describe('a recording', () => {
     const recorded = record();
     drive(recorded, everyStep);
     recorded.recorder.end('enough');
-    const { lives, made } = replayed(recorded.lines);
+    const { runs, made } = replayed(recorded.lines);
     expect(made).toEqual([[start, { retainedEntries: 5, strict: true }]]);
-    expect(lives).toEqual([
+    expect(runs).toEqual([
       {
         node: 'n1',
-        life: 1,
+        run: 1,
         group: 3,
         entries: 2,
         steps: everyStep.length,
@@ -201,23 +201,23 @@ describe('a recording', () => {
       recorded.wait(1_000_000);
       drive(recorded, everyStep);
     }
-    const [life] = replayed(recorded.lines).lives;
-    expect(life).toMatchObject({
+    const [run] = replayed(recorded.lines).runs;
+    expect(run).toMatchObject({
       checks: 2,
       steps: 3 * everyStep.length,
       uncheckedSteps: everyStep.length,
       end: undefined,
     });
-    expect(life?.difference).toBeUndefined();
+    expect(run?.difference).toBeUndefined();
   });
 
   it('reports an engine that reached a different state', () => {
     const recorded = record();
     drive(recorded, everyStep);
     recorded.recorder.end('enough');
-    expect(replayed(recorded.lines, 2).lives[0]?.difference).toMatch(/after 20 steps the fingerprint is/);
+    expect(replayed(recorded.lines, 2).runs[0]?.difference).toMatch(/after 20 steps the fingerprint is/);
     const without = recorded.lines.filter((line) => !line.includes('"campaign"'));
-    expect(replayed(without).lives[0]?.difference).toMatch(/should have 20 steps here, but contains 19/);
+    expect(replayed(without).runs[0]?.difference).toMatch(/should have 20 steps here, but contains 19/);
   });
 
   it('reproduces an exception of the engine', () => {
@@ -225,9 +225,9 @@ describe('a recording', () => {
     const bad = { type: 'receive', message: { from: 'n2', to: 'n1', word: 'bad' } } as const;
     expect(() => drive(recorded, [{ type: 'tick' }, bad])).toThrow('bad word');
     expect(recorded.ends).toEqual([{ type: 'failed', reason: 'bad word', steps: 2 }]);
-    expect(replayed(recorded.lines).lives[0]).toMatchObject({ steps: 2, difference: undefined });
+    expect(replayed(recorded.lines).runs[0]).toMatchObject({ steps: 2, difference: undefined });
     const mended = recorded.lines.map((line) => line.replace('03626164', '03626164'.replace('62', '63')));
-    expect(replayed(mended).lives[0]?.difference).toBe(
+    expect(replayed(mended).runs[0]?.difference).toBe(
       'the recorded engine threw, the replayed one did not: bad word',
     );
   });
@@ -239,7 +239,7 @@ describe('a recording', () => {
     drive(recorded, [{ type: 'tick' }]);
     recorded.recorder.end('enough');
     expect(recorded.ends).toMatchObject([{ type: 'closed', steps: 2 }]);
-    expect(replayed(recorded.lines).lives[0]).toMatchObject({ steps: 2, difference: undefined });
+    expect(replayed(recorded.lines).runs[0]).toMatchObject({ steps: 2, difference: undefined });
   });
 
   it('stops at its size limit, reports this, and contains everything up to that point', () => {
@@ -248,10 +248,10 @@ describe('a recording', () => {
     expect(recorded.ends).toMatchObject([{ type: 'full' }]);
     expect(recorded.recorder.bytes).toBeLessThanOrEqual(5_000);
     expect(recorded.recorder.bytes).toBe(recorded.lines.join('\n').length + 1);
-    const [life] = replayed(recorded.lines).lives;
-    expect(life?.difference).toBeUndefined();
-    expect(life?.steps).toBe(recorded.ends[0]?.steps);
-    expect(life?.steps).toBeGreaterThan(everyStep.length);
+    const [run] = replayed(recorded.lines).runs;
+    expect(run?.difference).toBeUndefined();
+    expect(run?.steps).toBe(recorded.ends[0]?.steps);
+    expect(run?.steps).toBeGreaterThan(everyStep.length);
   });
 });
 
@@ -259,21 +259,21 @@ describe('invalid lines', () => {
   it.each([
     ['nonsense', /not valid JSON/],
     ['[]', /not a JSON object/],
-    ['{"atUs":-1,"node":"n1","life":1}', /atUs/],
-    ['{"atUs":1,"node":"?","life":1}', /node/],
-    ['{"atUs":1,"node":"n1","life":1}', /contains an input/],
-    ['{"atUs":1,"node":"n1","life":1,"input":{"type":"toString"}}', /not a step type/],
+    ['{"atUs":-1,"node":"n1","run":1}', /atUs/],
+    ['{"atUs":1,"node":"?","run":1}', /node/],
+    ['{"atUs":1,"node":"n1","run":1}', /contains an input/],
+    ['{"atUs":1,"node":"n1","run":1,"input":{"type":"toString"}}', /not a step type/],
     [
-      '{"atUs":1,"node":"n1","life":1,"input":{"type":"tick","twice":true}}',
+      '{"atUs":1,"node":"n1","run":1,"input":{"type":"tick","twice":true}}',
       /twice, which this version does not know/,
     ],
-    ['{"atUs":1,"node":"n1","life":1,"input":{"type":"applied","through":"9"}}', /integer/],
+    ['{"atUs":1,"node":"n1","run":1,"input":{"type":"applied","through":"9"}}', /integer/],
     [
-      '{"atUs":1,"node":"n1","life":1,"input":{"type":"propose","commands":[{"proposal":1,"data":"0"}]}}',
+      '{"atUs":1,"node":"n1","run":1,"input":{"type":"propose","commands":[{"proposal":1,"data":"0"}]}}',
       /hexadecimal/,
     ],
-    ['{"atUs":1,"node":"n1","life":1,"start":{"format":2}}', /format 2/],
-    ['{"atUs":1,"node":"n1","life":1,"end":{"type":"bored","steps":1,"reason":""}}', /bored/],
+    ['{"atUs":1,"node":"n1","run":1,"start":{"format":3}}', /format 3/],
+    ['{"atUs":1,"node":"n1","run":1,"end":{"type":"bored","steps":1,"reason":""}}', /bored/],
   ])('are rejected: %s', (line, reason) => {
     expect(() => readRecordedLine(line, codec)).toThrow(reason);
   });

@@ -20,7 +20,7 @@ export interface RecordedPlace {
   /** The engine's node. */
   readonly node: NodeId;
   /** Number of the process start, from 1. */
-  readonly life: number;
+  readonly run: number;
 }
 
 type StepType = EngineStep<EngineMessage>['type'];

@@ -6,15 +6,15 @@ import type { OfferRefusal } from './sender-values.js';
 export interface OfferState {
   readonly isLost: boolean;
   readonly isFinished: boolean;
-  readonly roomBlocks: number;
-  readonly roomBytes: number;
+  readonly freeBlocks: number;
+  readonly freeBytes: number;
 }
 
 /** Returns why blocks are refused, or `undefined` when they are accepted. */
 export function refusalOf(
   blocks: readonly Uint8Array[],
   { blockBytesMax, windowBlocks, windowBytes }: Required<DeliveryLimits>,
-  { isLost, isFinished, roomBlocks, roomBytes }: OfferState,
+  { isLost, isFinished, freeBlocks, freeBytes }: OfferState,
 ): OfferRefusal | undefined {
   let bytes = 0;
   let largest = 0;
@@ -43,7 +43,7 @@ export function refusalOf(
     const message = `${offered} at once: the window has room for ${windowBlocks} blocks and ${windowBytes} bytes`;
     return { code: 'TOO_LARGE', message, blocks };
   }
-  if (blocks.length <= roomBlocks && bytes <= roomBytes) return undefined;
-  const message = `${offered}: there is room for ${roomBlocks} blocks and ${roomBytes} bytes; wait for the event writable`;
+  if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
+  const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the event writable`;
   return { code: 'WINDOW_FULL', message, blocks };
 }

@@ -101,12 +101,12 @@ export class DeliverySender {
   }
 
   /** Number of blocks that can be offered now. */
-  get roomBlocks(): number {
+  get freeBlocks(): number {
     return this.#settings.windowBlocks - (this.#sending.end - this.#sending.base);
   }
 
   /** Number of bytes that can be offered now. */
-  get roomBytes(): number {
+  get freeBytes(): number {
     return this.#settings.windowBytes - this.#sending.bytes;
   }
 
@@ -202,8 +202,8 @@ export class DeliverySender {
   }
 
   #offer(blocks: readonly Uint8Array[]): void {
-    const { roomBlocks, roomBytes } = this;
-    const state = { isLost: this.#state === 'lost', isFinished: this.#isFinished, roomBlocks, roomBytes };
+    const { freeBlocks, freeBytes } = this;
+    const state = { isLost: this.#state === 'lost', isFinished: this.#isFinished, freeBlocks, freeBytes };
     const refusal = refusalOf(blocks, this.#settings, state);
     if (refusal === undefined) {
       for (const block of blocks) this.#sending.push(block);
@@ -386,7 +386,7 @@ export class DeliverySender {
    */
   #reportProgress(): void {
     const { windowBlocks, windowBytes } = this.#settings;
-    const [blocks, bytes] = [this.roomBlocks, this.roomBytes];
+    const [blocks, bytes] = [this.freeBlocks, this.freeBytes];
     if (this.#isOfferPending && blocks * 2 >= windowBlocks && bytes * 2 >= windowBytes) {
       this.#isOfferPending = false;
       this.#outbox.report({ type: 'writable', blocks, bytes });

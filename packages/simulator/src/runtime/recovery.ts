@@ -136,7 +136,7 @@ export async function checkSleep<Message extends EngineMessage, State extends St
     for (let group = 0; group < groups; group++) {
       const leader = cluster.leaderOf(group)?.replica;
       if (leader === undefined) return `group ${group} has no leader`;
-      if (!leader.status().asleep) return `group ${group} is not quiescent on its leader ${leader.id}`;
+      if (!leader.status().quiescent) return `group ${group} is not quiescent on its leader ${leader.id}`;
     }
     return undefined;
   };

@@ -95,7 +95,7 @@ export class RealStore implements NodeStore {
   }
 
   get isFull(): boolean {
-    return this.#opened?.room?.isFull === true;
+    return this.#opened?.space?.isFull === true;
   }
 
   readonly spaceFreed = () => {
@@ -111,10 +111,10 @@ export class RealStore implements NodeStore {
 
   #freeSpace(): void {
     this.#drive.limitFreeSpace(Number.POSITIVE_INFINITY);
-    const room = this.#opened?.room;
-    if (room?.isFull !== true || this.#isClosing) return;
+    const space = this.#opened?.space;
+    if (space?.isFull !== true || this.#isClosing) return;
     this.#afterSettled(
-      room.retry(),
+      space.retry(),
       () => undefined,
       (error) => this.#fail(error),
     );
@@ -280,7 +280,7 @@ export class RealStore implements NodeStore {
     const { coverage, stop } = this.#owner;
     this.#checkCause(error, 'STORAGE_FAILED');
     check(
-      this.#diskFault !== 'disk full' || this.#opened?.room === undefined,
+      this.#diskFault !== 'disk full' || this.#opened?.space === undefined,
       'storage contract',
       () =>
         `the storage of ${this.#owner.id} fails on a full disk, although it supports waiting for free space: ${error}`,

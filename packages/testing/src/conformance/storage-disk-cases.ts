@@ -45,7 +45,7 @@ async function waitsForSpace({ newDisk, pause = () => Promise.resolve() }: Stora
   const storage = await disk.open();
   await storage.group(0).save(writeOf([entryAt(1)]));
   disk.fill();
-  if (storage.room === undefined) return failsOnFullDisk(disk, storage);
+  if (storage.space === undefined) return failsOnFullDisk(disk, storage);
   const order: number[] = [];
   const saves = [2, 3, 4].map((index) =>
     storage
@@ -54,13 +54,13 @@ async function waitsForSpace({ newDisk, pause = () => Promise.resolve() }: Stora
       .then(() => order.push(index)),
   );
   for (const save of saves) save.catch(() => undefined);
-  for (let turn = 0; turn < turnsMax && !storage.room.isFull; turn++) await pause();
-  assert(storage.room.isFull, 'a storage whose saves wait for space reports that it is full');
-  await storage.room.retry();
+  for (let turn = 0; turn < turnsMax && !storage.space.isFull; turn++) await pause();
+  assert(storage.space.isFull, 'a storage whose saves wait for space reports that it is full');
+  await storage.space.retry();
   disk.empty?.();
-  await storage.room.retry();
+  await storage.space.retry();
   await Promise.all(saves);
-  assert(!storage.room.isFull, 'a storage is not full any more after its saves completed');
+  assert(!storage.space.isFull, 'a storage is not full any more after its saves completed');
   assert(
     order.join(' ') === '2 3 4',
     `waiting saves complete in their order, not in the order ${order.join(' ')}`,

@@ -50,7 +50,7 @@ export class SimulatedDrive {
   readonly #blockBytes: number;
   readonly #pace: (operation: DriveOperation, done: () => void) => void;
   #contents = new DriveContents();
-  #life = 0;
+  #run = 0;
   #operations = 0;
   /** Maximum total length of all files. */
   #bytesMax = Number.POSITIVE_INFINITY;
@@ -85,7 +85,7 @@ export class SimulatedDrive {
 
   /** Ends the process without a power loss: written data is still there, but not more durable than before. */
   kill(): void {
-    this.#life++;
+    this.#run++;
     this.#crashAt = Number.POSITIVE_INFINITY;
   }
 
@@ -216,13 +216,13 @@ export class SimulatedDrive {
   }
 
   #access(): DriveAccess {
-    const life = this.#life;
-    const ended = () => (life === this.#life ? undefined : new PowerLoss('the process has ended'));
+    const run = this.#run;
+    const ended = () => (run === this.#run ? undefined : new PowerLoss('the process has ended'));
     return {
       contents: this.#contents,
       random: this.#random,
       blockBytes: this.#blockBytes,
-      room: () =>
+      space: () =>
         this.#bytesMax === Number.POSITIVE_INFINITY ? this.#bytesMax : this.#bytesMax - this.#bytesUsed(),
       begin: (operation) => ended() ?? this.#begin(operation),
       end: (operation, done) => this.#pace(operation, () => done(ended())),

@@ -12,7 +12,7 @@ export interface DriveAccess {
   readonly random: Random;
   readonly blockBytes: number;
   /** Returns the free space in bytes. */
-  readonly room: () => number;
+  readonly space: () => number;
   /** Starts an operation; returns an error if it must fail. */
   readonly begin: (operation: DriveOperation) => Error | undefined;
   /** Completes an operation later; `ended` is an error if the process has ended since. */
@@ -97,7 +97,7 @@ class SimulatedFileHandle implements FileHandle {
       if (this.#isClosed) break;
       // Overwriting in place needs no free space.
       const growth = offset + part.length - this.#file.length;
-      if (refused === undefined && growth > 0 && growth > this.#drive.room())
+      if (refused === undefined && growth > 0 && growth > this.#drive.space())
         refused = driveError('ENOSPC', 'write');
       // From now on a crash may keep any part of the write.
       if (refused === undefined) this.#file.write(offset, part);

@@ -84,7 +84,7 @@ export function measureCommitLatency<Message extends EngineMessage>(
       workload: { ...subject.workload, judge: () => undefined },
     },
     {
-      onInput: (atUs, node, _life, input) => {
+      onInput: (atUs, node, _run, input) => {
         nowUs = atUs;
         if (node !== leader || input.type !== 'propose' || atUs < settledTicks * tickUs) return;
         for (const { data } of input.commands) proposedUs.set(data.join(), atUs);

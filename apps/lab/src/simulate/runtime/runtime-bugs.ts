@@ -171,7 +171,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
   inRuntime('room-not-looked-for', 'does not notice that a full disk has space again', {
     file: 'replica/disk-space-watch.ts',
-    from: 'room.retry().catch(() => undefined);',
+    from: 'space.retry().catch(() => undefined);',
     to: '',
   }),
   inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {
