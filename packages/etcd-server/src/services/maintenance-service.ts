@@ -4,6 +4,7 @@ import { encodeSetAlarm } from '@synod/kv';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { etcdVersion } from '../settings.js';
+import { snapshotHandler } from '../snapshot/snapshot-stream.js';
 import type { AlarmMember, AlarmRequest, EtcdServices, StatusResponse } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
@@ -42,12 +43,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
         compactRevision: compactRevision === 0 ? -1 : compactRevision,
       };
     },
-    Snapshot: (_, call) => ({
-      async onMessage() {
-        await backend.beforeRead(call, rootOnly, true);
-        throw new RpcError(status.unimplemented, 'snapshots in the format of etcd are not supported');
-      },
-    }),
+    Snapshot: snapshotHandler(machine, (call) => backend.beforeRead(call, rootOnly, true)),
     async MoveLeader({ targetID }, call) {
       await access.authorize(call, rootOnly);
       if (!replica.isLeader) throw etcdError('notLeader');

@@ -709,6 +709,18 @@ export interface WalState {
   readonly term?: number | undefined;
 }
 
+/** The message `storage.WalEntry`. */
+export interface WalEntry {
+  readonly type?: number | undefined;
+  readonly data?: Uint8Array | undefined;
+}
+
+/** The message `storage.WalMemberChange`. */
+export interface WalMemberChange {
+  readonly memberId?: bigint | undefined;
+  readonly context?: string | undefined;
+}
+
 /** The message `authpb.User`. */
 export interface User {
   readonly name?: Uint8Array | undefined;
@@ -992,6 +1004,8 @@ export interface Messages {
   StoredLease: StoredLease;
   WalRecord: WalRecord;
   WalState: WalState;
+  WalEntry: WalEntry;
+  WalMemberChange: WalMemberChange;
   User: User;
   UserAddOptions: UserAddOptions;
   Role: Role;

@@ -249,6 +249,8 @@ export const schemaFiles = [
       StoredLease: [[1, 'ID', 'bigint64'], [2, 'TTL', 'int64']],
       WalRecord: [[1, 'type', 'int64'], [3, 'data', 'bytes']],
       WalState: [[1, 'term', 'uint64']],
+      WalEntry: [[1, 'type', 'int32'], [4, 'data', 'bytes']],
+      WalMemberChange: [[3, 'member_id', 'biguint64'], [4, 'context', 'string']],
     },
     enums: {},
   },

@@ -1,7 +1,7 @@
 /** The course of a call, which gRPC and JSON share: requests, the handler, backpressure, deadline and cancellation. */
 import type { Readable, Writable } from 'node:stream';
 import { type BufferBudget, freeBytes, type Holder } from './buffer-budget.js';
-import { RequestBuffer } from './request-buffer.js';
+import { ByteQueue } from './byte-queue.js';
 import {
   type Call,
   RpcError,
@@ -58,7 +58,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   protected readonly host: CallHost;
   protected readonly route: Route;
   readonly #output: Writable;
-  readonly #input = new RequestBuffer();
+  readonly #input = new ByteQueue();
   /** `ended`: the client has sent everything. `done`: everything has been passed to the handler. */
   #inputState: 'open' | 'ended' | 'done' = 'open';
   #listener: StreamListener<object> | undefined;

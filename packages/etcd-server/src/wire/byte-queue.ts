@@ -1,9 +1,9 @@
-/** The bytes of a request stream that have arrived but have not been decoded. */
+/** The bytes of a stream that have arrived but have not been decoded. */
 
 const empty = Buffer.alloc(0);
 
 /** A queue of bytes that copies nothing as long as each chunk consists of whole messages. */
-export class RequestBuffer {
+export class ByteQueue {
   /** The queued bytes. */
   bytes: Buffer = empty;
   /** Own memory, in which `bytes` ends at `#end`. Empty while `bytes` is part of a chunk. */

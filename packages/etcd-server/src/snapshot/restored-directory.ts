@@ -1,0 +1,101 @@
+/**
+ * Data directories that `etcdctl snapshot restore` has created. Their database has all the data, and their write-ahead
+ * log only adds the members, in term 1. Once etcd has run in a directory, the log may contain writes that the database
+ * lacks, and members may differ from each other. Such directories are refused.
+ */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { DecodeError } from '@synod/core';
+import type { KvStateMachine } from '@synod/kv';
+import { decode } from '../wire/protobuf.js';
+import type { ByteFile } from './bbolt-reader.js';
+import { EtcdSnapshotError, loadDatabase, withFile } from './etcd-snapshot.js';
+
+/** A member from the `--initial-cluster` of the restore. */
+export interface RestoredMember {
+  /** The id that etcd would use. */
+  readonly id: bigint;
+  /** The name. */
+  readonly name: string;
+  /** The URLs for other members. */
+  readonly peerURLs: readonly string[];
+}
+
+/** The content of a restored directory. */
+export interface RestoredEtcdDirectory {
+  /** A store with the data. */
+  readonly machine: KvStateMachine;
+  /** The members of the new cluster. */
+  readonly members: readonly RestoredMember[];
+}
+
+const firstSegment = '0000000000000000-0000000000000000.wal';
+const recordTypes = { entry: 2, state: 3 };
+const memberChangeType = 1;
+/** A record begins with its length in 8 bytes, of which the last describes the padding to a multiple of 8. */
+const wordBytes = 8;
+
+/**
+ * Reads a directory that `etcdctl snapshot restore` has created. Nothing is changed.
+ *
+ * @param directory - The data directory.
+ * @returns undefined if it has no data of etcd.
+ * @throws {@link EtcdSnapshotError} when etcd has run in it, or it is damaged.
+ */
+export async function readRestoredEtcdDirectory(
+  directory: string,
+): Promise<RestoredEtcdDirectory | undefined> {
+  const member = path.join(directory, 'member');
+  if ((await namesIn(member)).length === 0) return undefined;
+  const segments = (await namesIn(path.join(member, 'wal'))).filter((name) => name.endsWith('.wal'));
+  const members =
+    segments.join() === firstSegment
+      ? await withFile(path.join(member, 'wal', firstSegment), membersOfUnusedLog)
+      : [];
+  if (members.length === 0)
+    throw new EtcdSnapshotError(
+      directory,
+      'etcd has run in it, or its write-ahead log is elsewhere, so its database may lack the latest writes. Start etcd on it, ' +
+        'run etcdctl snapshot save, and create a new directory with etcdctl snapshot restore',
+    );
+  return { machine: await withFile(path.join(member, 'snap', 'db'), loadDatabase), members };
+}
+
+function namesIn(directory: string): Promise<string[]> {
+  return fs.readdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return [];
+    throw new EtcdSnapshotError(directory, error);
+  });
+}
+
+/** Returns the members that a log adds, or none if it contains anything else. */
+function membersOfUnusedLog(log: ByteFile): RestoredMember[] {
+  const members: RestoredMember[] = [];
+  let term = 0;
+  for (const { type, data } of recordsOf(log)) {
+    if (type === recordTypes.state) term = decode('WalState', data).term;
+    if (type !== recordTypes.entry) continue;
+    const entry = decode('WalEntry', data);
+    if (term > 0 || entry.type !== memberChangeType) return [];
+    members.push(memberOf(entry.data));
+  }
+  return term === 1 ? members : [];
+}
+
+function* recordsOf(log: ByteFile): Generator<{ type: number; data: Uint8Array }> {
+  for (let offset = 0; offset < log.size; ) {
+    const length = log.read(offset, wordBytes).readUIntLE(0, 6);
+    // Segments are preallocated with zeros.
+    if (length === 0) return;
+    yield decode('WalRecord', log.read(offset + wordBytes, length));
+    offset += wordBytes + Math.ceil(length / wordBytes) * wordBytes;
+  }
+}
+
+function memberOf(change: Uint8Array): RestoredMember {
+  const { memberId, context } = decode('WalMemberChange', change);
+  const { name, peerURLs }: Record<string, unknown> = JSON.parse(context);
+  if (typeof name !== 'string' || !Array.isArray(peerURLs))
+    throw new DecodeError('a member has no name or no peer URLs');
+  return { id: memberId, name, peerURLs: peerURLs.map(String) };
+}
