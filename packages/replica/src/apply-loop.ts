@@ -29,12 +29,20 @@ type ApplyItem =
 /** Number of entries between two checks of the clock. */
 const entriesPerClockCheck = 32;
 
+/** Size up to which a snapshot is cheap enough to be taken at any configured interval. */
+const cheapSnapshotBytes = 8 * 1024 * 1024;
+
+/** Estimated memory of a log entry without its command, in bytes. */
+const entryOverheadBytes = 256;
+
 /** Functions of the replica that an apply loop calls. */
 export interface ApplyHooks {
   /**
    * Restores the state machine from the stored snapshot, which is this one or a newer one, and returns its description.
    */
   readonly restore: (meta: SnapshotMeta) => Promise<SnapshotMeta>;
+  /** Returns the size in bytes of the last snapshot that was taken or restored. */
+  readonly snapshotBytes: () => number;
   /** Called before each command that is applied. */
   readonly beforeCommand: (index: LogIndex, command: Uint8Array) => void;
   /** Called after the entries `from` to `to` have been applied. */
@@ -141,12 +149,16 @@ export class ApplyLoop<Result> {
    * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
    *
    * @param interval - Number of entries and bytes between two snapshots.
-   * @param times - Factor for both numbers.
+   * @param times - Factor for both numbers. The threshold for a large state is at most doubled, to limit the memory.
    */
   isSnapshotDue(
     { snapshotEveryEntries: entries, snapshotEveryBytes: bytes }: Required<SnapshotInterval>,
     times = 1,
   ): boolean {
+    // At a fixed interval, the total cost of a growing state would be quadratic. So the log must also have reached half
+    // the size of the last snapshot (Raft dissertation §5.1.2).
+    const logBytes = this.#bytesSinceSnapshot + this.#entriesSinceSnapshot * entryOverheadBytes;
+    if (2 * logBytes < Math.min(times, 2) * (this.#hooks.snapshotBytes() - cheapSnapshotBytes)) return false;
     return this.#entriesSinceSnapshot >= times * entries || this.#bytesSinceSnapshot >= times * bytes;
   }
 

@@ -140,6 +140,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     });
     const hooks: ApplyHooks = {
       restore: (meta) => this.#restore(meta),
+      snapshotBytes: () => this.#taker.lastBytes,
       beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
       applied: (from, to) => this.#applied(from, to),
       skipAt: (index) => this.#skips.termAt(index),

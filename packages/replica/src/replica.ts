@@ -36,7 +36,10 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
    * snapshot and the log.
    */
   readonly stateMachine: StateMachine<Result>;
-  /** Number of applied entries after which the next snapshot is taken. Default 10 000. */
+  /**
+   * Number of applied entries after which the next snapshot is taken. Default 10 000. After a snapshot of more than 8
+   * MiB, both this interval and `snapshotEveryBytes` are extended until the log has about half the size of that snapshot.
+   */
   readonly snapshotEveryEntries?: number;
   /** Size of applied commands, in bytes, after which the next snapshot is taken. Default 64 MiB. */
   readonly snapshotEveryBytes?: number;

@@ -52,6 +52,8 @@ export class SnapshotTaker {
   #abandoned: string | undefined;
   /** Number of snapshots that became durable. */
   saved = 0;
+  /** Size of the last snapshot that was saved or restored. */
+  lastBytes = 0;
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
@@ -140,6 +142,7 @@ export class SnapshotTaker {
     const restored = await this.#store.restore(this.#machine, meta, isWanted);
     const at = { index: restored.meta.index, term: restored.meta.term };
     this.#hooks.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
+    this.lastBytes = restored.bytes;
     return restored.meta;
   }
 
@@ -164,6 +167,7 @@ export class SnapshotTaker {
       return;
     }
     this.saved++;
+    this.lastBytes = bytes;
     this.failure = undefined;
     this.#retryDelayMs = retryDelayMsMin;
     this.#hooks.emit({ type: 'snapshotSaved', at, bytes });

@@ -50,6 +50,20 @@ describe('a snapshot of the local state machine', () => {
     expect(replica.metrics().snapshotsSaved).toBe(1);
   });
 
+  it('of a large state is taken only when the log has grown in proportion', async () => {
+    const counter = new Counter(9 * 1024 * 1024);
+    const { replica, events } = await openSolo({ counter, group: { snapshotEveryEntries: 1 } });
+    const startedAfter = async (commandBytes: number) => {
+      await replica.propose(new Uint8Array(commandBytes));
+      await settled(6);
+      return events.filter(({ event }) => event.type === 'snapshotStarted').length;
+    };
+    await startedAfter(1);
+    while (replica.metrics().snapshotsSaved === 0) await settled();
+    expect([await startedAfter(500_000), await startedAfter(50_000)]).toEqual([1, 2]);
+    await replica.close();
+  });
+
   it('is taken after snapshotEveryBytes bytes', async () => {
     const { replica, engine } = await openSolo({ group: { snapshotEveryBytes: 100 } });
     await replica.propose(new Uint8Array(60));
