@@ -10,4 +10,5 @@ allowBuilds:
   bufferutil: false
   protobufjs: false
   leveldown: false
+  lmdb: false
   msgpackr-extract: false

@@ -25,6 +25,8 @@ const allowedInPure = {
   // Detects the platform's checksum functions without importing them. Streams are processed asynchronously.
   'packages/integrity/src/checksums/platform.ts': ['globalThis', 'node:'],
   'packages/integrity/src/checksums/digest-stream.ts': ['async', 'await'],
+  // A separate entry point that keeps blocks in a file.
+  'packages/kv/src/lmdb.ts': ['node:', 'async', 'await'],
   // The transport interface returns promises.
   'packages/testing/src/conformance/transport/': ['async', 'await', 'Promise'],
   'packages/core/src/transport-callbacks.ts': ['async', 'await'],

@@ -54,6 +54,10 @@ const experiments: Readonly<Record<string, Experiment>> = {
     summary: 'run simulated clusters under faults and check all invariants (also: npm run sim)',
     load: () => import('./simulate/command.js'),
   },
+  store: {
+    summary: 'measure the key-value state machine with millions of keys, in memory or in LMDB',
+    load: () => import('./store/command.js'),
+  },
 };
 
 const [name = '--help', ...flags] = process.argv.slice(2);

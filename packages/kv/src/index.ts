@@ -2,7 +2,7 @@
  * A replicated key-value store with etcd's semantics, as a state machine for any Synod engine. Keys and values are
  * binary, keys are sorted byte-wise, and every change gets a revision. Supports transactions with conditions, range
  * queries, reads of past revisions, compaction, leases, and client sessions in which a retried command is applied only
- * once. Uses no clock and no I/O.
+ * once. Uses no clock and no I/O; `@synod/kv/lmdb` can keep the values in a file.
  *
  * @example On one machine, without a cluster.
  * ```ts
@@ -14,6 +14,7 @@
  * machine.get('colour')?.version; // 1
  * ```
  *
+ * @mergeModuleWith <project>
  * @packageDocumentation
  */
 export {

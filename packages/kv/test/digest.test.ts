@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { encodeDeleteRange, encodePut, KvStateMachine } from '../src/index.js';
+import {
+  encodeDeleteRange,
+  encodeGrantLease,
+  encodePut,
+  encodeSetMetadata,
+  KvStateMachine,
+} from '../src/index.js';
 
 function machineAfter(commands: readonly Uint8Array[]): KvStateMachine {
   const machine = new KvStateMachine();
@@ -13,6 +19,8 @@ const commands = [
   encodePut({ key: 'a', value: '2' }),
   encodePut({ key: 'c', value: '3' }),
   encodeDeleteRange({ key: 'c' }),
+  encodeGrantLease({ id: 1n, ttlSeconds: 5 }),
+  encodeSetMetadata([['a', 'b']]),
 ];
 
 describe('incremental digest', () => {
@@ -26,12 +34,15 @@ describe('incremental digest', () => {
     expect(restored.digest()).toBe(machine.digest());
   });
 
-  it('differs if a value, a key or a deletion differs', () => {
+  it('differs if a value, a key, a deletion, a lease or the metadata differs', () => {
     const digest = machineAfter(commands).digest();
     const others = [
       commands.with(2, encodePut({ key: 'a', value: '3' })),
       commands.with(2, encodePut({ key: 'd', value: '2' })),
       commands.with(4, encodeDeleteRange({ key: 'a' })),
+      commands.with(1, encodePut({ key: 'b', value: `xy${'x'.repeat(9998)}` })),
+      commands.with(5, encodeGrantLease({ id: 1n, ttlSeconds: 6 })),
+      commands.with(6, encodeSetMetadata([['a', 'c']])),
     ];
     for (const other of others) expect(machineAfter(other).digest()).not.toBe(digest);
   });

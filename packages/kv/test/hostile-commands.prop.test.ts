@@ -4,11 +4,13 @@ import { describe, expect, it } from 'vitest';
 import {
   encodeDeleteRange,
   encodePut,
+  encodeTagged,
   encodeTransaction,
   type KvLimits,
   KvStateMachine,
 } from '../src/index.js';
-import { anyTransaction } from './support/commands.js';
+import { anyControl, anyTransaction, encodeControl } from './support/commands.js';
+import { joined, restoreFrom } from './support/machine.js';
 
 function codeOf(command: Uint8Array, limits: Partial<KvLimits> = {}): string | undefined {
   const machine = new KvStateMachine(limits);
@@ -47,6 +49,20 @@ describe('invalid commands', () => {
         machine.apply(2, command.subarray(0, position % command.length));
         expect(codeOf(Uint8Array.of(...command, byte))).toBe('MALFORMED_COMMAND');
         expect(codeOf(command.subarray(0, -1))).toBeDefined();
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it('a damaged control command or tag leaves a state that can be restored', () => {
+    fc.assert(
+      fc.property(anyControl, fc.nat(), fc.nat(255), (control, position, byte) => {
+        const command = encodeTagged(encodeControl(control), { origin: 300, request: 1 });
+        expect(codeOf(command.subarray(0, position % command.length))).toBe('MALFORMED_COMMAND');
+        const [machine, restored] = [new KvStateMachine(), new KvStateMachine()];
+        machine.apply(1, command.with(position % command.length, byte));
+        restoreFrom(restored, joined(machine.snapshot()));
+        expect([restored.hash(), restored.digest()]).toEqual([machine.hash(), machine.digest()]);
       }),
       { numRuns: 300 },
     );

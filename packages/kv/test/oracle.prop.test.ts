@@ -5,14 +5,12 @@ import {
   encodeCloseSession,
   encodeOpenSession,
   encodeTransaction,
-  type KeyValue,
-  type KvResult,
   KvStateMachine,
-  type OperationResponse,
 } from '../src/index.js';
 import { anyStep, Clients, type Step } from './support/commands.js';
 import { joined, restoreFrom } from './support/machine.js';
-import { Model, type ModelResult, text } from './support/model.js';
+import { Model } from './support/model.js';
+import { plain, plainKey } from './support/plain-results.js';
 
 const sessionsMax = 3;
 const fromKey = Uint8Array.of(0);
@@ -138,30 +136,4 @@ function* commandsOf(
       yield [index, encodeTransaction(transaction, sequence), command];
     }
   }
-}
-
-function plain(result: KvResult): ModelResult {
-  if (result.type === 'session' || result.type === 'done') return result;
-  if (result.type === 'refused') return { type: 'refused', code: result.code };
-  expect(result.responsesOmitted).toBe(false);
-  const { type, succeeded, revision, responses } = result;
-  return { type, succeeded, revision, responses: responses.map(plainResponse) };
-}
-
-function plainResponse(response: OperationResponse): unknown {
-  switch (response.type) {
-    case 'put':
-      return { ...response, prevKv: response.prevKv === undefined ? undefined : plainKey(response.prevKv) };
-    case 'deleteRange':
-      return { ...response, prevKvs: response.prevKvs.map(plainKey) };
-    case 'range':
-      return { ...response, kvs: response.kvs.map(plainKey) };
-    case 'transaction':
-      return { ...response, responses: response.responses.map(plainResponse) };
-  }
-}
-
-function plainKey({ key, value, createRevision, modRevision, version, lease }: KeyValue): unknown {
-  expect(lease).toBe(0n);
-  return { key: text(key), value: text(value), createRevision, modRevision, version };
 }

@@ -1,6 +1,19 @@
 /** Random commands for property tests. */
 import fc from 'fast-check';
-import type { Compare, Operation, RangeSort, SessionSequence, Transaction } from '../../src/index.js';
+import {
+  type Compare,
+  type ControlCommand,
+  encodeCompact,
+  encodeGrantLease,
+  encodeRevokeLease,
+  encodeSetAlarm,
+  encodeSetHistoryLimit,
+  encodeSetMetadata,
+  type Operation,
+  type RangeSort,
+  type SessionSequence,
+  type Transaction,
+} from '../../src/index.js';
 
 /** One step of a client. Sessions are numbered in the order in which they are opened. */
 export type Step =
@@ -79,6 +92,7 @@ const read: fc.Arbitrary<Operation<Uint8Array>> = fc
     range,
     options: fc.record(
       {
+        revision: fc.oneof(fc.constant(0), revision),
         limit: fc.nat(4),
         keysOnly: fc.boolean(),
         countOnly: fc.boolean(),
@@ -118,6 +132,71 @@ const simple = fc.oneof(put, remove).map((operation) => ({ success: [operation] 
 
 /** Random transactions over a few keys. */
 export const anyTransaction: fc.Arbitrary<Transaction<Uint8Array>> = fc.oneof(transaction, simple);
+
+/** Puts with leases, and with values that fill a block of the version log after a few commands. */
+export const largePut: fc.Arbitrary<Transaction<Uint8Array>> = fc
+  .tuple(key, fc.oneof(fc.constant(0n), lease), fc.nat(255))
+  .map(([name, id, byte]) => ({
+    success: [{ type: 'put', key: name, lease: id, value: new Uint8Array(byte * 150).fill(byte) }],
+  }));
+
+const seldom = fc.constantFrom(false, false, false, false, true);
+
+/** Random control commands. */
+export const anyControl: fc.Arbitrary<ControlCommand> = fc.oneof(
+  {
+    weight: 5,
+    arbitrary: fc.record({
+      type: fc.constant('grantLease' as const),
+      lease: fc.record({ id: lease.filter((id) => id !== 0n), ttlSeconds: fc.nat() }),
+    }),
+  },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      type: fc.constant('revokeLease' as const),
+      id: lease,
+      ifIndex: fc.oneof(fc.constant(undefined), fc.nat(9)),
+    }),
+  },
+  fc.record({ type: fc.constant('compact' as const), revision }),
+  fc.record({
+    type: fc.constant('setHistoryLimit' as const),
+    bytes: fc.constantFrom(0, 150_000, Number.POSITIVE_INFINITY),
+  }),
+  fc.record({
+    type: fc.constant('setAlarm' as const),
+    active: seldom,
+    alarm: fc.record({
+      member: fc.constantFrom(0n, 2n ** 64n - 1n),
+      type: fc.constantFrom('NOSPACE' as const, 'CORRUPT' as const),
+    }),
+  }),
+  fc.record({
+    type: fc.constant('setMetadata' as const),
+    entries: fc.array(fc.tuple(fc.constantFrom('', 'a', '\ufeffü'), fc.constantFrom(undefined, '', 'x')), {
+      maxLength: 3,
+    }),
+  }),
+);
+
+/** Encodes a control command. */
+export function encodeControl(command: ControlCommand): Uint8Array {
+  switch (command.type) {
+    case 'compact':
+      return encodeCompact(command.revision);
+    case 'setHistoryLimit':
+      return encodeSetHistoryLimit(command.bytes);
+    case 'grantLease':
+      return encodeGrantLease(command.lease);
+    case 'revokeLease':
+      return encodeRevokeLease(command.id, command.ifIndex);
+    case 'setAlarm':
+      return encodeSetAlarm(command.alarm, command.active);
+    case 'setMetadata':
+      return encodeSetMetadata(command.entries);
+  }
+}
 
 /** Random steps of clients. */
 export const anyStep: fc.Arbitrary<Step> = fc.oneof(

@@ -2,13 +2,21 @@
  * A simple model of the store, for comparison with the real one: a Map that is copied for every transaction. Shares only
  * types with the real store.
  */
-import type { Command, Compare, Operation, SessionSequence, Transaction } from '../../src/index.js';
+import type {
+  Command,
+  Compare,
+  ControlCommand,
+  Operation,
+  SessionSequence,
+  Transaction,
+} from '../../src/index.js';
 
 export interface ModelEntry {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
+  readonly lease: bigint;
 }
 
 /** Result of a command, without the text of a refusal. */
@@ -31,9 +39,24 @@ interface ModelSession {
 
 type Request = Transaction<Uint8Array>;
 
+/** A transaction in progress. */
+interface Work {
+  readonly keys: Map<string, ModelEntry>;
+  readonly changed: string[];
+  refused?: string;
+}
+
 export class Model {
   revision = 1;
   keys = new Map<string, ModelEntry>();
+  compactRevision = 0;
+  hasHistoryLimit = false;
+  /** The keys and the changes of every revision, including compacted ones. */
+  readonly states = new Map([[1, this.keys]]);
+  readonly changes = new Map<number, { key: string; before: unknown; after: unknown }[]>();
+  readonly leases = new Map<bigint, { ttlSeconds: number; index: number }>();
+  readonly metadata = new Map<string, string>();
+  readonly #alarms = { NOSPACE: new Set<bigint>(), CORRUPT: new Set<bigint>() };
   /** Least recently used first. */
   sessions: ModelSession[] = [];
   readonly #sessionsMax: number;
@@ -54,11 +77,50 @@ export class Model {
       this.sessions = this.sessions.filter(({ id }) => id !== command.session);
       return wasOpen ? { type: 'session', id: command.session } : refused('SESSION_EXPIRED');
     }
-    if (command.type !== 'transaction') return refused('MALFORMED_COMMAND');
+    if (command.type !== 'transaction') {
+      const code = this.#control(index, command);
+      return code === undefined ? { type: 'done', revision: this.revision } : refused(code);
+    }
     if (hasDuplicates(command.transaction)) return refused('DUPLICATE_KEY');
     return command.sequence === undefined
       ? this.#transact(command.transaction)
       : this.#inSession(command.sequence, command.transaction);
+  }
+
+  keysOf(lease: bigint): string[] {
+    return [...this.keys.keys()].filter((key) => this.keys.get(key)?.lease === lease).sort();
+  }
+
+  #control(index: number, command: ControlCommand): string | undefined {
+    if (command.type === 'setHistoryLimit') this.hasHistoryLimit = Number.isFinite(command.bytes);
+    else if (command.type === 'setAlarm')
+      this.#alarms[command.alarm.type][command.active ? 'add' : 'delete'](command.alarm.member);
+    else if (command.type === 'setMetadata') {
+      for (const [name, value] of command.entries) {
+        if (value === undefined) this.metadata.delete(name);
+        else this.metadata.set(name, value);
+      }
+    } else if (this.#alarms.CORRUPT.size > 0) return 'CORRUPT';
+    else if (command.type === 'compact') {
+      if (command.revision > this.revision) return 'FUTURE_REVISION';
+      if (command.revision <= (this.compactRevision || -1)) return 'COMPACTED';
+      this.compactRevision = command.revision;
+    } else if (command.type === 'grantLease') {
+      if (this.#alarms.NOSPACE.size > 0) return 'NO_SPACE';
+      if (this.leases.has(command.lease.id)) return 'LEASE_EXISTS';
+      this.leases.set(command.lease.id, { ttlSeconds: command.lease.ttlSeconds, index });
+    } else {
+      const lease = this.leases.get(command.id);
+      if (lease === undefined || lease.index !== (command.ifIndex ?? lease.index)) return 'LEASE_NOT_FOUND';
+      this.leases.delete(command.id);
+      this.#transact({
+        success: this.keysOf(command.id).map((key) => ({
+          type: 'deleteRange',
+          key: Buffer.from(key, 'latin1'),
+        })),
+      });
+    }
+    return undefined;
   }
 
   #inSession({ session: id, sequence }: SessionSequence, transaction: Request): ModelResult {
@@ -73,19 +135,34 @@ export class Model {
   }
 
   #transact(transaction: Request): ModelResult {
+    if (this.#alarms.CORRUPT.size > 0) return refused('CORRUPT');
+    if (
+      this.#alarms.NOSPACE.size > 0 &&
+      executionPaths(transaction)
+        .flat()
+        .some(({ type }) => type === 'put')
+    )
+      return refused('NO_SPACE');
     const before = new Map(this.keys);
-    const work = { keys: new Map(this.keys), changed: false, refused: undefined as string | undefined };
+    const work: Work = { keys: new Map(this.keys), changed: [] };
     const { succeeded, responses } = this.#run(transaction, before, work);
     if (work.refused !== undefined) return refused(work.refused);
     this.keys = work.keys;
-    if (work.changed) this.revision++;
+    if (work.changed.length > 0) {
+      const shown = (keys: typeof before, key: string) => keys.get(key) && { key, ...keys.get(key) };
+      this.states.set(++this.revision, this.keys);
+      this.changes.set(
+        this.revision,
+        work.changed.map((key) => ({ key, before: shown(before, key), after: shown(this.keys, key) })),
+      );
+    }
     return { type: 'transaction', succeeded, revision: this.revision, responses };
   }
 
   #run(
     transaction: Request,
     before: ReadonlyMap<string, ModelEntry>,
-    work: { keys: Map<string, ModelEntry>; changed: boolean; refused: string | undefined },
+    work: Work,
   ): { succeeded: boolean; responses: unknown[] } {
     const succeeded = (transaction.compares ?? []).every((compare) => holds(before, compare));
     const responses = ((succeeded ? transaction.success : transaction.failure) ?? []).map((operation) => {
@@ -94,22 +171,20 @@ export class Model {
         return { ...nested, type: 'transaction', revision: this.#now(work) };
       }
       if (operation.type === 'put') return this.#put(operation, work);
+      if (operation.type === 'range') return this.#range(operation, work);
       const found = select(work.keys, operation.key, operation.rangeEnd);
-      if (operation.type === 'range') return this.#range(operation, found, work);
       for (const [key] of found) work.keys.delete(key);
-      work.changed ||= found.length > 0;
+      work.changed.push(...found.map(([key]) => key));
       const prevKvs = operation.prevKv === true ? found.map(([key, entry]) => ({ key, ...entry })) : [];
       return { type: 'deleteRange', revision: this.#now(work), deleted: found.length, prevKvs };
     });
     return { succeeded, responses };
   }
 
-  #put(
-    operation: Extract<Operation<Uint8Array>, { type: 'put' }>,
-    work: { keys: Map<string, ModelEntry>; changed: boolean; refused: string | undefined },
-  ): unknown {
+  #put(operation: Extract<Operation<Uint8Array>, { type: 'put' }>, work: Work): unknown {
     const key = text(operation.key);
     const old = work.keys.get(key);
+    if (operation.lease && !this.leases.has(operation.lease)) work.refused ??= 'LEASE_NOT_FOUND';
     if (old === undefined && (operation.ignoreValue === true || operation.ignoreLease === true)) {
       work.refused ??= 'KEY_NOT_FOUND';
     }
@@ -118,18 +193,19 @@ export class Model {
       createRevision: old?.createRevision ?? this.revision + 1,
       modRevision: this.revision + 1,
       version: (old?.version ?? 0) + 1,
+      lease: (operation.ignoreLease ? old?.lease : operation.lease) ?? 0n,
     });
-    work.changed = true;
+    work.changed.push(key);
     const prevKv = old !== undefined && operation.prevKv === true ? { key, ...old } : undefined;
     return { type: 'put', revision: this.revision + 1, prevKv };
   }
 
-  #range(
-    request: Extract<Operation<Uint8Array>, { type: 'range' }>,
-    found: [string, ModelEntry][],
-    work: { changed: boolean },
-  ): unknown {
+  #range(request: Extract<Operation<Uint8Array>, { type: 'range' }>, work: Work): unknown {
     const revision = this.#now(work);
+    const past = request.revision ?? 0;
+    if (past > this.revision) work.refused ??= 'FUTURE_REVISION';
+    if (past > 0 && past < this.compactRevision) work.refused ??= 'COMPACTED';
+    const found = select(this.states.get(past) ?? work.keys, request.key, request.rangeEnd);
     const count = found.length;
     if (request.countOnly === true) return { type: 'range', revision, kvs: [], more: false, count };
     const least = { mod: request.minModRevision ?? 0, create: request.minCreateRevision ?? 0 };
@@ -150,14 +226,14 @@ export class Model {
     return { type: 'range', revision, kvs, more: kept.length > limit, count };
   }
 
-  #now(work: { changed: boolean }): number {
-    return work.changed ? this.revision + 1 : this.revision;
+  #now(work: Work): number {
+    return work.changed.length > 0 ? this.revision + 1 : this.revision;
   }
 }
 
 /** Converts bytes to a string with one character per byte, which has the same order. */
 export function text(bytes: Uint8Array): string {
-  return String.fromCharCode(...bytes);
+  return Buffer.from(bytes).toString('latin1');
 }
 
 // Returns the entries of a range in ascending order of keys.
@@ -183,12 +259,11 @@ function holds(keys: ReadonlyMap<string, ModelEntry>, compare: Compare<Uint8Arra
     if (compare.target === 'value') {
       return entry !== undefined && compareValues(entry.value, text(compare.value), compare.result);
     }
-    const number = entry === undefined || compare.target === 'lease' ? 0 : entry[compare.target];
-    return compareValues(number, Number(compare.value), compare.result);
+    return compareValues(BigInt(entry?.[compare.target] ?? 0), BigInt(compare.value), compare.result);
   });
 }
 
-function compareValues<Value extends string | number>(
+function compareValues<Value extends string | bigint>(
   left: Value,
   right: Value,
   result: Compare['result'],
