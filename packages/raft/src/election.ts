@@ -6,6 +6,7 @@
  */
 import { invariant, type LogIndex, type NodeId, type VoteResult } from '@synod/core';
 import { isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';
 import type { RequestVote, Vote } from './messages.js';
 import { Progress } from './progress.js';
@@ -99,10 +100,9 @@ function becomeLeader(state: RaftState): void {
   const nextIndex = state.log.lastIndex + 1;
   for (const peer of state.peers) state.progress.add(new Progress(peer, nextIndex));
   if (state.settings.lease !== undefined) state.lease = new Lease();
-  state.log.append({ index: nextIndex, term: state.term, kind: 'noop', data: new Uint8Array(0) });
-  for (let index = state.commitIndex + 1; index <= nextIndex; index++)
+  for (let index = state.commitIndex + 1; index < nextIndex; index++)
     state.uncommittedBytes += entryBytes(state.log.entryAt(index));
-  report(state, { type: 'entriesAppended', from: nextIndex, to: nextIndex, term: state.term });
+  appendNoop(state);
 }
 
 /** Answers a request for a vote or a pre-vote. For a vote, the caller has already adopted the term of the request. */

@@ -78,6 +78,14 @@ function reasonToRefuse(
   return undefined;
 }
 
+/** Appends an entry without a command. */
+export function appendNoop(state: RaftState): void {
+  const index = state.log.lastIndex + 1;
+  state.log.append({ index, term: state.term, kind: 'noop', data: new Uint8Array(0) });
+  state.uncommittedBytes += entryBytes(0);
+  report(state, { type: 'entriesAppended', from: index, to: index, term: state.term });
+}
+
 /** Handles one tick of the heartbeat timer. */
 export function tickHeartbeat(state: RaftState): void {
   state.heartbeatElapsed++;
@@ -189,6 +197,9 @@ function offerSnapshot(state: RaftState, progress: Progress): void {
 function sendRequestedSnapshot(state: RaftState, progress: Progress, index: LogIndex): void {
   const peer = progress.id;
   if (progress.state === 'snapshot' || progress.sendingRequestedSnapshot) return;
+  // The snapshot must cover one entry more than the follower has applied, and an idle group has no such entry. During a
+  // leadership transfer the log must not grow; the next leader appends a no-op anyway.
+  if (index === state.log.lastIndex + 1 && state.transfer === undefined) appendNoop(state);
   const meta = state.snapshot;
   if (meta === undefined || meta.index < index) return report(state, { type: 'snapshotWanted', peer, index });
   progress.sendingRequestedSnapshot = true;

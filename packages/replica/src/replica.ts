@@ -341,10 +341,8 @@ export interface Replica<Result> {
   /**
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. For a node whose
    * state is damaged, for example because its hash differs from that of the other nodes. Until then nothing more is
-   * applied here, so calls wait; the node still votes, stores entries and acknowledges them. The leader sends a
-   * snapshot that covers more entries than were applied here, so in an idle group it arrives only after the next
-   * command. It has no effect on a leader: transfer the leadership first. The request ends when this node becomes
-   * leader or the replica is closed.
+   * applied here, so calls wait; the node still votes, stores entries and acknowledges them. It has no effect on a
+   * leader: transfer the leadership first. The request ends when this node becomes leader or the replica is closed.
    */
   requestSnapshot(): void;
 

@@ -93,6 +93,18 @@ describe('three raft replicas in one process', () => {
     expect(leader.replica.status().engine.leader).toBe(leader.id);
   });
 
+  it('repair a damaged state machine in an idle group, with one no-op entry', async () => {
+    await startCluster(3);
+    const leader = await cluster.leader();
+    const { index } = await leader.replica.propose(add(5));
+    const damaged = cluster.node(cluster.ids.find((id) => id !== leader.id) ?? '');
+    await eventually(() => damaged.counter.total === 5);
+    damaged.counter.total = 99;
+    damaged.replica.requestSnapshot();
+    await eventually(() => damaged.counter.total === 5);
+    expect(leader.replica.status().engine.lastIndex).toBe(index + 1);
+  });
+
   it('recover everything after all of them stopped', async () => {
     await startCluster(3, { snapshotEveryEntries: 10, raft: { retainedEntries: 2 } });
     const leader = await cluster.leader();

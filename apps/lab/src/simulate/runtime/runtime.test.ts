@@ -59,6 +59,7 @@ describe('the real runtime in virtual time', () => {
     ['paxos', 156, 'a receiver abandons a snapshot transfer, and its sender continues'],
     ['raft', 963, 'a failed sync loses the truncation of a segment'],
     ['raft', 2332, 'a command is made to throw after it was applied'],
+    ['raft', 2750, 'a follower requests a snapshot in an idle group'],
     ['raft', 217, 'the only founder is started alone'],
     ['paxos', 257, 'a failing disk is moved to another node'],
     ['raft', 500_101, 'a node is still starting when all are closed'],
