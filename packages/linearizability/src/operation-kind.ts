@@ -42,8 +42,9 @@ function objectKey(value: object, depth: number): string | undefined {
   }
   if (prototype !== Object.prototype || Object.getOwnPropertyNames(value).length !== names.length)
     return undefined;
-  const members = Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1));
-  const inside = listKey(members.flat(), depth);
+  const members: unknown[] = [];
+  for (const name of names.sort()) members.push(name, Reflect.get(value, name));
+  const inside = listKey(members, depth);
   return inside === undefined ? undefined : `o${inside}`;
 }
 

@@ -103,7 +103,7 @@ function encodeFields(message: RaftMessage): Uint8Array | undefined {
     writer.varint(fieldNumbers.notMemberAt * 2);
     writer.varint(notMemberAt);
   }
-  return writer.take();
+  return writer.copy();
 }
 
 function encodeBody(message: RaftMessage, writer: ByteWriter): void {
@@ -199,21 +199,18 @@ function withAddedFields(message: RaftMessage, fields: AddedFields): RaftMessage
   const { session, transfer, snapshotWanted, notMemberAt } = fields;
   switch (message.type) {
     case 'requestVote':
-      return transfer === true ? { ...message, transfer } : message;
+      return transfer === true ? Object.assign(message, { transfer }) : message;
     case 'vote':
-      return notMemberAt === undefined ? message : { ...message, notMemberAt };
+      return notMemberAt === undefined ? message : Object.assign(message, { notMemberAt });
     case 'appendEntries':
     case 'appendAccepted':
     case 'appendRefused':
     case 'heartbeat':
     case 'installSnapshot':
-      return session === undefined ? message : { ...message, session };
+      return session === undefined ? message : Object.assign(message, { session });
     case 'heartbeatAnswer':
-      return {
-        ...message,
-        ...(session === undefined ? {} : { session }),
-        ...(snapshotWanted === undefined ? {} : { snapshotWanted }),
-      };
+      if (session !== undefined) Object.assign(message, { session });
+      return snapshotWanted === undefined ? message : Object.assign(message, { snapshotWanted });
     default:
       return message;
   }

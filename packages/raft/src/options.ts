@@ -47,14 +47,15 @@ export function resolveOptions(options: RaftOptions): RaftSettings {
   parseNodeId(options.id, 'id');
   parseInteger(options.group, 'group', 0, 0xffffffff);
   const { electionSpreadTicks } = options;
-  const timing = resolveTiming(options);
+  const { electionTicks, heartbeatTicks } = resolveTiming(options);
   const { batchBytesMax, ...sizes } = resolveSizes(
     { ...options, batchBytesMax: options.appendBytesMax },
     options.limits,
     'appendBytesMax',
   );
   return {
-    ...timing,
+    electionTicks,
+    heartbeatTicks,
     ...sizes,
     appendBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
@@ -66,7 +67,7 @@ export function resolveOptions(options: RaftOptions): RaftSettings {
     appendsInFlightMax: parseInteger(options.appendsInFlightMax ?? 64, 'appendsInFlightMax', 1, 100_000),
     bytesInFlightMax: parseInteger(options.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
     pendingReadsMax: parseInteger(options.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
-    ...resolveLogAndLeadership(options, timing.electionTicks),
+    ...resolveLogAndLeadership(options, electionTicks),
   };
 }
 

@@ -149,7 +149,8 @@ export class EngineDriver<Message extends EngineMessage> {
 
   /** Advances the engine's time by one tick, plus the ticks that were missed. */
   tick(): void {
-    this.#unreachable.clear();
+    // clear() allocates a new table, even for an empty set.
+    if (this.#unreachable.size > 0) this.#unreachable.clear();
     const missed = Math.max(0, this.#ticksPassed() - this.#ticksReported - 1);
     this.#ticksReported += 1 + missed;
     this.step(missed === 0 ? { type: 'tick' } : { type: 'tick', missed });
@@ -174,11 +175,13 @@ export class EngineDriver<Message extends EngineMessage> {
   schedule(): void {
     if (this.#isScheduled || this.#state !== 'running') return;
     this.#isScheduled = true;
-    this.#parts.defer(() => {
-      this.#isScheduled = false;
-      this.#guard(() => this.#turn());
-    });
+    this.#parts.defer(this.#runTurn);
   }
+
+  readonly #runTurn = (): void => {
+    this.#isScheduled = false;
+    this.#guard(() => this.#turn());
+  };
 
   /**
    * Returns whether a peer's payload can be accepted.
@@ -239,7 +242,7 @@ export class EngineDriver<Message extends EngineMessage> {
     const startedMs = clock.now();
     const identity = this.#identity;
     this.#identity = undefined;
-    storage.save(identity === undefined ? write : { ...write, identity }).then(
+    storage.save(identity === undefined ? write : { identity, ...write }).then(
       () => this.#guard(() => this.#saved(save, write, startedMs)),
       (cause: unknown) => {
         this.#savesInFlight = 0;

@@ -126,7 +126,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#outbox = new PeerOutbox(group, codec, transport, settings.payloadBytesGoal, parts.writers, (peer) =>
       this.#driver.unreachable(peer),
     );
-    this.#driver = new EngineDriver({ ...parts, tickMs, outbox: this.#outbox, hooks: this.#turnHooks() });
+    this.#driver = new EngineDriver({ outbox: this.#outbox, hooks: this.#turnHooks(), ...parts });
     this.#check = new StateCheck({
       id,
       tickMs,
@@ -152,8 +152,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     };
     this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, parts.membership, settings, clock, hooks);
     this.#skips = new SkipAgreement({
-      ...parts,
       applied: this.#applyLoop,
+      ...parts,
       agreed: (index) => {
         this.#applyLoop.skipAgreed(index);
         this.#driver.schedule();
@@ -178,8 +178,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       appliedIndex: () => this.#applyLoop.index,
     });
     this.#intake = new PayloadIntake({
-      ...parts,
       driver: this.#driver,
+      ...parts,
       sender: this.#sender,
       receiver: this.#receiver,
       skips: this.#skips,
@@ -267,7 +267,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     return {
       state: this.#state,
       explanation: explain(engine.explanation, {
-        ...this.#parts,
+        room: this.#parts.room,
         admissionGap: () => this.#gap(),
         state: this.#state,
         failure: this.#failure,

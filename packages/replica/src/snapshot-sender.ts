@@ -245,7 +245,7 @@ export class SnapshotSender<Message extends EngineMessage> {
   async #sendWindow(transfer: Transfer<Message>): Promise<void> {
     const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#settings;
     const { reader, number } = transfer;
-    const writer = new ByteWriter(chunkBytes + 32);
+    const writer = new ByteWriter(Math.min(chunkBytes, reader.bytesTotal - transfer.sent) + 32);
     while (transfer.sent < reader.bytesTotal) {
       if (transfer.sent - transfer.acknowledged >= chunkBytes * snapshotWindowChunks) return;
       const offset = transfer.sent;

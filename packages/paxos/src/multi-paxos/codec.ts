@@ -243,10 +243,8 @@ function decodeMessage(reader: ByteReader, from: NodeId, to: NodeId): MultiPaxos
 function decodeRest(
   number: number,
   reader: ByteReader,
-  head: { readonly from: NodeId; readonly to: NodeId; readonly ballot: Term },
+  { from, to, ballot }: { readonly from: NodeId; readonly to: NodeId; readonly ballot: Term },
 ): MultiPaxosMessage {
-  // Spreading `head` would make the frequent messages several times as slow to create.
-  const { from, to, ballot } = head;
   switch (number) {
     case typeNumbers.heartbeat: {
       const decided = reader.varint();
@@ -264,36 +262,38 @@ function decodeRest(
       const index = reader.varint();
       const term = reader.varint();
       return {
-        ...head,
+        from,
+        to,
+        ballot,
         type: 'installSnapshot',
         meta: { index, term, membership: readMembership(reader) },
       };
     }
     case typeNumbers.learn:
-      return { ...head, type: 'learn', slot: reader.varint() };
+      return { from, to, ballot, type: 'learn', slot: reader.varint() };
     case typeNumbers.learned: {
       const decided = reader.varint();
-      return { ...head, type: 'learned', entries: decodeEntries(reader, undefined), decided };
+      return { from, to, ballot, type: 'learned', entries: decodeEntries(reader, undefined), decided };
     }
     case typeNumbers.readRequest: {
       const startNumber = reader.varint();
-      return { ...head, type: 'readRequest', startNumber, request: reader.varint() };
+      return { from, to, ballot, type: 'readRequest', startNumber, request: reader.varint() };
     }
     case typeNumbers.readAnswer: {
       const startNumber = reader.varint();
       const request = reader.varint();
       const known = reader.boolean();
       const index = reader.varint();
-      return { ...head, type: 'readAnswer', startNumber, request, index: known ? index : undefined };
+      return { from, to, ballot, type: 'readAnswer', startNumber, request, index: known ? index : undefined };
     }
     case typeNumbers.votesRequest: {
       const startNumber = reader.varint();
-      return { ...head, type: 'votesRequest', startNumber, request: reader.varint() };
+      return { from, to, ballot, type: 'votesRequest', startNumber, request: reader.varint() };
     }
     case typeNumbers.votesAnswer: {
       const startNumber = reader.varint();
       const request = reader.varint();
-      return { ...head, type: 'votesAnswer', startNumber, request, last: reader.varint() };
+      return { from, to, ballot, type: 'votesAnswer', startNumber, request, last: reader.varint() };
     }
     default:
       throw new DecodeError(

@@ -48,14 +48,15 @@ export function resolveOptions(options: MultiPaxosOptions): MultiPaxosSettings {
   parseNodeId(options.id, 'id');
   parseInteger(options.group, 'group', 0, 0xffffffff);
   const { electionSpreadTicks } = options;
-  const timing = resolveTiming(options);
+  const { electionTicks, heartbeatTicks } = resolveTiming(options);
   const { batchBytesMax, ...sizes } = resolveSizes(
     { ...options, batchBytesMax: options.acceptBytesMax },
     options.limits,
     'acceptBytesMax',
   );
   return {
-    ...timing,
+    electionTicks,
+    heartbeatTicks,
     ...sizes,
     acceptBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
@@ -68,6 +69,6 @@ export function resolveOptions(options: MultiPaxosOptions): MultiPaxosSettings {
     windowSlotsMax: parseInteger(options.windowSlotsMax ?? 10_000, 'windowSlotsMax', 1, slotsAheadMax / 2),
     pendingReadsMax: parseInteger(options.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
     quorums: options.quorums ?? { type: 'majority' },
-    ...resolveLogAndLeadership(options, timing.electionTicks),
+    ...resolveLogAndLeadership(options, electionTicks),
   };
 }

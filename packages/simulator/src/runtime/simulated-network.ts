@@ -224,7 +224,7 @@ export class SimulatedNetwork {
 
   /** Returns whether a direction is cut. */
   isCut(from: NodeId, to: NodeId): boolean {
-    return this.#cuts.has(`${from}>${to}`);
+    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
   }
 
   /** Cuts a direction. If several faults cut it, it works again only when all of them have ended. */
