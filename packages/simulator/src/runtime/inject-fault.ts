@@ -135,6 +135,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     cluster.throwing.add(group, index, node.id, isSafe && random.chance(0.5));
   },
   timing: changeTiming,
+  brokenSnapshot: breakSnapshot,
   wrongMembers: (fault) => {
     const { cluster, node, random } = fault;
     const others = cluster.nodes.filter((other) => other !== node && random.chance(0.3));
@@ -233,6 +234,21 @@ async function crash<Message extends EngineMessage, State extends StateMachine<R
   node.crash(how);
   await cluster.pause(durationMs);
   await node.start();
+}
+
+/** Stops a node for some time, and interrupts the transfer of the snapshot that it may need afterwards. */
+async function breakSnapshot<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
+  fault: Fault<Message, State, Result>,
+): Promise<void> {
+  const { cluster, node, random } = fault;
+  await crash(fault, 'process');
+  const sender = cluster.node((await Promise.race([node.nextTransfer(), cluster.pause(1000)])) ?? '');
+  if (sender === undefined) return;
+  // A few round trips, so that a part of the snapshot has arrived.
+  await cluster.pause((random.integer(2, 10) * cluster.options.network.delayUs) / 1000);
+  if (cluster.haveFaultsEnded) return;
+  if (random.chance(0.3)) cluster.network.break(sender.id, node.id);
+  else await crash({ ...fault, node: sender }, 'process');
 }
 
 /** Runs a request of an operator. The cluster may refuse it. */

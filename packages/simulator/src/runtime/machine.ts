@@ -23,6 +23,8 @@ export interface MachinePace {
 /** A disk, and the machine that contains it. */
 export interface Disk {
   readonly drive: SimulatedDrive;
+  /** The node for which it was created. */
+  readonly owner: NodeId;
   machine: Machine;
   /** Whether an injected error of this disk may stop its node. */
   mayFail: boolean;
@@ -81,7 +83,7 @@ export class Machine {
       blockBytes: this.random.chance(0.5) ? 512 : 4096,
       pace: (operation, done) => disk.machine.#runDisk(operation, done),
     });
-    const disk: Disk = { drive, machine: this, mayFail: false };
+    const disk: Disk = { drive, owner: this.id, machine: this, mayFail: false };
     return disk;
   }
 

@@ -88,7 +88,10 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
   async run(): Promise<void> {
     const { world, founders, nodes } = this.#cluster;
     // For a single founder, starting alone is correct.
-    if (this.#script.startsAlone && founders.length > 1) await this.#startAlone();
+    if (this.#script.startsAlone && founders.length > 1) {
+      const areAllAlone = new Random(this.#script.seed).fork('alone').chance(0.5);
+      await (areAllAlone ? this.#startAllAlone() : this.#startOneAlone());
+    }
     for (const node of founders) void node.start();
     this.#startClients();
     for (const fault of this.#script.faults) this.#plan(fault);
@@ -119,7 +122,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
    * forgotten. When the nodes are then started with the right list, they must refuse it, because their logs contradict
    * each other. An operator then replaces their disks by empty ones.
    */
-  async #startAlone(): Promise<void> {
+  async #startAllAlone(): Promise<void> {
     const { world, founders } = this.#cluster;
     await Promise.all(founders.map((node) => node.foundAlone()));
     await world.pause(1000);
@@ -128,6 +131,23 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
       await node.start();
       if (node.isDown) node.replaceDisk();
       node.isMisconfigured = false;
+    }
+  }
+
+  /**
+   * Starts the first node with itself as the only founding member, and the others with the right list. They must not
+   * count it as one of their voters. An operator then replaces all disks by empty ones.
+   */
+  async #startOneAlone(): Promise<void> {
+    const { world, founders } = this.#cluster;
+    const [alone, ...others] = founders;
+    if (alone === undefined) return;
+    await Promise.all([alone.foundAlone(), ...others.map((node) => node.start())]);
+    for (const node of founders) {
+      if (node.host?.status().admission.welcomedBy.includes(alone.id) === true)
+        world.fail('identities checked', `${node.id} counts ${alone.id}, which has other founding members`);
+      node.crash('process');
+      node.replaceDisk();
     }
   }
 

@@ -24,6 +24,8 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   lastOrdinal = 0;
   /** Virtual time until which clients start no new operations, in milliseconds. */
   quietUntilMs = 0;
+  /** Whether the recovery phase has begun. */
+  haveFaultsEnded = false;
   readonly #faults = new Set<() => void>();
 
   constructor(subject: RuntimeSubject<Message, State, Result>, world: World, random: Random, nodes?: number) {
@@ -52,6 +54,7 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
 
   /** Ends all faults: every {@link RuntimeCluster.pause} resolves immediately. */
   endFaults(): void {
+    this.haveFaultsEnded = true;
     const waiting = [...this.#faults];
     this.#faults.clear();
     for (const end of waiting) end();

@@ -91,6 +91,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   #host: ReplicaHost | undefined;
   readonly #parts: NodeParts<Message, State, Result>;
   readonly #random: Random;
+  readonly #transferListeners: ((sender: NodeId) => void)[] = [];
   #ownDisk: Disk;
 
   constructor(id: NodeId, random: Random, parts: NodeParts<Message, State, Result>) {
@@ -231,6 +232,11 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     await this.start();
   }
 
+  /** Resolves with the sender when the node next starts to receive a snapshot. */
+  nextTransfer(): Promise<NodeId> {
+    return new Promise((resolve) => this.#transferListeners.push(resolve));
+  }
+
   /** Sends a call of a client to the node, with network delays. */
   call<Value>(
     group: GroupId,
@@ -340,6 +346,8 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       seed: random.uint32(),
       onEvent: (event) => this.#hear(event),
     });
+    if (machine.disk.owner !== this.id)
+      world.fail('identities checked', `${this.id} starts on the disk of ${machine.disk.owner}`);
     this.#host = host;
     host.failed.catch((error: unknown) => {
       if (process === machine.process) this.#failed(error);
@@ -451,7 +459,10 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   #hear({ group, event }: HostEvent): void {
     const { world, commands } = this.#parts;
     world.reach(event.type);
-    if (event.type === 'snapshotReceiveStarted' && this.#isFullAtSnapshot) this.#fillBriefly();
+    if (event.type === 'snapshotReceiveStarted') {
+      if (this.#isFullAtSnapshot) this.#fillBriefly();
+      for (const wake of this.#transferListeners.splice(0)) wake(event.peer);
+    }
     if (
       event.type === 'commandSkipped' &&
       group !== undefined &&

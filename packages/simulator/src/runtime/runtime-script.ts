@@ -46,6 +46,8 @@ export const runtimeFaultKinds = [
   'throwingCommand',
   /** All nodes are restarted one after the other with another timing of elections and leases. */
   'timing',
+  /** A node falls behind. While it then receives a snapshot, the sender is killed or the connection breaks. */
+  'brokenSnapshot',
 ] as const;
 
 /** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */
@@ -81,7 +83,7 @@ export interface RuntimeScript {
   readonly seed: number;
   /** Virtual milliseconds with faults, before the recovery phase. */
   readonly durationMs: number;
-  /** Whether every node is first started with itself as the only founding member. */
+  /** Whether one node or every node is first started with itself as the only founding member. */
   readonly startsAlone: boolean;
   /** Number of founding members, which then run one group. Default: both are drawn from the seed. */
   readonly nodes?: number;

@@ -23,6 +23,8 @@ export type RuntimeRule =
   | 'hosts keep running'
   /** Every node starts, unless its disk prevents it. */
   | 'nodes start'
+  /** No node starts on the disk of another node, or works with a node that has other founding members. */
+  | 'identities checked'
   /** The answers of all clients are consistent, for example linearizable. */
   | 'history'
   /** After the faults have ended, all members reach the same state within a time limit. */

@@ -25,6 +25,8 @@ export interface RuntimeBug {
   readonly engine?: EngineName;
   /** Kinds of faults to search with. Default: all except starts with wrong options. */
   readonly faults?: readonly RuntimeFaultKind[];
+  /** Virtual milliseconds with faults in each run. Default: drawn from the seed. */
+  readonly durationMs?: number;
   /** Builds the components that contain the bug. */
   readonly load: () => Promise<RuntimeParts>;
 }
@@ -57,11 +59,14 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'if (index === undefined || index > appliedIndex) continue;',
     to: '',
   }),
-  inRuntime('time-not-told', 'uses a lease without telling the engine how much time has passed', {
-    file: 'replica/group-replica.ts',
-    from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
-    to: '',
-  }),
+  {
+    ...inRuntime('time-not-told', 'uses a lease without telling the engine how much time has passed', {
+      file: 'replica/group-replica.ts',
+      from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
+      to: '',
+    }),
+    faults: ['pause'],
+  },
   inRuntime('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
     file: 'replica/proposals.ts',
     from: 'if (submitted) return new OutcomeUnknownError(`',
@@ -101,19 +106,22 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: "if (known === hello.incarnation) return 'accept';",
     to: "if (known !== '') return 'accept';",
   }),
-  inRuntime(
-    'snapshot-failure-untold',
-    'does not tell the sender that there was no disk space for its snapshot',
-    {
-      file: 'replica/snapshot-receiver.ts',
-      from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#tell(incoming.peer, incoming.transfer, 0, 'refused');",
-      to: 'this.#emitEnd(incoming.peer, cause.message);',
-    },
-    {
-      file: 'replica/snapshot-sender.ts',
-      from: 'transfer.retries > 0 && offset < transfer.acknowledged',
-      to: 'false',
-    },
+  atRecovery(
+    ['kill', 'isolate'],
+    inRuntime(
+      'snapshot-failure-untold',
+      'does not tell the sender that there was no disk space for its snapshot',
+      {
+        file: 'replica/snapshot-receiver.ts',
+        from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#tell(incoming.peer, incoming.transfer, 0, 'refused');",
+        to: 'this.#emitEnd(incoming.peer, cause.message);',
+      },
+      {
+        file: 'replica/snapshot-sender.ts',
+        from: 'transfer.retries > 0 && offset < transfer.acknowledged',
+        to: 'false',
+      },
+    ),
   ),
   inRuntime('transfer-end-untold', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'replica/snapshot-sender.ts',
@@ -126,14 +134,17 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     to: 'this.#taker.failure !== undefined;',
   }),
   {
-    ...inRuntime(
-      'kept-part-keeps-awake',
-      'keeps the received part of a snapshot that is never offered again',
-      {
-        file: 'replica/snapshot-receiver.ts',
-        from: 'const isObsolete = Math.max(this.#store.newestIndex, this.#hooks.appliedIndex()) >= part.meta.index;',
-        to: 'const isObsolete = false;',
-      },
+    ...atRecovery(
+      ['brokenSnapshot'],
+      inRuntime(
+        'kept-part-keeps-awake',
+        'keeps the received part of a snapshot that is never offered again',
+        {
+          file: 'replica/snapshot-receiver.ts',
+          from: 'const isObsolete = Math.max(this.#store.newestIndex, this.#hooks.appliedIndex()) >= part.meta.index;',
+          to: 'const isObsolete = false;',
+        },
+      ),
     ),
     engine: 'paxos',
   },
@@ -217,11 +228,14 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       to: 'if (own === undefined || theirs.length >= 0 || own.join() === theirs.join()) return undefined;',
     }),
   ),
-  inRaft('removed-voter-campaigns', 'lets a voter that was removed while it was down campaign forever', {
-    file: 'raft/election.ts',
-    from: 'if (wasRemoved(state)) return;',
-    to: '',
-  }),
+  atRecovery(
+    ['members', 'kill', 'isolate'],
+    inRaft('removed-voter-campaigns', 'lets a voter that was removed while it was down campaign forever', {
+      file: 'raft/election.ts',
+      from: 'if (wasRemoved(state)) return;',
+      to: '',
+    }),
+  ),
   inLog('snapshot-not-synced', 'gives a snapshot its name before its content is durable', {
     file: 'storage-wal/snapshot-writer.ts',
     from: 'await file.dataSync();',
@@ -318,6 +332,11 @@ function atWrongStarts(bug: RuntimeBug): RuntimeBug {
   return { ...bug, faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] };
 }
 
+/** Marks a bug that shows only in the recovery phase after certain faults. Short runs reach this phase more often. */
+function atRecovery(faults: readonly RuntimeFaultKind[], bug: RuntimeBug): RuntimeBug {
+  return { ...bug, faults, durationMs: 5000 };
+}
+
 function inRaft(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
   return { name, about, load: async () => ({ createRaft: await loadChangedRaft(changes) }) };
 }
@@ -353,12 +372,13 @@ function inStore(name: string, about: string, ...changes: readonly SourceChange[
  * @param cpuSecondsMax - Maximum CPU time in seconds.
  */
 export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promise<RuntimeKill> {
-  const { faults = runtimeFaultKinds, engine = 'raft' } = bug;
+  const { faults = runtimeFaultKinds, engine = 'raft', durationMs } = bug;
   const parts = await bug.load();
   const shipped = shippedParts(parts.createTransport !== undefined);
   const before = process.cpuUsage();
   for (let seed = 1; ; seed++) {
-    const script = drawRuntimeScript(seed, { faults });
+    const script = drawRuntimeScript(seed, { faults, durationMs });
+    if (script.faults.length === 0) continue;
     const run = await runRuntimeOn(script, engine, {}, parts);
     // A run that also fails with the shipped code does not count, because the planted bug is not its cause.
     const isFound =

@@ -64,7 +64,9 @@ describe('the real runtime in virtual time', () => {
     ['paxos', 257, 'a failing disk is moved to another node'],
     ['raft', 500_101, 'a node is still starting when all are closed'],
   ] as const)('violates no rule with %s and seed %i, which once failed: %s', async (engine, seed, _) => {
-    const script = drawRuntimeScript(seed, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    // These seeds were found without this kind of fault.
+    const kinds = runtimeFaultKinds.filter((kind) => kind !== 'brokenSnapshot');
+    const script = drawRuntimeScript(seed, { faults: [...kinds, ...misconfigurationKinds] });
     expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
   });
 
@@ -81,7 +83,7 @@ describe('bugs planted into the runtime', () => {
     ['read-without-barrier', 'history'],
     ['retry-applied-twice', 'history'],
     ['close-called-definite', 'history'],
-    ['segment-not-named', 'nodes start'],
+    ['segment-not-named', 'recovery'],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule) => {
