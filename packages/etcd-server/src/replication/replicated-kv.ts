@@ -70,6 +70,8 @@ export class ReplicatedKv {
   readonly #forwardFreeing: BatchedCalls;
   readonly #unsubscribe: () => void;
   #pendingBytes = 0;
+  /** Number of requests that wait for their next attempt. */
+  #delayed = 0;
   #lastRequest = 0;
   #isClosed = false;
 
@@ -138,7 +140,11 @@ export class ReplicatedKv {
         return await attempt(deadlineMs);
       } catch (error) {
         if (!isSynodError(error) || error.effect !== 'none' || !transientCodes.has(error.code)) throw error;
+        if (this.#delayed >= pendingMax)
+          throw new OverloadedError(`${this.#delayed} requests wait for a leader`);
+        this.#delayed++;
         await sleep(delayMs);
+        this.#delayed--;
         if (performance.now() >= deadlineMs)
           throw new TimedOutError(`the request timed out (${error.message})`);
       }

@@ -55,12 +55,12 @@ export class ClientProtocols {
   }
 
   /**
-   * Makes a server accept HTTP/2 as well. Requests other than gRPC are emitted as its `request` events.
+   * Makes a server accept gRPC over HTTP/2 as well. Other requests must use HTTP/1.1.
    *
    * @param server - An HTTP or HTTPS server that has no connections yet.
    */
   attach(server: Server): void {
-    divertHttp2(server, this.#undecided, (socket) => this.#http2.accept(server, socket));
+    divertHttp2(server, this.#undecided, (socket) => this.#http2.accept(socket));
   }
 
   /**

@@ -1,41 +1,33 @@
 /** A gRPC call on an HTTP/2 stream ("gRPC over HTTP2" in the gRPC repository). Codes and texts of errors are etcd's. */
-import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { encodeHeaders } from './hpack.js';
+import type { Http2Stream } from './http2-stream.js';
 import { decode, encodeFrame, prefixBytes } from './protobuf.js';
 import { RpcError, rpcErrorOf, status } from './rpc.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 
-const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' };
-const withTrailers = { endStream: false, waitForTrailers: true, sendDate: false };
-const withoutBody = { endStream: true, sendDate: false };
-const success = { 'grpc-status': '0' };
+const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };
+const encodedResponseHeaders = encodeHeaders(responseHeaders);
+const success = encodeHeaders({ 'grpc-status': '0' });
 /** Longer messages are cut, because clients limit the size of headers. */
 const errorBytesMax = 2048;
 
 /** One gRPC call. */
 export class GrpcCall extends ServerCall {
   readonly commonName: string | undefined;
-  readonly #stream: ServerHttp2Stream;
-  readonly #headers: IncomingHttpHeaders;
+  readonly #stream: Http2Stream;
 
-  constructor(
-    host: CallHost,
-    route: Route,
-    stream: ServerHttp2Stream,
-    headers: IncomingHttpHeaders,
-    commonName: string | undefined,
-  ) {
+  constructor(host: CallHost, route: Route, stream: Http2Stream, commonName: string | undefined) {
     super(host, route, stream);
     this.#stream = stream;
-    this.#headers = headers;
     this.commonName = commonName;
   }
 
   metadata(name: string): string | undefined {
-    return this.#headers[name]?.toString();
+    return this.#stream.headers.get(name);
   }
 
   protected get isDisconnected(): boolean {
-    return this.#stream.closed || this.#stream.destroyed;
+    return this.#stream.isClosed;
   }
 
   protected frameLength(bytes: Buffer): number {
@@ -66,32 +58,28 @@ export class GrpcCall extends ServerCall {
   }
 
   protected sendHeaders(): void {
-    if (!this.#stream.headersSent) this.#stream.respond(responseHeaders, withTrailers);
+    if (!this.#stream.headersSent) this.#stream.respond(encodedResponseHeaders);
   }
 
   protected finish(error: RpcError | undefined, body?: Buffer | string): void {
     const stream = this.#stream;
     if (error !== undefined && !stream.headersSent) return refuse(stream, error);
     this.sendHeaders();
-    stream.on('wantTrailers', () => stream.sendTrailers(error === undefined ? success : trailersOf(error)));
-    stream.end(body);
+    if (body !== undefined) stream.write(body);
+    stream.end(error === undefined ? success : encodeHeaders(trailersOf(error)));
   }
 }
 
 /** Answers with an error and without messages. */
-export function refuse(stream: ServerHttp2Stream, error: RpcError): void {
-  stream.respond(
-    { ...responseHeaders, 'grpc-accept-encoding': 'identity', ...trailersOf(error) },
-    withoutBody,
-  );
-  stream.resume();
+export function refuse(stream: Http2Stream, error: RpcError): void {
+  stream.end(encodeHeaders({ ...responseHeaders, 'grpc-accept-encoding': 'identity', ...trailersOf(error) }));
 }
 
-function trailersOf({ code, message }: RpcError): OutgoingHttpHeaders {
+function trailersOf({ code, message }: RpcError): Record<string, string> {
   const encoded = Buffer.from(message)
     .toString('latin1', 0, errorBytesMax)
     .replace(/[^ -$&-~]|^ | $/g, (byte) => `%${Buffer.from(byte, 'latin1').toString('hex').toUpperCase()}`);
-  return { 'grpc-status': code, 'grpc-message': encoded };
+  return { 'grpc-status': String(code), 'grpc-message': encoded };
 }
 
 /** Like etcd, the server accepts no compressed messages. */

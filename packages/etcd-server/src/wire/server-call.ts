@@ -1,5 +1,5 @@
 /** The course of a call, which gRPC and JSON share: requests, the handler, backpressure, deadline and cancellation. */
-import type { Readable, Writable } from 'node:stream';
+import type { EventEmitter } from 'node:events';
 import { type BufferBudget, freeBytes, type Holder } from './buffer-budget.js';
 import { ByteQueue } from './byte-queue.js';
 import {
@@ -17,6 +17,13 @@ import type { Method, MethodName } from './schema.js';
 /** A method and its implementation. */
 export interface Route extends Method {
   readonly handler: Unary<object, object> | Streaming<object, object>;
+}
+
+/** The part of a writable stream that a call uses. It emits `drain`. */
+interface Output extends EventEmitter {
+  readonly writableLength: number;
+  write(body: Buffer | string, onWritten?: () => void): boolean;
+  destroy(error: Error): void;
 }
 
 /** What the calls of a server share. */
@@ -57,8 +64,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   requestBytes = 0;
   protected readonly host: CallHost;
   protected readonly route: Route;
-  readonly #output: Writable;
   readonly #input = new ByteQueue();
+  readonly #output: Output;
   /** `ended`: the client has sent everything. `done`: everything has been passed to the handler. */
   #inputState: 'open' | 'ended' | 'done' = 'open';
   #listener: StreamListener<object> | undefined;
@@ -69,7 +76,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #controller: AbortController | undefined;
   #deadline: NodeJS.Timeout | undefined;
 
-  constructor(host: CallHost, route: Route, output: Writable) {
+  constructor(host: CallHost, route: Route, output: Output) {
     this.host = host;
     this.route = route;
     this.#output = output;
@@ -106,7 +113,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   }
 
   /** Reads the requests and runs the handler. The owner calls {@link ServerCall.closed} when the response is closed. */
-  start(input: Readable): void {
+  start(input: EventEmitter): void {
     input.on('data', (chunk: Buffer) => {
       if (this.#inputState !== 'open') return;
       this.#input.append(chunk);

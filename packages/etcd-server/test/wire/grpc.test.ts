@@ -186,7 +186,7 @@ describe('standard services', () => {
 describe('connections', () => {
   test('one port serves both versions of HTTP, also if the first bytes arrive one by one', async () => {
     const { url, port } = await serve({});
-    expect(await text(rawClient(url).session.request({ ':path': '/' }))).toBe('HTTP/2.0');
+    await expect(text(rawClient(url).session.request({ ':path': '/' }))).rejects.toThrow('HTTP_1_1_REQUIRED');
     const socket = connect({ port, host: '127.0.0.1', noDelay: true });
     await once(socket, 'connect');
     for (const byte of 'PUT / HTTP/1.0\r\n\r\n') await setImmediate(socket.write(byte));
@@ -217,7 +217,7 @@ describe('connections', () => {
     }
     const [response] = await once(https.get(url, { ca, agent: false }), 'response');
     expect(await text(response)).toBe('HTTP/1.1');
-    expect(await text(rawClient(url, { ca }).session.request({ ':path': '/' }))).toBe('HTTP/2.0');
+    expect(await rawClient(url, { ca }).call('KV/Put', framed())).toBe(status.ok);
   });
 
   test('a disconnect cancels the calls and ends the activity', async () => {

@@ -1,0 +1,113 @@
+/** Frames of HTTP/2 (RFC 9113 §4, §6), and a writer that sends many of them in one system call. */
+import type { Socket } from 'node:net';
+
+/** Frame types (§6). */
+export const frameTypes = {
+  data: 0,
+  headers: 1,
+  reset: 3,
+  settings: 4,
+  pushPromise: 5,
+  ping: 6,
+  goAway: 7,
+  windowUpdate: 8,
+  continuation: 9,
+} as const;
+/** Frame flags. */
+export const flags = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
+/** Error codes (§7). */
+export const errorCodes = {
+  none: 0,
+  protocol: 1,
+  internal: 2,
+  flowControl: 3,
+  streamClosed: 5,
+  frameSize: 6,
+  refusedStream: 7,
+  compression: 9,
+  excessiveLoad: 11,
+  http11Required: 13,
+} as const;
+
+/** Size of a frame's header. */
+export const frameHeaderBytes = 9;
+/** The frame size that every peer accepts, and the largest that this server accepts. */
+export const payloadBytesMax = 16_384;
+/** Size of flow-control windows until the peer changes it. */
+export const defaultWindowBytes = 65_535;
+
+/** Unsent bytes from which streams stop sending data, and from which the connection also stops reading requests. */
+const fullBytes = 256 * 1024;
+const pauseBytes = 4 * fullBytes;
+/** Sets the size of the peer's header table to 0 (RFC 7541 §6.3), which is valid whatever its settings are. */
+const noHeaderTable = Uint8Array.of(0x20);
+
+/** The sending side of a connection. */
+export class FrameWriter {
+  /** The connection's flow-control window: the number of data bytes that may be sent. */
+  window = defaultWindowBytes;
+  readonly #socket: Socket;
+  readonly #onWritten: () => void;
+  #frames: {
+    readonly type: number;
+    readonly flags: number;
+    readonly id: number;
+    readonly payload: Uint8Array;
+  }[] = [];
+  #bytes = 0;
+  #hasSentHeaders = false;
+
+  /** @param onWritten - Called after each write to the socket, when there may be space for more data. */
+  constructor(socket: Socket, onWritten: () => void) {
+    this.#socket = socket;
+    this.#onWritten = () => {
+      if (socket.isPaused() && socket.writableLength < pauseBytes) socket.resume();
+      onWritten();
+    };
+  }
+
+  /** Number of data bytes that the next frame may have. */
+  get dataBytesMax(): number {
+    return this.#bytes + this.#socket.writableLength >= fullBytes
+      ? 0
+      : Math.min(this.window, payloadBytesMax);
+  }
+
+  /** Queues a frame. It is sent after the pending promise callbacks, together with the frames that they add. */
+  write(type: number, frameFlags: number, id: number, payload: Uint8Array): void {
+    if (this.#bytes === 0) process.nextTick(() => this.flush());
+    this.#frames.push({ type, flags: frameFlags, id, payload });
+    this.#bytes += frameHeaderBytes + payload.length;
+  }
+
+  /** Queues a frame whose payload consists of 32-bit numbers. */
+  writeNumbers(type: number, id: number, ...numbers: readonly number[]): void {
+    const payload = Buffer.allocUnsafe(4 * numbers.length);
+    for (const [position, number] of numbers.entries()) payload.writeUInt32BE(number, 4 * position);
+    this.write(type, 0, id, payload);
+  }
+
+  /** Queues a header block, which must fit into one frame. */
+  writeHeaders(id: number, block: Uint8Array, endsStream: boolean): void {
+    const payload = this.#hasSentHeaders ? block : Buffer.concat([noHeaderTable, block]);
+    this.#hasSentHeaders = true;
+    this.write(frameTypes.headers, flags.endHeaders | (endsStream ? flags.endStream : 0), id, payload);
+  }
+
+  flush(): void {
+    const bytes = Buffer.allocUnsafe(this.#bytes);
+    let at = 0;
+    for (const frame of this.#frames) {
+      bytes.writeUInt32BE((frame.payload.length << 8) | frame.type, at);
+      bytes[at + 4] = frame.flags;
+      bytes.writeUInt32BE(frame.id, at + 5);
+      bytes.set(frame.payload, at + frameHeaderBytes);
+      at += frameHeaderBytes + frame.payload.length;
+    }
+    this.#frames = [];
+    this.#bytes = 0;
+    if (at === 0 || !this.#socket.writable) return;
+    this.#socket.write(bytes, this.#onWritten);
+    if (this.#socket.writableLength >= pauseBytes) this.#socket.pause();
+  }
+}

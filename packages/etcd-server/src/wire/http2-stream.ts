@@ -1,0 +1,115 @@
+/** One HTTP/2 stream of a server: its response, under flow control (RFC 9113 §5). */
+import { EventEmitter } from 'node:events';
+import { errorCodes, type FrameWriter, frameTypes } from './http2-frames.js';
+
+/** The part of a session that its streams use. */
+export interface StreamOwner {
+  readonly writer: FrameWriter;
+  /** The peer's initial window for each stream. */
+  readonly initialWindow: number;
+  /** Streams that wait for the connection's window or the socket, in the order in which they continue. */
+  readonly blocked: Set<Http2Stream>;
+  remove(stream: Http2Stream): void;
+}
+
+/** Queued bytes from which `write` returns false. */
+const highWaterBytes = 16 * 1024;
+
+/** A stream. Like a stream of Node.js, it emits `data`, `end`, `drain` and `close`. */
+export class Http2Stream extends EventEmitter {
+  readonly id: number;
+  readonly headers: ReadonlyMap<string, string>;
+  headersSent = false;
+  isRequestComplete = false;
+  isClosed = false;
+  /** Number of queued data bytes. */
+  writableLength = 0;
+  /** The flow-control window minus the initial window, which the peer can change at any time. */
+  credit = 0;
+  /** Received bytes for which no window update has been sent yet. */
+  consumedBytes = 0;
+  readonly #owner: StreamOwner;
+  readonly #queue: { bytes: Buffer; readonly onWritten: (() => void) | undefined }[] = [];
+  #trailers: Uint8Array | undefined;
+  #needsDrain = false;
+
+  constructor(owner: StreamOwner, id: number, headers: ReadonlyMap<string, string>) {
+    super();
+    this.#owner = owner;
+    this.id = id;
+    this.headers = headers;
+  }
+
+  /** Sends the encoded headers of the response. */
+  respond(block: Uint8Array): void {
+    this.headersSent = true;
+    this.#owner.writer.writeHeaders(this.id, block, false);
+  }
+
+  /** Sends data. Returns false if the caller should wait for `drain`. */
+  write(body: Buffer | string, onWritten?: () => void): boolean {
+    const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+    this.#queue.push({ bytes, onWritten });
+    this.writableLength += bytes.length;
+    this.#send();
+    this.#needsDrain ||= this.writableLength >= highWaterBytes;
+    return !this.#needsDrain;
+  }
+
+  /** Ends the response with encoded trailers, after all data. */
+  end(trailers: Uint8Array): void {
+    this.#trailers = trailers;
+    this.#send();
+  }
+
+  /** Continues sending after a window has grown or the socket has space again. */
+  resume(): void {
+    this.#send();
+    if (!this.#needsDrain || this.writableLength > 0 || this.isClosed) return;
+    this.#needsDrain = false;
+    this.emit('drain');
+  }
+
+  destroy(): void {
+    this.reset(errorCodes.internal);
+  }
+
+  /** Closes the stream, and tells the peer. */
+  reset(code: number): void {
+    if (!this.isClosed) this.#owner.writer.writeNumbers(frameTypes.reset, this.id, code);
+    this.close();
+  }
+
+  /** Closes the stream without sending anything. */
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.#queue.length = 0;
+    this.#owner.remove(this);
+    this.emit('close');
+  }
+
+  #send(): void {
+    if (this.isClosed) return;
+    const { writer, blocked, initialWindow } = this.#owner;
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+      const { bytes } = next;
+      const length = Math.min(bytes.length, initialWindow + this.credit, writer.dataBytesMax);
+      if (length <= 0) {
+        if (initialWindow + this.credit > 0) blocked.add(this);
+        return;
+      }
+      writer.write(frameTypes.data, 0, this.id, length === bytes.length ? bytes : bytes.subarray(0, length));
+      writer.window -= length;
+      this.credit -= length;
+      this.writableLength -= length;
+      if (length < bytes.length) next.bytes = bytes.subarray(length);
+      else this.#queue.shift()?.onWritten?.();
+    }
+    if (this.#trailers === undefined) return;
+    writer.writeHeaders(this.id, this.#trailers, true);
+    // A reset without an error asks the client to stop sending its request (§8.1).
+    if (this.isRequestComplete) this.close();
+    else this.reset(errorCodes.none);
+  }
+}
