@@ -11,7 +11,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { NodeId } from '@synod/core';
 import { WebSocketServer } from 'ws';
@@ -21,12 +21,12 @@ import { TransportListenError } from './listen-error.js';
 import { socketOptions, type TransportSettings } from './options.js';
 import type { ListenerOwner, TransportListener } from './peer-socket.js';
 import { type PendingHandshakes, remoteOf } from './pending-handshakes.js';
-import { namedBySocket, type TlsIdentity } from './transport-tls.js';
+import type { TlsIdentity } from './transport-tls.js';
 
 /** The headers of a WebSocket upgrade take a few hundred bytes. */
 const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
 
-/** Listens on one address. */
+/** Listens on the configured addresses. */
 export class Listener implements TransportListener {
   readonly #settings: TransportSettings;
   readonly #pendingHandshakes: PendingHandshakes;
@@ -34,6 +34,8 @@ export class Listener implements TransportListener {
   readonly #rate: HandshakeRate;
   readonly #tls: TlsIdentity | undefined;
   readonly #server: Server;
+  /** Servers of the additional addresses. They pass their connections to the main server. */
+  readonly #additional: TcpServer[] = [];
   readonly #upgrader: WebSocketServer;
 
   /**
@@ -75,9 +77,23 @@ export class Listener implements TransportListener {
    * @returns The actual host and port.
    * @throws {@link TransportListenError} when it cannot listen on the address.
    */
-  listen(): Promise<{ host: string; port: number }> {
-    const { host, port } = this.#settings.listen;
-    const server = this.#server;
+  async listen(): Promise<{ host: string; port: number }> {
+    const { listen } = this.#settings;
+    const actual = await this.#bind(this.#server, listen.host, listen.port);
+    try {
+      for (const { host, port } of listen.additional) {
+        const server = new TcpServer({ noDelay: true }, (socket) => this.#server.emit('connection', socket));
+        this.#additional.push(server);
+        await this.#bind(server, host, port);
+      }
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    return actual;
+  }
+
+  #bind(server: TcpServer, host: string, port: number): Promise<{ host: string; port: number }> {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(new TransportListenError(host, port, error));
       server.once('error', onError);
@@ -95,11 +111,11 @@ export class Listener implements TransportListener {
   }
 
   /** Stops listening and closes unauthenticated connections. Resolves when every accepted connection is closed. */
-  close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#server.close(() => resolve());
-      this.#pendingHandshakes.clear();
-    });
+  async close(): Promise<void> {
+    const servers = [this.#server, ...this.#additional];
+    const closed = servers.map((server) => new Promise((resolve) => server.close(resolve)));
+    this.#pendingHandshakes.clear();
+    await Promise.all(closed);
   }
 
   #secureServer(tls: TlsIdentity): SecureServer {
@@ -184,7 +200,7 @@ export class Listener implements TransportListener {
   }
 
   #namedBy(tcp: Socket): ((id: NodeId) => boolean) | undefined {
-    return this.#tls?.mutual === true && tcp instanceof TLSSocket ? namedBySocket(tcp) : undefined;
+    return this.#tls?.mutual === true && tcp instanceof TLSSocket ? this.#tls.namedBy(tcp) : undefined;
   }
 
   #reject(reason: RejectReason, socket: Socket): void {

@@ -78,6 +78,8 @@ export interface ListenOptions {
    * connections are refused. Default: none.
    */
   readonly origins?: readonly string[];
+  /** Further addresses to listen on, for a machine in several networks. Default: none. */
+  readonly additional?: readonly { readonly host: string; readonly port: number }[];
 }
 
 /** Backoff between attempts to connect to a peer. */
@@ -259,7 +261,7 @@ export function parsePeers(
 }
 
 function parseListen(listen: ListenOptions): Required<ListenOptions> {
-  const { host = '127.0.0.1', port, origins = [] } = parseObject(listen, 'listen');
+  const { host = '127.0.0.1', port, origins = [], additional = [] } = parseObject(listen, 'listen');
   // Node.js would listen on every address of the machine if the host were empty.
   if (typeof host !== 'string' || host === '')
     throw new InvalidArgumentError(
@@ -270,7 +272,7 @@ function parseListen(listen: ListenOptions): Required<ListenOptions> {
       throw new InvalidArgumentError(
         `listen.origins holds ${describeValue(origin)}: give origins such as https://example.org`,
       );
-  return { host, port: parseInteger(port, 'listen.port', 0, 65535), origins };
+  return { host, port: parseInteger(port, 'listen.port', 0, 65535), origins, additional: parseArray(additional, 'listen.additional').map(parseListen) };
 }
 
 function parseClients(clients: readonly NodeId[], self: NodeId): ReadonlySet<NodeId> {

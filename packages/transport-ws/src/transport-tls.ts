@@ -2,7 +2,7 @@
  * TLS between nodes. Both ends present a certificate of the cluster's own authority, and the certificate must name the
  * node that presents it: one of its DNS subject alternative names equals the node id exactly or, if it has no such
  * names, its common name does. Wildcards are not supported. Host names of addresses are ignored: a node is identified
- * by its certificate, wherever it runs.
+ * by its certificate, wherever it runs. The option `acceptsCertificate` replaces this rule.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -32,6 +32,18 @@ export interface TransportTls {
    * peer.
    */
   readonly serverName?: string;
+  /** Cipher suites, as an OpenSSL cipher list. Default: those of Node.js. */
+  readonly ciphers?: string;
+  /**
+   * Decides whether a certificate that the authorities have signed belongs to a peer, for certificates that do not name
+   * node ids. If it throws, the certificate is refused. Default: the certificate must name the peer.
+   */
+  readonly acceptsCertificate?: (certificate: X509Certificate, peer: NodeId) => boolean;
+  /**
+   * Whether certificates are not verified at all. Connections are then encrypted, but not protected against an active
+   * man-in-the-middle. Default `false`.
+   */
+  readonly insecureSkipVerify?: boolean;
 }
 
 const pemCertificates = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
@@ -64,7 +76,7 @@ export class TlsIdentity {
 
   /** Whether connecting nodes must present a certificate. */
   get mutual(): boolean {
-    return this.#tls.mutual ?? true;
+    return this.#tls.mutual ?? this.#tls.insecureSkipVerify !== true;
   }
 
   /** TLS options for the listener. */
@@ -81,15 +93,16 @@ export class TlsIdentity {
    */
   connect(address: string, peer: NodeId, onWrongCertificate: (reason: string) => void): TLSSocket {
     const { hostname, port } = new URL(address);
+    const verifies = this.#tls.insecureSkipVerify !== true;
     return connect({
       ...this.#options,
       host: hostname.replace(/^\[|\]$/g, ''),
       port: port === '' ? 443 : Number(port),
       // SNI does not allow IP addresses. An empty name disables it.
       servername: this.#tls.serverName ?? (isIP(peer) === 0 ? peer : ''),
-      rejectUnauthorized: true,
+      rejectUnauthorized: verifies,
       checkServerIdentity: (_host, { raw }) => {
-        if (certificateNames(new X509Certificate(raw), peer)) return undefined;
+        if (!verifies || this.#accepts(new X509Certificate(raw), peer)) return undefined;
         const reason = `the certificate at the address of ${peer} does not name ${peer}: correct the address, or issue a certificate with the DNS name ${peer}`;
         onWrongCertificate(reason);
         return new Error(reason);
@@ -109,17 +122,25 @@ export class TlsIdentity {
     this.#tls = { ...tls, mutual: this.mutual };
     this.onRenewed?.(this.#options);
   }
-}
 
-/**
- * Returns a function that tells whether the certificate of a socket names a node.
- *
- * @param socket - The socket of an accepted connection.
- * @returns The function. It always returns `false` if no certificate was presented.
- */
-export function namedBySocket(socket: TLSSocket): (id: NodeId) => boolean {
-  const certificate = socket.getPeerX509Certificate();
-  return (id) => certificate !== undefined && certificateNames(certificate, id);
+  /**
+   * Returns a function that tells whether the certificate of a socket belongs to a node.
+   *
+   * @param socket - The socket of an accepted connection.
+   * @returns The function. It always returns `false` if no certificate was presented.
+   */
+  namedBy(socket: TLSSocket): (id: NodeId) => boolean {
+    const certificate = socket.getPeerX509Certificate();
+    return (id) => certificate !== undefined && this.#accepts(certificate, id);
+  }
+
+  #accepts(certificate: X509Certificate, id: NodeId): boolean {
+    try {
+      return (this.#tls.acceptsCertificate ?? certificateNames)(certificate, id) === true;
+    } catch {
+      return false;
+    }
+  }
 }
 
 /**
@@ -166,6 +187,7 @@ function readTls(tls: TransportTls, id: NodeId): SecureContextOptions {
     cert: pemText(cert, 'tls.cert'),
     ca: authorities,
     minVersion,
+    ciphers: tls.ciphers,
     // Session resumption is off, so that each connection is verified with the certificates that are valid when it is
     // opened.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
@@ -180,7 +202,8 @@ function readTls(tls: TransportTls, id: NodeId): SecureContextOptions {
       `tls.key, tls.cert and tls.ca cannot be used (${reason}): pass a key and its certificate in PEM`,
     );
   }
-  if (!certificateNames(certificate, id))
+  const mustName = tls.acceptsCertificate === undefined && tls.insecureSkipVerify !== true;
+  if (mustName && !certificateNames(certificate, id))
     throw new InvalidArgumentError(
       `tls.cert does not name ${id}: issue one with the DNS name ${id} among its subject alternative names`,
     );
