@@ -27,6 +27,7 @@ const clusterFolders = [
   'gateway',
   'local',
   'offline',
+  'etcd',
   'commands',
 ];
 const inGround = `^packages/(${ground.join('|')})/`;

@@ -49,6 +49,7 @@ export default defineConfig({
         text: 'Operate',
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
+          page('The command synod etcd', '/guide/etcd-command'),
           page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Upgrade', '/guide/upgrade'),

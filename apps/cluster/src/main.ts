@@ -1,63 +1,28 @@
 #!/usr/bin/env node
-import { isSynodError } from '@synod/core';
 /**
- * Entry point of the program `synod`: parses the command line, runs one command, and exits with a code for its result.
+ * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. Both are
+ * one file, because `npx` cannot choose between two.
  */
-import { Command, CommanderError } from 'commander';
-import { addBackupCommands } from './commands/backup.js';
-import { addCertificatesCommand } from './commands/certificates.js';
+import { isSynodError } from '@synod/core';
 import { finishOutput, isReaderGone, watchOutput } from './commands/console-output.js';
-import { addDemoCommand } from './commands/demo.js';
-import { addFaultCommand } from './commands/fault.js';
-import { addGatewayCommand } from './commands/gateway.js';
-import { addKeyCommands } from './commands/keys.js';
-import { addMemberCommands } from './commands/member.js';
-import { addNodeCommand } from './commands/node.js';
-import { addRecoverQuorumCommand } from './commands/recover-quorum.js';
-import { addReplayCommand } from './commands/replay.js';
-import { addResyncCommand } from './commands/resync.js';
-import { addStatusCommand } from './commands/status.js';
 import { printError } from './commands/terminal.js';
-import { addUpCommand } from './commands/up.js';
-import { addWalCommand } from './commands/wal.js';
+import { isFlagOfEtcd } from './etcd/flag-table.js';
 import { exitCodeOf, exitOk, exitUsage } from './exit-codes.js';
-import { version } from './version.js';
-
-const program = new Command('synod')
-  .description('A replicated key-value cluster: nodes, gateway, REST interface and dashboard.')
-  .version(version)
-  .showHelpAfterError('(synod --help lists the commands, synod COMMAND --help its options)')
-  .exitOverride();
-addUpCommand(program);
-addDemoCommand(program);
-addNodeCommand(program);
-addGatewayCommand(program);
-addKeyCommands(program);
-addStatusCommand(program);
-addFaultCommand(program);
-addMemberCommands(program);
-addResyncCommand(program);
-addCertificatesCommand(program);
-addReplayCommand(program);
-addRecoverQuorumCommand(program);
-addBackupCommands(program);
-addWalCommand(program);
-program.addHelpText(
-  'after',
-  '\nExample:\n  $ synod up\n  $ synod put color green        (in another terminal)\n  $ synod get color',
-);
 
 watchOutput();
 // Exits explicitly, because sockets that are still closing would delay the end of a completed command.
 process.exit(await finishOutput(await run()));
 
+/** `synod etcd` has its own flag syntax, and starts without loading the other commands. */
 async function run(): Promise<number> {
+  const [, program = '', ...args] = process.argv;
+  // The launchers of pnpm and Windows do not pass the name of the program, so a leading flag of etcd also selects it.
+  const isEtcd = program.endsWith('etcd') || isFlagOfEtcd(args[0] ?? '');
   try {
-    await program.parseAsync();
+    if (!isEtcd && args[0] !== 'etcd') return await (await import('./commands/program.js')).runProgram();
+    await (await import('./commands/etcd.js')).runEtcd(isEtcd ? args : args.slice(1));
     return exitOk;
   } catch (error) {
-    // Commander has already printed the error, the help or the version.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? exitOk : exitUsage;
     if (!isReaderGone(error)) printError(error);
     return isSynodError(error) && error.code === 'INVALID_ARGUMENT' ? exitUsage : exitCodeOf(error);
   }

@@ -144,7 +144,7 @@ export interface ClusterStart {
  * use others of the same hundred. Test files run in parallel: without this reservation, a cluster could take the port of
  * another one's killed node. The process that listens on the last port of a hundred has reserved it.
  */
-async function reservePorts(): Promise<number> {
+export async function reservePorts(): Promise<number> {
   for (let first = 10_000; first < 20_000; first += 100) {
     const guard = net.createServer().unref();
     const isReserved = await new Promise<boolean>((resolve) => {

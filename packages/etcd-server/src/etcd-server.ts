@@ -85,6 +85,11 @@ export class EtcdServer {
     this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
   }
 
+  /** The settings, with all defaults filled in. */
+  get settings(): EtcdSettings {
+    return this.#backend.settings;
+  }
+
   /** Number of open watches on this node. */
   get watches(): number {
     return this.#watch.watches;

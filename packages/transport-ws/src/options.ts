@@ -272,7 +272,12 @@ function parseListen(listen: ListenOptions): Required<ListenOptions> {
       throw new InvalidArgumentError(
         `listen.origins holds ${describeValue(origin)}: give origins such as https://example.org`,
       );
-  return { host, port: parseInteger(port, 'listen.port', 0, 65535), origins, additional: parseArray(additional, 'listen.additional').map(parseListen) };
+  return {
+    host,
+    port: parseInteger(port, 'listen.port', 0, 65535),
+    origins,
+    additional: parseArray(additional, 'listen.additional').map(parseListen),
+  };
 }
 
 function parseClients(clients: readonly NodeId[], self: NodeId): ReadonlySet<NodeId> {

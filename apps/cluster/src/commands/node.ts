@@ -12,14 +12,8 @@ import { startNode } from '../node/node-host.js';
 import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-options.js';
 import { addEngineFlags } from './engine-flags.js';
 import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
-import { shutdownRequested } from './shutdown-signal.js';
+import { runUntil, shutdownRequested } from './shutdown-signal.js';
 import { printLine, printNotices } from './terminal.js';
-
-/**
- * Maximum time for closing a node, in milliseconds. After it the process exits anyway; acknowledged data is already
- * durable.
- */
-const closeTimeoutMs = 4_000;
 
 /**
  * Adds the command.
@@ -115,12 +109,7 @@ async function runNode(flags: Flags): Promise<void> {
       for (const { event } of node.events.since(0)) printLine(JSON.stringify(event));
       node.events.subscribe(({ event }) => printLine(JSON.stringify(event)));
     }
-    try {
-      await Promise.race([requested, node.failed]);
-      await Promise.race([node.drain(), node.failed]);
-    } finally {
-      await Promise.race([node.close(), new Promise((resolve) => setTimeout(resolve, closeTimeoutMs))]);
-    }
+    await runUntil(node, requested);
   } catch (cause) {
     const error =
       options !== undefined && cause instanceof IncarnationLostError

@@ -8,7 +8,7 @@ import { checkOrigin } from './client-origin.js';
 import type { HttpRequest } from './http-request.js';
 
 /** Paths that need no token. Load balancers and supervisors poll the health check, which reveals almost nothing. */
-const openPaths: ReadonlySet<string> = new Set(['/v1/health']);
+const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health']);
 
 /** Authenticates requests. */
 export class ClientAccess {
@@ -29,10 +29,21 @@ export class ClientAccess {
    */
   check(request: HttpRequest): void {
     if (this.#digests.length === 0 || openPaths.has(request.path)) return;
-    const presented = presentedToken(request.header('authorization'));
+    this.checkToken(request.header('authorization'));
+    if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
+  }
+
+  /**
+   * Checks only the token.
+   *
+   * @param authorization - The header `Authorization`.
+   * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
+   */
+  checkToken(authorization: string | undefined): void {
+    if (this.#digests.length === 0) return;
+    const presented = presentedToken(authorization);
     if (presented === undefined) throw unauthorized('the request has no token');
     if (!this.#accepts(presented)) throw unauthorized('the token of the request is not valid');
-    if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
   }
 
   /**

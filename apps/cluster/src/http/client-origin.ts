@@ -32,15 +32,33 @@ export function checkOrigin(request: HttpRequest): void {
  * @throws {@link RestError} `HOST_REFUSED`.
  */
 export function checkHost(request: HttpRequest, boundHost: string): void {
-  const host = (request.header('host') ?? '')
-    .replace(/:\d+$/, '')
-    .replace(/^\[|\]$/g, '')
-    .toLowerCase();
+  const host = hostNameOf(request);
   if (isAddress(host) || host === 'localhost' || host === boundHost.toLowerCase()) return;
   throw new RestError({
     code: 'HOST_REFUSED',
     message: `while fault injection is enabled, this gateway accepts writes only with the host name localhost, ${boundHost} or an IP address: use one of these`,
   });
+}
+
+/**
+ * Refuses a request whose `Host` header is not listed.
+ *
+ * @param request - The request.
+ * @param hosts - The allowed host names.
+ * @throws {@link RestError} `HOST_REFUSED`.
+ */
+export function checkListedHost(request: HttpRequest, hosts: readonly string[]): void {
+  const host = hostNameOf(request);
+  if (hosts.some((each) => each.toLowerCase() === host)) return;
+  const message = `the host name ${host.slice(0, 100)} is refused: use TLS, or add it to --host-whitelist`;
+  throw new RestError({ code: 'HOST_REFUSED', status: 421, message });
+}
+
+function hostNameOf(request: HttpRequest): string {
+  return (request.header('host') ?? '')
+    .replace(/:\d+$/, '')
+    .replace(/^\[|\]$/g, '')
+    .toLowerCase();
 }
 
 /** An attacker can make a host name resolve to any address, but cannot do so with an IP address. */

@@ -19,8 +19,8 @@ export class HttpConnections {
    * Connections by remote address and port, because a TLS connection has two socket objects. `#unused` has those
    * without a request so far, oldest first; `#used` has the others, longest idle first.
    */
-  readonly #unused = new Map<string, OpenConnection>();
-  readonly #used = new Map<string, OpenConnection>();
+  readonly #unused = new Map<string | Socket, OpenConnection>();
+  readonly #used = new Map<string | Socket, OpenConnection>();
 
   /**
    * @param connectionsMax - Maximum number of connections.
@@ -54,7 +54,8 @@ export class HttpConnections {
   add(socket: Socket): void {
     if (this.size >= this.#connectionsMax && !this.#closeIdle()) {
       this.#onRefused('CONNECTIONS_EXHAUSTED');
-      socket.resetAndDestroy();
+      if (socket.remoteAddress === undefined) socket.destroy();
+      else socket.resetAndDestroy();
       return;
     }
     const remote = remoteOf(socket);
@@ -86,6 +87,11 @@ export class HttpConnections {
     };
   }
 
+  /** Closes all connections. */
+  destroyAll(): void {
+    for (const { socket } of [...this.#unused.values(), ...this.#used.values()]) socket.destroy();
+  }
+
   #closeIdle(): boolean {
     for (const group of [this.#unused, this.#used]) {
       for (const [remote, { socket, requestsInFlight }] of group) {
@@ -100,6 +106,8 @@ export class HttpConnections {
   }
 }
 
-function remoteOf(socket: Socket): string {
-  return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
+function remoteOf(socket: Socket): string | Socket {
+  const { remoteAddress, remotePort, localPort } = socket;
+  // Unix domain sockets have no address.
+  return remoteAddress === undefined ? socket : `${remoteAddress} ${remotePort} ${localPort}`;
 }

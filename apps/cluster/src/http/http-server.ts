@@ -5,19 +5,27 @@
  */
 import * as http from 'node:http';
 import * as https from 'node:https';
+import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
+import type { ListenAddress } from '../addresses.js';
 import { errorDocument, RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
+import type { TlsPolicy } from '../security/security-options.js';
 import { ClientAccess } from './client-access.js';
+import { checkListedHost } from './client-origin.js';
 import { ClientRefusals } from './client-refusals.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { HttpRequest } from './http-request.js';
-import { ListenError } from './listen-error.js';
+import { detectTls, listenOn } from './listeners.js';
 import { BodyBudget } from './request-body.js';
 
-/** Result of a handler; `streamed` when the handler has written the response itself. */
-export type HttpReply = 'streamed' | HttpAnswer;
+/**
+ * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads the
+ * body and ends the response.
+ */
+export type HttpReply = 'streamed' | 'delegated' | HttpAnswer;
 
 /** A complete response. */
 export interface HttpAnswer {
@@ -51,6 +59,10 @@ export interface HttpSecurity {
   readonly tls?: TlsMaterial;
   /** Accepted tokens. A client must send one of them. */
   readonly tokens?: readonly string[];
+  /** Further TLS rules. */
+  readonly policy?: TlsPolicy;
+  /** Host names that requests without TLS may use. Default: any. */
+  readonly hosts?: readonly string[];
 }
 
 /** Time between checks whether all clients have disconnected while draining, in milliseconds. */
@@ -64,13 +76,16 @@ export class HttpServer {
   readonly #access: ClientAccess;
   readonly #connections: HttpConnections;
   readonly #refusals = new ClientRefusals();
-  readonly #server: http.Server;
+  readonly #security: HttpSecurity;
+  /** They accept connections and pass them to the plain or the secure server, which do not listen themselves. */
+  readonly #listeners: Server[] = [];
+  readonly #plain: http.Server;
   readonly #secure: https.Server | undefined;
   /** Open responses without an end, such as event streams. */
   readonly #streams = new Set<http.ServerResponse>();
   #isDraining = false;
   /** Resolves when the server has stopped listening and its last connection is closed. */
-  #closed: Promise<void> | undefined;
+  #closed: Promise<unknown> | undefined;
 
   /**
    * @param routes - The routes. Other requests get `ROUTE_NOT_FOUND` or `METHOD_NOT_ALLOWED`.
@@ -79,6 +94,7 @@ export class HttpServer {
    */
   constructor(routes: readonly HttpRoute[], limits: Partial<HttpLimits> = {}, security: HttpSecurity = {}) {
     this.#routes = routes;
+    this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security.tokens);
     this.#connections = new HttpConnections(this.#limits.connectionsMax, (reason) =>
@@ -94,16 +110,31 @@ export class HttpServer {
       keepAliveTimeout: this.#limits.keepAliveMs,
       connectionsCheckingInterval: 1_000,
       maxHeaderSize: 16 * 1024,
-      noDelay: true,
     };
     if (security.tls !== undefined) this.#secure = this.#secureServer(security.tls, options);
-    this.#server = this.#secure ?? http.createServer(options);
-    this.#server.on('connection', (socket) => this.#connections.add(socket));
-    this.#server.on('request', handle).on('checkContinue', handle).on('checkExpectation', handle);
-    this.#server.on('clientError', (cause, socket) => {
-      const refused = respondToMalformed(cause, socket);
-      if (refused !== undefined) this.#refusals.count(refused);
-    });
+    this.#plain = http.createServer(options);
+    for (const server of this.servers) {
+      server.on('request', handle).on('checkContinue', handle).on('checkExpectation', handle);
+      server.on('clientError', (cause, socket) => {
+        const refused = respondToMalformed(cause, socket);
+        if (refused !== undefined) this.#refusals.count(refused);
+      });
+    }
+  }
+
+  /** Returns the servers of Node.js, so that further protocols can be added to them. */
+  get servers(): readonly http.Server[] {
+    return this.#secure === undefined ? [this.#plain] : [this.#plain, this.#secure];
+  }
+
+  /**
+   * Marks a connection of a further protocol as busy, so that it is not closed in favour of a new one.
+   *
+   * @param socket - The connection.
+   * @returns A function to call when it is idle again.
+   */
+  markBusy(socket: Socket): () => void {
+    return this.#connections.startRequest(socket);
   }
 
   /** Returns the number of open connections. */
@@ -128,28 +159,33 @@ export class HttpServer {
    * @throws Error when they cannot be used; nothing is changed then.
    */
   renew(tls: TlsMaterial): void {
-    this.#secure?.setSecureContext({ ...tls, minVersion: 'TLSv1.2' });
+    this.#secure?.setSecureContext({ ...tls, minVersion: 'TLSv1.2', ...this.#security.policy?.protocol });
   }
 
   /**
-   * Starts listening.
+   * Starts listening on an address. It can be called for several addresses.
    *
    * @param host - Address or name to bind.
    * @param port - Port; 0 for any free one.
    * @param option - Option of the command line that sets the address, for errors. Default `--port`.
+   * @param kind - Schemes, and the path of a Unix domain socket.
    * @returns The port.
-   * @throws {@link ListenError} when the address cannot be bound.
+   * @throws ListenError when the address cannot be bound.
    */
-  async listen(host: string, port: number, option?: string): Promise<number> {
-    await new Promise<void>((resolve, reject) => {
-      const onError = (cause: Error): void => reject(new ListenError(host, port, cause, option));
-      this.#server.once('error', onError);
-      this.#server.listen({ host, port }, () => {
-        this.#server.off('error', onError);
-        resolve();
-      });
-    });
-    const address = this.#server.address();
+  async listen(
+    host: string,
+    port: number,
+    option?: string,
+    kind: Pick<ListenAddress, 'path' | 'schemes'> = {},
+  ): Promise<number> {
+    const { schemes = [this.scheme] } = kind;
+    const listener = await listenOn({ ...kind, host, port }, option, (socket) =>
+      this.#accept(socket, schemes),
+    );
+    // Node.js starts to enforce the timeouts of requests at this event.
+    if (this.#listeners.length === 0) for (const server of this.servers) server.emit('listening');
+    this.#listeners.push(listener);
+    const address = listener.address();
     return typeof address === 'object' && address !== null ? address.port : port;
   }
 
@@ -167,7 +203,7 @@ export class HttpServer {
    * @param graceMs - Maximum time after that to complete the requests in flight.
    */
   async drain(lingerMs = 1_000, graceMs = 1_000): Promise<void> {
-    if (!this.#server.listening) return;
+    if (this.#closed !== undefined) return;
     this.#isDraining = true;
     await until(() => this.#connections.size <= this.#streams.size, lingerMs);
     void this.#stopListening();
@@ -182,26 +218,39 @@ export class HttpServer {
   async close(graceMs = 1_000): Promise<void> {
     const closed = this.#stopListening();
     for (const stream of this.#streams) stream.end();
-    const timer = setTimeout(() => this.#server.closeAllConnections(), graceMs);
+    const timer = setTimeout(() => this.#connections.destroyAll(), graceMs);
     await closed;
     clearTimeout(timer);
   }
 
-  #stopListening(): Promise<void> {
-    if (!this.#server.listening) return this.#closed ?? Promise.resolve();
-    this.#closed = new Promise((resolve) => {
-      this.#server.close(() => resolve());
-    });
-    this.#server.closeIdleConnections();
+  #stopListening(): Promise<unknown> {
+    this.#closed ??= Promise.all(
+      this.#listeners.map((listener) => new Promise((resolve) => listener.close(resolve))),
+    );
+    // This also closes their idle connections.
+    for (const server of this.servers) server.close();
     return this.#closed;
+  }
+
+  #accept(socket: Socket, schemes: readonly string[]): void {
+    this.#connections.add(socket);
+    if (socket.destroyed) return;
+    const serve = (isTls: boolean): void => {
+      socket.allowHalfOpen = !isTls;
+      (isTls ? this.#secure : this.#plain)?.emit('connection', socket);
+    };
+    if (schemes.length === 1) serve(schemes[0] === 'https');
+    else detectTls(socket, this.#limits.headersTimeoutMs, serve);
   }
 
   #secureServer(tls: TlsMaterial, options: http.ServerOptions): https.Server {
     const { ca } = tls;
+    const { policy } = this.#security;
     const server = https.createServer({
       ...options,
       ...tls,
       minVersion: 'TLSv1.2',
+      ...policy?.protocol,
       handshakeTimeout: this.#limits.headersTimeoutMs,
       requestCert: ca !== undefined,
       rejectUnauthorized: ca !== undefined,
@@ -212,32 +261,44 @@ export class HttpServer {
       if (error.code !== 'ECONNRESET' || socket.authorizationError) this.#refusals.count('TLS_FAILED');
       socket.destroy();
     });
+    server.prependListener('secureConnection', (socket: TLSSocket) => {
+      if (policy === undefined || ca === undefined) return;
+      const certificate = socket.getPeerX509Certificate();
+      if (certificate !== undefined && policy.refusalOf(certificate) === undefined) return;
+      this.#refusals.count('TLS_FAILED');
+      socket.destroy();
+    });
     return server;
   }
 
   async #handle(incoming: http.IncomingMessage, outgoing: http.ServerResponse): Promise<void> {
     let request: HttpRequest | undefined;
+    let reply: HttpReply | undefined;
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
       const found = this.#find(incoming);
       request = new HttpRequest({
-        ...found,
+        target: found.target,
+        path: found.path,
+        rest: found.rest,
         incoming,
         outgoing,
         budget: this.#budget,
         bodyBytesMax: this.#limits.bodyBytesMax,
       });
       this.#access.check(request);
-      const reply = await found.route.handler(request, outgoing);
+      const { hosts } = this.#security;
+      if (hosts !== undefined && !('encrypted' in incoming.socket)) checkListedHost(request, hosts);
+      reply = await found.route.handler(request, outgoing);
       if (reply === 'streamed') this.#trackStream(outgoing);
-      else send(outgoing, reply, !this.#isDraining);
+      else if (reply !== 'delegated') send(outgoing, reply, !this.#isDraining);
     } catch (error) {
       const refused = restErrorOf(error);
       this.#refusals.count(refused.code);
       sendError(outgoing, refused, !this.#isDraining);
     } finally {
       request?.release();
-      this.#discardRest(incoming);
+      if (reply !== 'delegated') this.#discardRest(incoming);
     }
   }
 
@@ -274,7 +335,7 @@ export class HttpServer {
   #discardRest(incoming: http.IncomingMessage): void {
     if (incoming.complete || incoming.destroyed) return;
     incoming.resume();
-    const timer = setTimeout(() => incoming.destroy(), this.#limits.discardMs);
+    const timer = setTimeout(() => incoming.complete || incoming.destroy(), this.#limits.discardMs);
     timer.unref();
     incoming.once('close', () => clearTimeout(timer));
   }

@@ -1,5 +1,6 @@
 /** The error for an address that cannot be bound, with the option that changes the address. */
-import { isSynodError, SynodError } from '@synod/core';
+import { SynodError } from '@synod/core';
+import { TransportListenError } from '@synod/transport-ws';
 
 /** An address cannot be bound. */
 export class ListenError extends SynodError {
@@ -23,14 +24,12 @@ export class ListenError extends SynodError {
  * Adds the name of the command line option to an error of the transport, which does not know this option.
  *
  * @param error - The caught error.
- * @param host - The requested host.
- * @param port - The requested port.
  * @param option - Option of the command line that sets the address.
  * @returns A {@link ListenError}, or the same error if it has another cause.
  */
-export function withListenOption(error: unknown, host: string, port: number, option: string): unknown {
-  if (!isSynodError(error) || error.code !== 'LISTEN_FAILED' || !(error.cause instanceof Error)) return error;
-  return new ListenError(host, port, error.cause, option);
+export function withListenOption(error: unknown, option: string): unknown {
+  if (!(error instanceof TransportListenError) || !(error.cause instanceof Error)) return error;
+  return new ListenError(error.host, error.port, error.cause, option);
 }
 
 function listenMessage(host: string, port: number, code: unknown, cause: Error, option: string): string {

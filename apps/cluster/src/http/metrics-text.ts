@@ -9,7 +9,7 @@ export interface MetricSample {
 
 /** One metric. */
 export interface Metric {
-  /** Name; begins with `synod_`. The name of a counter ends with `_total`. */
+  /** Name. The name of a counter ends with `_total`. */
   readonly name: string;
   /** Type: the value of a `counter` never decreases. */
   readonly type: 'counter' | 'gauge';

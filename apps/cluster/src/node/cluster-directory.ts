@@ -108,7 +108,12 @@ function readIdentity(text: string, file: string): ClusterIdentity {
   );
 }
 
-async function readIfExists(file: string): Promise<string | undefined> {
+/**
+ * Reads a text file; returns `undefined` if it does not exist.
+ *
+ * @param file - Path of the file.
+ */
+export async function readIfExists(file: string): Promise<string | undefined> {
   try {
     return await fs.readFile(file, 'utf8');
   } catch (error) {

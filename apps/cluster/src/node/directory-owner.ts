@@ -36,9 +36,9 @@ export class WrongDirectoryError extends SynodError {
  */
 export function foundersFor(
   recorded: NodeIdentity | undefined,
-  { id, cluster, data, peers, joins }: Pick<NodeOptions, 'id' | 'cluster' | 'data' | 'peers' | 'joins'>,
+  { id, cluster, data, founders }: Pick<NodeOptions, 'id' | 'cluster' | 'data' | 'founders'>,
 ): readonly NodeId[] | undefined {
-  if (recorded === undefined) return joins ? undefined : peers.map((peer) => peer.id);
+  if (recorded === undefined) return founders;
   if (recorded.id !== id) {
     throw new WrongDirectoryError(
       `--id is ${id}, but ${data} is the directory of ${recorded.id}: directories were swapped or copied. ` +
@@ -97,7 +97,7 @@ export function checkPeers(
   { id, data, peers }: Pick<NodeOptions, 'id' | 'data' | 'peers'>,
 ): void {
   // A node that joined later may list any nodes that it knows.
-  if (!founders.includes(id)) return;
+  if (peers.length === 0 || !founders.includes(id)) return;
   const configured = listOf(peers.map((peer) => peer.id));
   const members = listOf(membership.members.map((member) => member.id));
   if (configured === listOf(founders) || configured === members) return;

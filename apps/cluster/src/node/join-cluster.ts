@@ -88,7 +88,7 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
     id,
     cluster: members.cluster,
     peers: [{ id, url: own.peer }],
-    joins: true,
+    founders: undefined,
     addressesAtJoin: { index: members.index, urls: new Map(urls) },
     peer,
     client,

@@ -6,7 +6,7 @@ import type { TransportStats } from '@synod/transport-ws';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
-import { metricsAnswer } from '../http/metrics-text.js';
+import { type Metric, metricsAnswer } from '../http/metrics-text.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
@@ -52,6 +52,8 @@ export interface NodeParts {
   readonly backups: LiveBackups;
   /** Returns the transport's counters; `undefined` while the node is starting. */
   transport(): TransportStats | undefined;
+  /** Returns the metrics that have etcd's names. */
+  etcdMetrics(): readonly Metric[];
   /** Requests a snapshot from the leader that replaces the local state. */
   resync(): ResyncDocument;
   /** The newest committed entries. */
@@ -95,7 +97,8 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
     {
       method: 'GET',
       path: '/metrics',
-      handler: () => metricsAnswer(nodeMetrics(parts.status(false), parts.transport())),
+      handler: () =>
+        metricsAnswer([...nodeMetrics(parts.status(false), parts.transport()), ...parts.etcdMetrics()]),
     },
     { method: 'GET', path: '/v1/health', handler: () => health(parts) },
     { method: 'GET', path: '/v1/members', handler: (request) => members(parts, request, { type: 'list' }) },

@@ -1,10 +1,11 @@
 /**
- * Composition root of a node: connects storage, transport, consensus engine, replica, key-value store and REST
- * interface. These components do not depend on each other; only this module knows them all.
+ * Composition root of a node: connects storage, transport, consensus engine, replica, key-value store and client
+ * interfaces. These components do not depend on each other; only this module knows them all.
  */
 import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, Membership, NodeId } from '@synod/core';
-import { Random } from '@synod/core';
-import { defaultKvLimits, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { invariant, Random } from '@synod/core';
+import { sizeLimits } from '@synod/etcd-server';
+import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
   type HostEvent,
   IdentityMismatchError,
@@ -13,12 +14,11 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
+import { createWebSocketTransport, type TransportTls, type WebSocketTransport } from '@synod/transport-ws';
 import { isWildcard, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { EventFeed } from '../http/event-feed.js';
 import { type NodeConnections, nodeConnections } from '../http/file-descriptors.js';
-import { HttpServer } from '../http/http-server.js';
 import { withListenOption } from '../http/listen-error.js';
 import { MemberService } from '../members/member-service.js';
 import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
@@ -26,8 +26,13 @@ import { snapshotFailedProblem, stateDivergedProblem, storageFullProblem } from 
 import type { EventDocument, NodeState, NodeStatusDocument, ResyncDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
+import { transportTls } from '../security/peer-tls.js';
+import type { TlsMaterial } from '../security/security-files.js';
+import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
+import { campaignIfLeaderLost, leadIfAlone } from './early-elections.js';
 import { type EngineChoice, withEngine } from './engine-choice.js';
+import { EtcdMember } from './etcd-member.js';
 import { transferLeadership } from './leadership-transfer.js';
 import { LiveBackups } from './live-backup.js';
 import { LogTail } from './log-tail.js';
@@ -42,6 +47,10 @@ import { describeWaiting, PeerProblems, WaitingReport } from './waiting-report.j
 export interface RunningNode {
   /** URL for clients. */
   readonly clientUrl: string;
+  /** All URLs on which it listens for clients. */
+  readonly listenUrls: readonly string[];
+  /** The node as an etcd member. */
+  readonly etcd: Pick<EtcdMember, 'publish' | 'removed'>;
   /** URL for peers. */
   readonly peerUrl: string;
   /** Never resolves; rejects when the node can no longer take part. */
@@ -87,6 +96,8 @@ const peersMin = 4;
 const removalDelayMs = 5_000;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferTimeoutMs = 1_500;
+/** Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer waits this long for its leader. */
+const reconnectMsMax = 500;
 
 class Node<Message extends EngineMessage> implements RunningNode {
   readonly #options: NodeOptions;
@@ -95,7 +106,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
   readonly #machine = new KvStateMachine(widestKvLimits);
   readonly #log = new LogTail();
   readonly #connections: NodeConnections;
-  readonly #server: HttpServer;
+  readonly #ports: ClientPorts;
+  readonly etcd: EtcdMember;
   #storage: WalStorage | undefined;
   #transport: WebSocketTransport | undefined;
   #host: ReplicaHost | undefined;
@@ -123,9 +135,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
       configuredAddresses(options),
       options.addressesAtJoin,
     );
-    const { tls: clientTls, tokens } = options.clientSecurity;
+    this.etcd = new EtcdMember(options, this.#machine);
     this.#connections = nodeConnections(Math.max(this.#addresses.peers(options.id).length, peersMin));
-    this.#server = new HttpServer(
+    this.#ports = new ClientPorts(
+      options,
       nodeRoutes({
         id: options.id,
         status: (withHash) => this.#status(withHash),
@@ -134,21 +147,22 @@ class Node<Message extends EngineMessage> implements RunningNode {
         resync: () => this.#resync(),
         log: this.#log,
         events: this.events,
-        urlOf: (id) => this.#addresses.of(id).client,
+        urlOf: (id) => this.etcd.clientUrlOf(id),
+        etcdMetrics: () => this.etcd.currentMetrics(),
         members: async (request, timeoutMs) => await this.#openMembers().execute(request, timeoutMs),
         transport: () => this.#transport?.stats(),
       }),
-      { connectionsMax: this.#connections.clients },
-      {
-        ...(clientTls === undefined ? {} : { tls: clientTls.material }),
-        ...(tokens === undefined ? {} : { tokens }),
-      },
+      this.etcd,
+      this.#connections.clients,
     );
   }
 
   get clientUrl(): string {
-    const { host } = this.#options.client;
-    return urlOf(this.#server.scheme, reachableHost(host), this.#clientPort);
+    return this.listenUrls[0] ?? '';
+  }
+
+  get listenUrls(): readonly string[] {
+    return this.#ports.urls;
   }
 
   get peerUrl(): string {
@@ -162,29 +176,15 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   async open(): Promise<void> {
-    const { id, cluster, peer, client, data, timing, recording } = this.#options;
-    const { peerSecurity } = this.#options;
-    this.#clientPort = await this.#server.listen(client.host, client.port, '--client-listen');
+    const { id, cluster, data, timing, recording, etcd } = this.#options;
+    this.#clientPort = await this.#ports.listen();
     this.#storage = await openWalDirectory(data, { onEvent: (event) => this.#publish(event) }).catch(
       (error: unknown) => {
         throw withDataOption(error, data);
       },
     );
     const founders = foundersFor(this.#storage.incarnations.identity, this.#options);
-    this.#transport = createWebSocketTransport({
-      clusterId: cluster,
-      id,
-      listen: peer,
-      ...(peerSecurity.tls === undefined ? {} : { tls: peerSecurity.tls.material }),
-      ...(peerSecurity.tokens === undefined ? {} : { token: peerSecurity.tokens }),
-      peers: this.#addresses.peers(id),
-      limits: { pendingHandshakesMax: this.#connections.unauthenticated },
-      random: new Random(`${this.#storage.incarnations.own} ${Date.now()}`),
-      onEvent: (event) => {
-        this.#peerProblems.update(event);
-        this.#publish(event);
-      },
-    });
+    this.#transport = this.#createTransport(this.#storage);
     this.#followCertificates(this.#transport);
     this.#reason = 'it is waiting to be admitted by its peers';
     this.#host = await openReplicaHost({
@@ -195,7 +195,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       tickMs: timing.tickMs,
       onEvent: (event) => this.#publishHostEvent(event),
     }).catch((error: unknown) => {
-      throw withListenOption(error, peer.host, peer.port, '--listen and --peers');
+      throw withListenOption(error, etcd === undefined ? '--listen and --peers' : '--listen-peer-urls');
     });
     this.#members = new MemberService({
       id,
@@ -220,6 +220,42 @@ class Node<Message extends EngineMessage> implements RunningNode {
     else this.#openGroup();
   }
 
+  #createTransport(storage: WalStorage): WebSocketTransport {
+    const { id, cluster, peer, additional, peerSecurity, etcd } = this.#options;
+    return createWebSocketTransport({
+      clusterId: cluster,
+      id,
+      listen: { ...peer, additional: additional?.peers ?? [] },
+      ...(peerSecurity.tls === undefined ? {} : { tls: this.#peerTls(peerSecurity.tls.material) }),
+      ...(peerSecurity.tokens === undefined ? {} : { token: peerSecurity.tokens }),
+      ...(etcd === undefined ? {} : { onRequest: this.etcd.describeCluster }),
+      peers: this.#addresses.peers(id),
+      limits: {
+        ...sizeLimits(this.#options.etcd?.settings.requestBytesMax).transport,
+        pendingHandshakesMax: this.#connections.unauthenticated,
+      },
+      reconnect: { capMs: reconnectMsMax },
+      random: new Random(`${storage.incarnations.own} ${Date.now()}`),
+      onEvent: (event) => {
+        this.#peerProblems.update(event);
+        this.#publish(event);
+      },
+    });
+  }
+
+  #peerTls(material: TlsMaterial): TransportTls {
+    return transportTls(
+      this.#options.peerSecurity,
+      material,
+      (peer) => this.#addresses.of(peer).peer,
+      (peer, reason) =>
+        this.#publish({
+          type: 'peerCertificateRefused',
+          message: `a certificate for ${peer} is refused: ${reason}`,
+        }),
+    );
+  }
+
   #openGroup(): void {
     const host = this.#host;
     if (host === undefined) return;
@@ -239,13 +275,24 @@ class Node<Message extends EngineMessage> implements RunningNode {
       codec: this.#engine.codec,
       stateMachine: this.#machine,
       snapshotEveryEntries: this.#options.snapshots.snapshotEntries,
-      limits: { commandBytesMax: defaultKvLimits.requestBytesMax },
+      limits: { commandBytesMax: sizeLimits(this.#options.etcd?.settings.requestBytesMax).commandBytesMax },
       skipCommands: this.#options.skipCommands,
     });
     this.#replica = replica;
     this.#store = new ReplicatedStore(replica, this.#machine);
     const { membership, membershipIndex = 0 } = replica.status().engine;
     this.#followMembers(membership, membershipIndex);
+    const [transport, service] = [this.#transport, this.#members];
+    invariant(
+      transport !== undefined && service !== undefined,
+      'transport and members are created before the replica',
+    );
+    const urlsOf = (id: NodeId) => (id === replica.id ? this.#ownUrls() : this.#addresses.of(id));
+    this.etcd.open({ replica, transport, service, urlsOf });
+    host.admitted.then(
+      () => leadIfAlone(replica),
+      () => {},
+    );
   }
 
   onWaiting(print: (text: string) => void): void {
@@ -260,7 +307,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const replica = this.#replica;
     const connected = () => this.#transport?.connected() ?? [];
     await transferLeadership(replica, connected, transferTimeoutMs);
-    await this.#server.drain();
+    await this.#ports.drain();
     // Another node that is shutting down may have transferred the leadership to this node in the meantime.
     await transferLeadership(replica, connected, transferTimeoutMs / 2);
   }
@@ -269,10 +316,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     clearInterval(this.#waiting);
     clearTimeout(this.#removalTimer);
     this.#certificates.close();
+    this.etcd.close();
     // The replica is closed first: this settles the pending requests, and the server can then send their responses.
     const settled = this.#host?.close() ?? this.#storage?.close();
     try {
-      await Promise.all([settled, this.#server.close()]);
+      await Promise.all([settled, this.#ports.close()]);
     } finally {
       this.#recording?.close('the node was closed');
     }
@@ -282,14 +330,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const { peerSecurity, clientSecurity } = this.#options;
     if (clientSecurity.tls !== undefined)
       this.#certificates.followPort('port for clients', clientSecurity.tls, '--', (tls) =>
-        this.#server.renew(tls),
+        this.#ports.renew(tls),
       );
     if (peerSecurity.tls !== undefined)
-      this.#certificates.followPort(
-        'connections between nodes',
-        peerSecurity.tls,
-        '--peer-',
-        ({ cert, key, ca = Buffer.of() }) => transport.renewTls({ cert, key, ca }),
+      this.#certificates.followPort('connections between nodes', peerSecurity.tls, '--peer-', (material) =>
+        transport.renewTls(this.#peerTls(material)),
       );
   }
 
@@ -335,7 +380,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const { id, client } = this.#options;
     const { peer = this.peerUrl, client: configured } = this.#addresses.of(id);
     const host = isWildcard(client.host) ? new URL(peer).hostname : client.host;
-    return { peer, client: configured ?? urlOf(this.#server.scheme, host, this.#clientPort) };
+    return { peer, client: configured ?? urlOf(this.#ports.server.scheme, host, this.#clientPort) };
   }
 
   #openMembers(): MemberService {
@@ -408,7 +453,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       ...this.#problems(),
       certificates: this.#certificates.certificates(),
       addresses: { peer: this.peerUrl, client: this.clientUrl },
-      clients: { connections: this.#server.connections, refusals: this.#server.refusals },
+      clients: { connections: this.#ports.server.connections, refusals: this.#ports.server.refusals },
       ...(replica === undefined ? {} : { engine: replica.engine }),
       ...this.#counters(withHash),
     };
@@ -441,6 +486,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   #publishHostEvent({ node, event }: HostEvent): void {
     if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
+    if (event.type === 'leaderChanged' && event.leader !== undefined) this.etcd.metrics.countLeader();
+    if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
     this.#publish(event, node);
   }
 

@@ -7,7 +7,15 @@ import {
   parseInteger,
   parseNodeId,
 } from '@synod/core';
-import { type HostPort, type NodeAddress, parseHostPort, parseNodeAddresses } from '../addresses.js';
+import type { EtcdSettings } from '@synod/etcd-server';
+import {
+  type HostPort,
+  type ListenAddress,
+  type NodeAddress,
+  parseHostPort,
+  parseNodeAddresses,
+} from '../addresses.js';
+import type { NamedMember } from '../members/etcd-members.js';
 import type { AddressesAtJoin } from '../members/node-addresses.js';
 import {
   type ClientPortFlags,
@@ -39,25 +47,42 @@ export interface SnapshotPolicy {
   readonly retainedEntries: number;
 }
 
+/** Options of a node that was started with etcd's flags. */
+interface EtcdMemberOptions {
+  /** Name of the member. */
+  readonly name: string;
+  /** Advertised client URLs. If there are none, the listen addresses are advertised. */
+  readonly clientURLs: readonly string[];
+  /** Members at the first start of this node. */
+  readonly initialMembers: readonly NamedMember[];
+  /** Settings of the services. */
+  readonly settings: Partial<EtcdSettings>;
+  /** Whether a voter can only be added while all others are connected. */
+  readonly isStrict: boolean;
+  /** Whether the JSON gateway is served. */
+  readonly servesJson: boolean;
+  /** Maximum number of open calls on one connection. */
+  readonly streamsMax?: number;
+}
+
 /** Options of a node. */
 export interface NodeOptions {
   /** Id of this node. */
   readonly id: NodeId;
   /** Name of the cluster. Nodes of other clusters are refused. */
   readonly cluster: string;
-  /**
-   * Nodes of the cluster including this one, with their addresses for peers. With a new data directory they are the
-   * founding members.
-   */
+  /** Nodes with their addresses for peers, from the command line. They have precedence over those in the log. */
   readonly peers: readonly NodeAddress[];
-  /** Whether a node with a new data directory joins an existing cluster and learns the founding members from it. */
-  readonly joins: boolean;
+  /** Founding members for a new data directory; `undefined` when the node joins a cluster and learns them from it. */
+  readonly founders: readonly NodeId[] | undefined;
   /** Addresses that the node received from the cluster when it joined. */
   readonly addressesAtJoin?: AddressesAtJoin;
   /** Address to listen on for peers. */
   readonly peer: HostPort;
   /** Address for clients. */
-  readonly client: HostPort;
+  readonly client: ListenAddress;
+  /** Further addresses to listen on. Those in `metrics` serve only metrics and health. */
+  readonly additional?: Readonly<Record<'clients' | 'peers' | 'metrics', readonly ListenAddress[]>>;
   /** Known URLs of the nodes' REST interfaces, for leader hints. */
   readonly clientUrls: ReadonlyMap<NodeId, string>;
   /** Data directory. */
@@ -78,6 +103,8 @@ export interface NodeOptions {
   readonly clientSecurity: ClientPortSecurity;
   /** Version of the program. */
   readonly version: string;
+  /** Options of `synod etcd`. Without them, the etcd API is served with its defaults. */
+  readonly etcd?: EtcdMemberOptions;
 }
 
 /**
@@ -157,7 +184,7 @@ export function readNodeOptions(flags: NodeFlags): NodeOptions {
     id,
     cluster: flags.cluster,
     peers,
-    joins: false,
+    founders: peers.map((peer) => peer.id),
     peer: parseHostPort(listen, '--listen'),
     client: parseHostPort(flags.clientListen, '--client-listen'),
     clientUrls: new Map(urls.map((address) => [address.id, address.url])),

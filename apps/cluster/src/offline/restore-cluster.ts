@@ -10,6 +10,7 @@ import * as path from 'node:path';
 import {
   createMembership,
   type EngineKind,
+  type GroupStorage,
   InvalidArgumentError,
   invariant,
   type LogPosition,
@@ -18,6 +19,7 @@ import {
   type SnapshotWriter,
   type Term,
 } from '@synod/core';
+import type { KvStateMachine } from '@synod/kv';
 import { createDirectory, openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import {
   checkAbsent,
@@ -94,6 +96,35 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
   return { identity, backup };
 }
 
+/**
+ * Stores the initial state of one founding member. Each founder must get the same state. A directory that already has a
+ * log is not changed.
+ *
+ * @param directory - Data directory of the node.
+ * @param founders - The founding members.
+ * @param engine - Engine of the cluster.
+ * @param machine - The state.
+ */
+export async function seedNode(
+  directory: string,
+  founders: readonly NodeId[],
+  engine: EngineKind,
+  machine: KvStateMachine,
+): Promise<void> {
+  const storage = await openWalDirectory(directory);
+  try {
+    const log = storage.group(group);
+    if (log.recover().identity !== undefined) return;
+    const at = { index: 1, term: termFor(engine, { engine: 'raft', term: 1 }) };
+    const writer = await log.beginSnapshot({ ...at, membership: createMembership([...founders].sort()) });
+    for (const chunk of machine.snapshot()) await writer.write(chunk);
+    await writer.commit();
+    await startLogAt(log, at, engine);
+  } finally {
+    await storage.close();
+  }
+}
+
 async function createNodes(
   parent: string,
   { file, ids }: RestoreOptions,
@@ -151,15 +182,19 @@ async function initializeStorage(
 ): Promise<void> {
   const storage = storages.get(node.id);
   invariant(storage !== undefined, `the storage of ${node.id} is open`);
-  await storage.group(group).save({
+  await startLogAt(storage.group(group), at, engine);
+  for (const [peer, { incarnations }] of storages)
+    if (peer !== node.id) await storage.incarnations.record(peer, incarnations.own);
+  await storage.incarnations.admit(node);
+}
+
+function startLogAt(log: GroupStorage, at: LogPosition, engine: EngineKind): Promise<void> {
+  return log.save({
     receipt: { sequence: 1, last: undefined },
     discardThrough: at,
     entries: [],
     identity: { engine, promisedMs: 0 },
   });
-  for (const [peer, { incarnations }] of storages)
-    if (peer !== node.id) await storage.incarnations.record(peer, incarnations.own);
-  await storage.incarnations.admit(node);
 }
 
 /**

@@ -54,6 +54,7 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
     case 'stateDiverged':
       return `warning the state of ${String(fieldOf(event, 'differing'))} differs from that of the other nodes. "synod status" shows the remedy`;
     case 'nodeMismatch':
+    case 'peerCertificateRefused':
     case 'certificateExpires':
     case 'certificateExpired':
       return `warning ${String(fieldOf(event, 'message'))}`;

@@ -1,4 +1,5 @@
 /** TLS and token options of the command line. */
+import type { X509Certificate } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import {
   readSecurityFile,
@@ -44,10 +45,22 @@ export interface ClientSecurityFlags {
   readonly tokenFile?: string;
 }
 
+/** Further TLS rules of a port. */
+export interface TlsPolicy {
+  /** Protocol settings that differ from the defaults. `ciphers` is an OpenSSL cipher list. */
+  readonly protocol: { readonly ciphers?: string; readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' };
+  /** Returns why a certificate is refused although a trusted authority has signed it, or `undefined` to accept it. */
+  refusalOf(certificate: X509Certificate): string | undefined;
+}
+
 /** TLS and token settings for connections between nodes. */
 export interface PeerSecurity {
   /** Files of the certificate, for renewal, and their contents. */
-  readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial & { readonly ca: Buffer } };
+  readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
+  /** Further rules. With them, the certificate of a peer must name the host of its address instead of its id. */
+  readonly policy?: TlsPolicy;
+  /** Whether certificates are not verified, because each node has generated its own. */
+  readonly isUnverified?: boolean;
   /** Accepted tokens. The first one is used for outgoing connections. */
   readonly tokens?: readonly string[];
 }
@@ -56,6 +69,10 @@ export interface PeerSecurity {
 export interface ClientPortSecurity {
   /** Files of the certificate, for renewal, and their contents. With `ca`, clients must present a certificate. */
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
+  /** Further rules. */
+  readonly policy?: TlsPolicy;
+  /** Host names that requests without TLS may use, against DNS rebinding. Default: any. */
+  readonly hosts?: readonly string[];
   /** Accepted tokens. A client must send one of them. */
   readonly tokens?: readonly string[];
 }
@@ -88,8 +105,7 @@ export function readPeerSecurity(flags: PeerSecurityFlags): PeerSecurity {
   if (cert === undefined || key === undefined || ca === undefined)
     throw new InvalidArgumentError('--peer-cert, --peer-key and --peer-ca belong together: give all or none');
   const files = { cert, key, ca };
-  const material = { ...readTlsFiles(files, '--peer-'), ca: readSecurityFile(ca, '--peer-ca') };
-  return { ...tokens, tls: { files, material } };
+  return { ...tokens, tls: { files, material: readTlsFiles(files, '--peer-') } };
 }
 
 /**

@@ -1,0 +1,83 @@
+/** `synod etcd`: runs one node with etcd's flags, and prints the log lines for which scripts that start etcd wait. */
+import { SynodError } from '@synod/core';
+import { etcdVersion } from '@synod/etcd-server';
+import { IncarnationLostError } from '@synod/replica';
+import { readEtcdFlags } from '../etcd/etcd-flags.js';
+import { type EtcdLog, openEtcdLog } from '../etcd/etcd-log.js';
+import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
+import { helpText } from '../etcd/flag-table.js';
+import { writeMemberRecord } from '../etcd/member-record.js';
+import { withDataOption } from '../node/directory-owner.js';
+import { type RunningNode, startNode } from '../node/node-host.js';
+import type { NodeOptions } from '../node/node-options.js';
+import { noticeOf } from '../rest/operator-notices.js';
+import type { EventDocument } from '../rest/rest-documents.js';
+import { version } from '../version.js';
+import { runUntil, shutdownRequested } from './shutdown-signal.js';
+import { printLine } from './terminal.js';
+
+/**
+ * Runs the command until a signal arrives or the member is removed.
+ *
+ * @param args - The command line after `etcd`.
+ */
+export async function runEtcd(args: readonly string[]): Promise<void> {
+  const flags = await readEtcdFlags(args, process.env);
+  if (flags.has('help')) return printLine(helpText());
+  if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
+  const requested = shutdownRequested();
+  const log = openEtcdLog(flags);
+  const data = dataDirectoryOf(flags);
+  const start = await Promise.race([readEtcdOptions(flags), requested]).catch((error: unknown) => {
+    throw withDataOption(error, data);
+  });
+  if (start === undefined) return;
+  const { options, newRecord } = start;
+  for (const note of flags.notes) log('warn', note);
+  log(
+    'info',
+    `Synod ${version} starts member ${options.id} of cluster ${options.cluster} with ${options.engine}, data in ${data}`,
+  );
+  const node = await Promise.race([startNode(options), requested]);
+  if (node === undefined) return;
+  if (newRecord !== undefined) await writeMemberRecord(data, newRecord);
+  logProgress(node, options, log);
+  const removed = node.etcd
+    .removed()
+    .then(() => log('warn', 'the member has been permanently removed from the cluster'));
+  await runUntil(node, Promise.race([requested, removed])).catch((error: unknown) => {
+    throw error instanceof IncarnationLostError ? lostDirectory(options) : error;
+  });
+  log('info', 'stopped');
+}
+
+function logProgress(node: RunningNode, { id, cluster, etcd }: NodeOptions, log: EtcdLog): void {
+  const logEvent = ({ event }: EventDocument): void => {
+    const notice = noticeOf(event);
+    if (notice !== undefined) log('warn', notice.replace(/^\w+ /, ''));
+    else if (event.type === 'leaderChanged')
+      log('info', `the leader is ${String(event.leader ?? 'unknown')}`);
+    else log('debug', JSON.stringify(event));
+  };
+  for (const event of node.events.since(0)) logEvent(event);
+  node.events.subscribe(logEvent);
+  node.onWaiting((text) => log('warn', text));
+  const { name = id, clientURLs = [] } = etcd ?? {};
+  const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
+  void node.etcd.publish(name, urls).then(() => {
+    log('info', `enabled capabilities for version ${etcdVersion.replace(/\.\d+$/, '')}`);
+    log('info', `published {Name:${name} ClientURLs:[${urls.join(' ')}]} to cluster ${cluster}`);
+    log('info', 'ready to serve client requests');
+    for (const [scheme = '', address] of node.listenUrls.map((url) => url.split('://')))
+      log('info', `serving ${scheme.endsWith('s') ? '' : 'insecure '}client requests on ${address}`);
+  });
+}
+
+function lostDirectory({ id, data }: NodeOptions): SynodError {
+  return new SynodError({
+    code: 'INCARNATION_LOST',
+    message:
+      `member ${id} has already been bootstrapped with another directory than ${data}, so its votes are lost: run "etcdctl member ` +
+      `remove ${id}" and "etcdctl member add", then start it with an empty directory and --initial-cluster-state existing`,
+  });
+}

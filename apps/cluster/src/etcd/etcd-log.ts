@@ -1,0 +1,49 @@
+/** The log of `synod etcd`, with etcd's levels, outputs and two line formats. */
+import * as fs from 'node:fs';
+import { InvalidArgumentError } from '@synod/core';
+import { describeError } from '../exit-codes.js';
+import type { EtcdFlags } from './etcd-flags.js';
+
+const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const;
+
+/** Writes one line, if its level is enabled. */
+export type EtcdLog = (level: (typeof levels)[number], message: string) => void;
+
+/**
+ * Opens the log.
+ *
+ * @param flags - The flags.
+ * @throws InvalidArgumentError when a flag is invalid or a file cannot be opened.
+ */
+export function openEtcdLog(flags: EtcdFlags): EtcdLog {
+  const lowest = levels.indexOf(flags.has('debug') ? 'debug' : flags.choice('log-level', levels));
+  const isJson = flags.choice('logger', ['capnslog', 'zap']) === 'zap';
+  const outputs = flags.list('log-outputs').map(openOutput);
+  return (level, msg) => {
+    if (levels.indexOf(level) < lowest) return;
+    const ts = new Date().toISOString();
+    const line = isJson
+      ? JSON.stringify({ level, ts, msg })
+      : `${ts} ${level.charAt(0).toUpperCase()} | ${msg}`;
+    for (const write of outputs) write(`${line}\n`);
+  };
+}
+
+function openOutput(name: string): (text: string) => void {
+  if (['default', 'stderr', 'systemd/journal'].includes(name)) return (text) => process.stderr.write(text);
+  if (name === 'stdout') return (text) => process.stdout.write(text);
+  let descriptor: number;
+  try {
+    descriptor = fs.openSync(name, 'a');
+  } catch (error) {
+    throw new InvalidArgumentError(`--log-outputs cannot be opened: ${describeError(error)}`);
+  }
+  return (text) => {
+    try {
+      fs.writeSync(descriptor, text);
+    } catch {
+      // A full disk must not stop the member.
+      process.stderr.write(text);
+    }
+  };
+}

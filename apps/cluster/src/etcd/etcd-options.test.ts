@@ -1,0 +1,85 @@
+import * as fs from 'node:fs/promises';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { readEtcdFlags } from './etcd-flags.js';
+import { readEtcdOptions } from './etcd-options.js';
+
+const data = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-flags-'));
+afterAll(() => fs.rm(data, { recursive: true }));
+
+async function read(line: string, environment: NodeJS.ProcessEnv = {}) {
+  const flags = await readEtcdFlags(line.match(/\S+/g) ?? [], { ETCD_DATA_DIR: data, ...environment });
+  return { ...(await readEtcdOptions(flags)).options, notes: flags.notes.join('\n') };
+}
+
+test('without flags, ports and ids are those of etcd', async () => {
+  expect(await read('')).toMatchObject({
+    id: '8e9e05c52164694d',
+    cluster: 'cdf818194e3a8c32',
+    client: { host: '127.0.0.1', port: 2379 },
+    peer: { host: '127.0.0.1', port: 2380 },
+    notes: '',
+  });
+});
+
+test("flags have Go's syntax and precedence over variables", async () => {
+  const options = await read('-name a --max-txn-ops=7 --enable-v2 -strict-reconfig-check=false', {
+    ETCD_NAME: 'b',
+    ETCD_ENGINE: 'paxos',
+    ETCD_AUTO_COMPACTION_RETENTION: '1h30m',
+    ETCD_NAEM: 'c',
+  });
+  expect(options).toMatchObject({
+    engine: 'paxos',
+    etcd: {
+      name: 'a',
+      isStrict: false,
+      settings: { transactionOperationsMax: 7, autoCompaction: { ms: 5_400_000 } },
+    },
+  });
+  expect(options.notes).toMatch(/ETCD_NAEM.*--name\n--enable-v2 has no effect/);
+});
+
+test('a configuration file replaces the flags', async () => {
+  const file = path.join(data, 'etcd.yml');
+  await fs.writeFile(
+    file,
+    `
+data-dir: ${data}
+discovery:
+proxy: 'off'
+listen-client-urls: http://localhost:80,https://localhost:80
+cipher-suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA]
+client-transport-security:
+  auto-tls: true`,
+  );
+  const options = await read(`--name a --config-file ${file}`);
+  expect(options).toMatchObject({
+    etcd: { name: 'default' },
+    client: { port: 80, schemes: ['http', 'https'] },
+  });
+  expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');
+  expect(options.notes).toContain('--auto-tls does not protect');
+});
+
+test.each([
+  ['--data-directory x', 'nearest flag is --data-dir'],
+  ['--name', 'needs an argument'],
+  ['--client-cert-auth false', 'not a valid flag'],
+  ['--client-cert-auth=maybe', 'true or false'],
+  ['--force-new-cluster', 'recover-quorum'],
+  ['--max-request-bytes 1GB', '--max-request-bytes'],
+  ['--auto-compaction-retention 3d', 'must be a duration'],
+  ['--auth-token jwt,sign-method=RS256,tll=1s', '--auth-token'],
+  ['--listen-client-urls localhost:2379', 'http://HOST:PORT'],
+  ['--listen-client-urls https://localhost:1', 'need --cert-file'],
+  ['--listen-client-urls https://localhost:1 --auto-tls --client-cert-auth', 'needs --trusted-ca-file'],
+  ['--listen-peer-urls https://localhost:1 --peer-auto-tls --peer-cert-allowed-cn a', 'needs --peer-trusted'],
+  ['--initial-cluster a=http://a:1', 'one of the initial members'],
+  ['--initial-cluster default=http://a:1,b=http://a:1', 'twice'],
+  ['--initial-cluster default=http://a:1,b=https://b:1', 'must start with http://'],
+  ['--initial-cluster-state existing', 'must also list the running members'],
+])('%s is refused', async (line, message) => {
+  await expect(read(line)).rejects.toThrow(message);
+});

@@ -1,0 +1,126 @@
+/** Translates etcd's flags into the options of a node. */
+import { InvalidArgumentError } from '@synod/core';
+import type { ListenAddress } from '../addresses.js';
+import { type EtcdUrl, parseEtcdUrl, transportAddressOf } from '../members/etcd-addresses.js';
+import { parseEngineKind } from '../node/engine-choice.js';
+import { type NodeOptions, snapshotDefaults } from '../node/node-options.js';
+import { version } from '../version.js';
+import type { EtcdFlags } from './etcd-flags.js';
+import { readSettings, readTiming } from './etcd-settings.js';
+import { readEtcdTls } from './etcd-tls.js';
+import type { FlagName } from './flag-table.js';
+import { createMemberRecord, type MemberRecord, readMemberRecord } from './member-record.js';
+
+/** What a member needs to start. */
+interface EtcdStart {
+  readonly options: NodeOptions;
+  /** At the first start, the record to store once the node runs. Until then, wrong flags can still be corrected. */
+  readonly newRecord: MemberRecord | undefined;
+}
+
+/**
+ * Returns the data directory.
+ *
+ * @param flags - The flags.
+ */
+export function dataDirectoryOf(flags: EtcdFlags): string {
+  return flags.text('data-dir') || `${flags.text('name')}.etcd`;
+}
+
+/**
+ * Returns the options of the node. At the first start this may generate certificates and contact the running cluster.
+ *
+ * @param flags - The flags. Warnings are added to their notes.
+ * @throws SynodError naming the first invalid flag, or when the cluster cannot be joined.
+ */
+export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
+  const data = dataDirectoryOf(flags);
+  const timing = readTiming(flags);
+  const settings = readSettings(flags);
+  const ports = await readPorts(flags, data);
+  const stored = await readMemberRecord(data);
+  const record = stored ?? (await createMemberRecord(flags, ports.peerSecurity));
+  const { id, cluster, engine, index, members } = record;
+  if (flags.has('engine') && parseEngineKind(flags.text('engine')) !== engine)
+    flags.notes.push(`--engine has no effect: the cluster was created with ${engine}`);
+  const isSecure = ports.peerSecurity.tls !== undefined;
+  const urls = members.map(
+    (member) => [member.id, { peer: transportAddressOf(member.peerURLs, isSecure) }] as const,
+  );
+  const clientURLs = flags.list('advertise-client-urls');
+  for (const url of clientURLs) parseEtcdUrl(url, '--advertise-client-urls');
+  const options: NodeOptions = {
+    id,
+    cluster,
+    engine,
+    data,
+    timing,
+    version,
+    ...ports,
+    // No address comes from the command line, so that "etcdctl member update" takes effect.
+    peers: [],
+    founders: index === 0 ? members.map((member) => member.id) : undefined,
+    addressesAtJoin: { index, urls: new Map(urls) },
+    clientUrls: new Map(clientURLs.filter((url) => url.startsWith('http')).map((url) => [id, url])),
+    snapshots: {
+      ...snapshotDefaults,
+      snapshotEntries: flags.integer('snapshot-count', 0) || snapshotDefaults.snapshotEntries,
+    },
+    skipCommands: [],
+    etcd: {
+      name: flags.text('name'),
+      clientURLs,
+      initialMembers: members,
+      settings,
+      isStrict: flags.has('strict-reconfig-check'),
+      servesJson: flags.has('enable-grpc-gateway'),
+      ...(flags.has('max-concurrent-streams')
+        ? { streamsMax: flags.integer('max-concurrent-streams', 1, 2 ** 32 - 1) }
+        : {}),
+    },
+  };
+  return { options, newRecord: stored === undefined ? record : undefined };
+}
+
+type Ports = Pick<NodeOptions, 'client' | 'peer' | 'additional' | 'clientSecurity' | 'peerSecurity'>;
+
+async function readPorts(flags: EtcdFlags, data: string): Promise<Ports> {
+  const urlsIn = (name: FlagName) => flags.list(name).map((url) => parseEtcdUrl(url, `--${name}`));
+  const clientUrls = urlsIn('listen-client-urls');
+  const metricsUrls = urlsIn('listen-metrics-urls');
+  const peerUrls = urlsIn('listen-peer-urls');
+  const [client, ...clients] = listenAddresses(clientUrls);
+  const [peer, ...peers] = listenAddresses(peerUrls);
+  if (client === undefined || peer === undefined)
+    throw new InvalidArgumentError('--listen-client-urls and --listen-peer-urls must each contain a URL');
+  if (new Set(peerUrls.map(({ isSecure }) => isSecure)).size > 1)
+    throw new InvalidArgumentError('--listen-peer-urls mixes URLs with and without TLS: use one scheme');
+  if (peerUrls.some(({ path }) => path !== undefined))
+    flags.notes.push('members cannot connect through Unix sockets: a free port of 127.0.0.1 is used instead');
+  const hosts = flags.list('host-whitelist');
+  const clientTls = await readEtcdTls(
+    flags,
+    'client',
+    [...clientUrls, ...metricsUrls.filter(({ isSecure }) => isSecure)],
+    data,
+  );
+  return {
+    client,
+    peer,
+    additional: { clients, peers, metrics: listenAddresses(metricsUrls) },
+    clientSecurity: hosts.includes('*') ? clientTls : { ...clientTls, hosts },
+    peerSecurity: await readEtcdTls(flags, 'peer', peerUrls, data),
+  };
+}
+
+/** Combines URLs that differ only in their scheme. Like Go, it binds `localhost` to the IPv4 address. */
+function listenAddresses(urls: readonly EtcdUrl[]): readonly ListenAddress[] {
+  const addresses = new Map<string, ListenAddress>();
+  for (const { isSecure, ...address } of urls) {
+    const host = address.host === 'localhost' ? '127.0.0.1' : address.host;
+    const key = address.path ?? `${host} ${address.port}`;
+    const schemes = new Set(addresses.get(key)?.schemes).add(isSecure ? 'https' : 'http');
+    addresses.set(key, { ...address, host, schemes: [...schemes] });
+  }
+  return [...addresses.values()];
+}

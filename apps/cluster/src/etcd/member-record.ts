@@ -1,0 +1,144 @@
+/**
+ * Determines which member of which cluster a process is. At the first start this follows from the `--initial-*` flags or
+ * from the running cluster. The result is stored in the data directory, and later starts ignore these flags, as etcd does.
+ */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
+import { createDirectory } from '@synod/storage-wal';
+import { isWildcard } from '../addresses.js';
+import { syncDirectory } from '../backup/backup-file.js';
+import { type ClusterDescription, isClusterDescription } from '../members/cluster-description.js';
+import { deriveClusterName, deriveNodeId, parseEtcdUrl } from '../members/etcd-addresses.js';
+import type { NamedMember } from '../members/etcd-members.js';
+import { readIfExists } from '../node/cluster-directory.js';
+import { parseEngineKind } from '../node/engine-choice.js';
+import { fieldOf, parseJson } from '../rest/rest-errors.js';
+import type { PeerSecurity } from '../security/security-options.js';
+import type { EtcdFlags } from './etcd-flags.js';
+import { findAddedMember } from './join-existing.js';
+
+/** A member, and its cluster at the member's first start. */
+export interface MemberRecord extends ClusterDescription {
+  readonly id: NodeId;
+}
+
+const fileName = 'etcd-member.json';
+
+/**
+ * Reads the record of a data directory.
+ *
+ * @param data - The directory.
+ * @returns `undefined` before the first start.
+ * @throws InvalidArgumentError when the file is damaged.
+ */
+export async function readMemberRecord(data: string): Promise<MemberRecord | undefined> {
+  const file = path.join(data, fileName);
+  const text = await readIfExists(file);
+  if (text === undefined) return undefined;
+  const record = parseJson(text);
+  const id = fieldOf(record, 'id');
+  if (isClusterDescription(record) && isNodeId(id)) return { ...record, id };
+  throw new InvalidArgumentError(
+    `${file} is damaged: remove it, and start with the flags of the first start`,
+  );
+}
+
+/**
+ * Stores a record durably.
+ *
+ * @param data - The data directory.
+ * @param record - The record.
+ */
+export async function writeMemberRecord(data: string, record: MemberRecord): Promise<void> {
+  const file = path.join(data, fileName);
+  await createDirectory(data);
+  await fs.writeFile(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`, { flush: true });
+  await fs.rename(`${file}.new`, file);
+  await syncDirectory(data);
+}
+
+/**
+ * Returns the record for a first start.
+ *
+ * @param flags - The flags.
+ * @param security - TLS settings for connections to other members.
+ * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
+ */
+export async function createMemberRecord(flags: EtcdFlags, security: PeerSecurity): Promise<MemberRecord> {
+  const members = initialMembers(flags);
+  const founding = foundingRecord(flags, members, security);
+  const own = ownMember(flags, members);
+  const advertised = [...flags.list('initial-advertise-peer-urls')].sort();
+  if (advertised.length > 0 && advertised.join() !== own.peerURLs.join())
+    flags.notes.push(
+      `--initial-advertise-peer-urls differs from --initial-cluster, so ${own.peerURLs.join()} is used`,
+    );
+  if (flags.choice('initial-cluster-state', ['new', 'existing']) === 'new') return founding;
+  const others = members.flatMap((member) => (member === own ? [] : member.peerURLs));
+  return await findAddedMember(own.peerURLs, others, security);
+}
+
+/**
+ * Returns the record of a founding member.
+ *
+ * @param flags - The flags.
+ * @param members - The founding members.
+ * @param security - TLS settings for connections to other members.
+ * @throws InvalidArgumentError when this member is not among them, or they could not connect to each other.
+ */
+export function foundingRecord(
+  flags: EtcdFlags,
+  members: readonly NamedMember[],
+  security: PeerSecurity,
+): MemberRecord {
+  const urls = members.flatMap(({ peerURLs }) => peerURLs);
+  const scheme = security.tls === undefined ? 'http://' : 'https://';
+  for (const [position, url] of urls.entries()) {
+    parseEtcdUrl(url, '--initial-cluster');
+    if (urls.indexOf(url) !== position)
+      throw new InvalidArgumentError(`--initial-cluster contains ${url} twice`);
+    if (members.length > 1 && !url.startsWith(scheme))
+      throw new InvalidArgumentError(
+        `--initial-cluster contains ${url}: with these --listen-peer-urls, all peer URLs must start with ${scheme}`,
+      );
+  }
+  return {
+    id: ownMember(flags, members).id,
+    cluster: deriveClusterName(members.map(({ id }) => id)),
+    engine: parseEngineKind(flags.text('engine') || 'raft'),
+    index: 0,
+    members,
+  };
+}
+
+function initialMembers(flags: EtcdFlags): readonly NamedMember[] {
+  const items = flags.has('initial-cluster')
+    ? flags.list('initial-cluster')
+    : advertisedPeerUrls(flags).map((url) => `${flags.text('name')}=${url}`);
+  const urlsByName = new Map<string, string[]>();
+  for (const item of items) {
+    const [, name, url = ''] = /^([^=]+)=(.*)$/.exec(item) ?? [];
+    if (name === undefined)
+      throw new InvalidArgumentError(`--initial-cluster contains "${item}": it must be NAME=URL`);
+    urlsByName.set(name, [...(urlsByName.get(name) ?? []), url].sort());
+  }
+  const token = flags.text('initial-cluster-token');
+  return [...urlsByName].map(([name, peerURLs]) => ({ id: deriveNodeId(peerURLs, token), name, peerURLs }));
+}
+
+function advertisedPeerUrls(flags: EtcdFlags): readonly string[] {
+  if (flags.has('initial-advertise-peer-urls')) return flags.list('initial-advertise-peer-urls');
+  return flags
+    .list('listen-peer-urls')
+    .map((url) => (isWildcard(parseEtcdUrl(url).host) ? url.replace(/\/\/.*:/, '//localhost:') : url));
+}
+
+function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMember {
+  const own = members.find(({ name }) => name === flags.text('name'));
+  if (own !== undefined) return own;
+  const names = members.map(({ name }) => name).join(', ');
+  throw new InvalidArgumentError(
+    `--name is ${flags.text('name')}: it must be one of the initial members, ${names}`,
+  );
+}

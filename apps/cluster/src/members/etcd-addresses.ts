@@ -1,0 +1,74 @@
+/** URLs and ids of members in etcd's form, and their conversion to the addresses and ids of nodes. */
+import { createHash } from 'node:crypto';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { type HostPort, urlOf } from '../addresses.js';
+
+/** A URL as etcd's flags and member calls take it. */
+export interface EtcdUrl extends HostPort {
+  readonly isSecure: boolean;
+  /** Path of the socket, for the schemes `unix` and `unixs`. */
+  readonly path?: string;
+}
+
+/**
+ * Parses `http(s)://HOST:PORT` or `unix(s)://PATH`.
+ *
+ * @param text - The URL.
+ * @param subject - Name of the value, for the error.
+ * @throws InvalidArgumentError when it has another format.
+ */
+export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
+  const [, scheme, secure, rest = ''] = /^(http|unix)(s?):\/\/(\S{1,300})$/.exec(text) ?? [];
+  const isSecure = secure === 's';
+  if (scheme === 'unix') return { isSecure, host: 'localhost', port: 0, path: rest };
+  const [, ipv6, host = ipv6, port] = /^(?:\[(.+)\]|([\w.-]+)):(\d+)$/.exec(rest) ?? [];
+  if (host !== undefined && URL.canParse(text)) return { isSecure, host, port: Number(port) };
+  throw new InvalidArgumentError(
+    `${subject} contains ${JSON.stringify(text)}: it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
+  );
+}
+
+/**
+ * Returns the address for the transport of a member: its first peer URL.
+ *
+ * @param peerURLs - Peer URLs of the member.
+ * @param isSecure - Whether this node uses TLS between nodes. A URL cannot turn it off.
+ * @throws InvalidArgumentError when there is no URL, or one is malformed.
+ */
+export function transportAddressOf(peerURLs: readonly string[], isSecure: boolean): string {
+  const [first] = peerURLs.map((url) => parseEtcdUrl(url));
+  if (first === undefined) throw new InvalidArgumentError('a member needs a peer URL');
+  return urlOf(isSecure ? 'wss' : 'ws', first.host, first.port);
+}
+
+/**
+ * Returns the id that etcd gives a founding member, as 16 hexadecimal digits.
+ *
+ * @param peerURLs - Peer URLs of the member.
+ * @param token - Value of `--initial-cluster-token`.
+ */
+export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId {
+  return shortHash([...peerURLs].sort().join('') + token);
+}
+
+/**
+ * Returns the id that etcd gives a cluster, as 16 hexadecimal digits.
+ *
+ * @param founders - Ids from {@link deriveNodeId}.
+ */
+export function deriveClusterName(founders: readonly NodeId[]): string {
+  return shortHash(Buffer.from([...founders].sort().join(''), 'hex'));
+}
+
+/**
+ * Returns the 64-bit id that etcd's clients see.
+ *
+ * @param name - Id of a node or name of a cluster. 16 hexadecimal digits are the id itself; other names are hashed.
+ */
+export function numericIdOf(name: string): bigint {
+  return BigInt(`0x${/^[0-9a-f]{16}$/.test(name) ? name : shortHash(name)}`);
+}
+
+function shortHash(data: string | Uint8Array): string {
+  return createHash('sha1').update(data).digest('hex').slice(0, 16);
+}

@@ -1,0 +1,165 @@
+/** The ports of a node for clients. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
+import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
+import { describeError } from '../exit-codes.js';
+import { ClientAccess } from '../http/client-access.js';
+import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-server.js';
+import { readTimeoutMs } from '../http/request-timeout.js';
+import { RestError } from '../rest/rest-errors.js';
+import type { TlsMaterial } from '../security/security-files.js';
+import type { EtcdMember } from './etcd-member.js';
+import type { NodeOptions } from './node-options.js';
+
+/** REST paths that need no etcd user, because etcd also shows its status to everyone. */
+const publicPaths: readonly string[] = ['/metrics', '/v1/health', '/v1/status'];
+/** REST routes that must also work on a node that has had no leader since its start. */
+const localRoutes: readonly string[] = [
+  'GET /v1/kv',
+  'GET /v1/kv/*',
+  'GET /v1/events',
+  'GET /v1/members',
+  'POST /v1/resync',
+];
+/** Paths that the ports for metrics serve. */
+const monitoringPaths: readonly string[] = ['/metrics', '/health'];
+const monitoringConnectionsMax = 16;
+
+/** The servers for clients and for metrics. */
+export class ClientPorts {
+  readonly server: HttpServer;
+  /** URLs on which clients are served, once {@link ClientPorts.listen} has resolved. */
+  readonly urls: string[] = [];
+  readonly #options: NodeOptions;
+  readonly #etcd: EtcdMember;
+  readonly #monitoring: HttpServer;
+  readonly #protocols: ClientProtocols;
+
+  /**
+   * @param options - Options of the node.
+   * @param restRoutes - Routes of the REST interface.
+   * @param etcd - The etcd services of the node.
+   * @param connectionsMax - Maximum number of client connections.
+   */
+  constructor(
+    options: NodeOptions,
+    restRoutes: readonly HttpRoute[],
+    etcd: EtcdMember,
+    connectionsMax: number,
+  ) {
+    this.#options = options;
+    this.#etcd = etcd;
+    const { tls, ...rules } = options.clientSecurity;
+    const security = tls === undefined ? rules : { ...rules, tls: tls.material };
+    const routes = [...this.#etcdRoutes(), ...restRoutes.map((route) => this.#forRootOnly(route))];
+    this.server = new HttpServer(routes, { connectionsMax }, security);
+    this.#monitoring = new HttpServer(
+      routes.filter(({ path }) => monitoringPaths.includes(path)),
+      { connectionsMax: monitoringConnectionsMax },
+      security,
+    );
+    const access = new ClientAccess(rules.tokens);
+    const streamsMax = options.etcd?.streamsMax;
+    this.#protocols = new ClientProtocols({
+      services: deferredServices(() => etcd.server),
+      isServing: () => etcd.server !== undefined,
+      messageBytesMax: sizeLimits(options.etcd?.settings.requestBytesMax).messageBytesMax,
+      ...(streamsMax === undefined ? {} : { streamsMax }),
+      authorize: ({ authorization }) => {
+        try {
+          access.checkToken(authorization);
+        } catch (error) {
+          throw new RpcError(status.unauthenticated, describeError(error));
+        }
+      },
+      onActivity: (socket) => this.server.markBusy(socket),
+      onCall: (method, code) => etcd.metrics.countCall(method, code),
+    });
+    for (const server of this.server.servers) this.#protocols.attach(server);
+  }
+
+  /**
+   * Listens on all addresses, and returns the port of the first.
+   *
+   * @throws ListenError when an address cannot be bound.
+   */
+  async listen(): Promise<number> {
+    const { client, additional } = this.#options;
+    const port = await this.#listenForClients(client);
+    for (const address of additional?.clients ?? []) await this.#listenForClients(address);
+    for (const address of additional?.metrics ?? [])
+      await this.#monitoring.listen(address.host, address.port, '--listen-metrics-urls', address);
+    return port;
+  }
+
+  /** Replaces the certificate. */
+  renew(tls: TlsMaterial): void {
+    this.server.renew(tls);
+    this.#monitoring.renew(tls);
+  }
+
+  /** Asks clients to disconnect, and completes the requests in flight. */
+  async drain(): Promise<void> {
+    this.#protocols.drain();
+    await this.server.drain();
+  }
+
+  /** Closes all connections. */
+  async close(): Promise<void> {
+    this.#protocols.close();
+    await Promise.all([this.server.close(), this.#monitoring.close()]);
+  }
+
+  async #listenForClients(address: ListenAddress): Promise<number> {
+    const { host, path, schemes = [this.server.scheme] } = address;
+    const option = this.#options.etcd === undefined ? '--client-listen' : '--listen-client-urls';
+    const port = await this.server.listen(host, address.port, option, address);
+    for (const scheme of schemes)
+      this.urls.push(
+        path === undefined
+          ? urlOf(scheme, reachableHost(host), port)
+          : `${scheme.replace('http', 'unix')}://${path}`,
+      );
+    return port;
+  }
+
+  #etcdRoutes(): readonly HttpRoute[] {
+    const gateway = delegate((incoming, outgoing) => this.#protocols.handleHttp(incoming, outgoing));
+    const probe = delegate((incoming, outgoing) => this.#etcd.openServer().handleHttp(incoming, outgoing));
+    return [
+      ...(this.#options.etcd?.servesJson === false
+        ? []
+        : [{ method: 'POST', path: '/v3*', handler: gateway } as const]),
+      { method: 'GET', path: '/health', handler: probe },
+      { method: 'GET', path: '/version', handler: probe },
+    ];
+  }
+
+  /** REST knows no permissions, so it needs the role root while etcd's authentication is enabled. */
+  #forRootOnly(route: HttpRoute): HttpRoute {
+    const isPublic = publicPaths.includes(route.path);
+    const isRead = route.method === 'GET';
+    const needsLeader = !isPublic && !localRoutes.includes(`${route.method} ${route.path}`);
+    const handler: HttpHandler = async (request, outgoing) => {
+      if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
+      const token = request.header('grpc-metadata-token') ?? request.header('authorization');
+      if (needsLeader) await this.#etcd.caughtUp(readTimeoutMs(request));
+      await this.#etcd.authorizeRoot(token);
+      try {
+        return await route.handler(request, outgoing);
+      } finally {
+        // A read may have waited for the entries that enable authentication.
+        if (isRead) await this.#etcd.authorizeRoot(token);
+      }
+    };
+    return { ...route, handler };
+  }
+}
+
+function delegate(handle: (incoming: IncomingMessage, outgoing: ServerResponse) => boolean): HttpHandler {
+  return ({ headers }, outgoing) => {
+    if (headers.expect !== undefined) outgoing.writeContinue();
+    if (handle(outgoing.req, outgoing)) return 'delegated';
+    throw new RestError({ code: 'ROUTE_NOT_FOUND', message: 'this path is not part of the etcd API' });
+  };
+}

@@ -1,0 +1,200 @@
+/** A node in the role of an etcd member: its services, its entry in the member list, and its removal. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeId } from '@synod/core';
+import { EtcdServer, RpcError, status } from '@synod/etcd-server';
+import type { KvResult, KvStateMachine } from '@synod/kv';
+import type { Replica } from '@synod/replica';
+import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
+import type { Metric } from '../http/metrics-text.js';
+import { type ClusterDescription, descriptionPath } from '../members/cluster-description.js';
+import { ClusterMembers } from '../members/etcd-members.js';
+import type { MemberService } from '../members/member-service.js';
+import type { NodeUrls } from '../members/node-addresses.js';
+import { RestError } from '../rest/rest-errors.js';
+import { EtcdMetrics } from './etcd-metrics.js';
+import type { NodeOptions } from './node-options.js';
+
+/** The components of a node whose replica is open. */
+interface OpenNode {
+  readonly replica: Replica<KvResult>;
+  readonly transport: WebSocketTransport;
+  readonly service: MemberService;
+  urlsOf(id: NodeId): NodeUrls;
+}
+
+/** Settings of `synod node`: history has a size limit, and a diverged node stops only itself. */
+const plainSettings = { keepsHistory: false, corruptAlarm: false };
+/** Time between checks for new voters and for the removal of this member, in milliseconds. */
+const maintenanceMs = 250;
+/** Time between attempts to publish this member, in milliseconds. */
+const retryMs = 20;
+
+/** The etcd side of a node. */
+export class EtcdMember {
+  readonly metrics: EtcdMetrics;
+  readonly #options: NodeOptions;
+  readonly #machine: KvStateMachine;
+  #open:
+    | { readonly replica: Replica<KvResult>; readonly server: EtcdServer; readonly members: ClusterMembers }
+    | undefined;
+  #hasCaughtUp = false;
+  #isClosed = false;
+
+  /**
+   * @param options - Options of the node.
+   * @param machine - Its store.
+   */
+  constructor(options: NodeOptions, machine: KvStateMachine) {
+    this.#options = options;
+    this.#machine = machine;
+    this.metrics = new EtcdMetrics(machine);
+  }
+
+  /** The services; `undefined` until the replica is open. */
+  get server(): EtcdServer | undefined {
+    return this.#open?.server;
+  }
+
+  /** Starts the services. */
+  open({ replica, transport, service, urlsOf }: OpenNode): void {
+    const { cluster, etcd } = this.#options;
+    const machine = this.#machine;
+    const members: ClusterMembers = new ClusterMembers({
+      cluster,
+      replica,
+      machine,
+      service,
+      urlsOf,
+      initial: etcd?.initialMembers ?? [],
+      isStrict: etcd?.isStrict ?? true,
+      connected: () => transport.connected(),
+      propose: (command) => server.propose(command),
+    });
+    const server = new EtcdServer({
+      replica,
+      machine,
+      transport,
+      members,
+      settings: etcd?.settings ?? plainSettings,
+    });
+    this.#open = { replica, server, members };
+    server.ready().then(
+      () => {
+        this.#hasCaughtUp = true;
+      },
+      () => {},
+    );
+    void this.#repeatUntil(() => members.promoteNewVoters().then(() => false), maintenanceMs);
+  }
+
+  /**
+   * Returns the services.
+   *
+   * @throws RestError `STARTING` until the replica is open.
+   */
+  openServer(): EtcdServer {
+    if (this.#open !== undefined) return this.#open.server;
+    throw new RestError({
+      code: 'STARTING',
+      message: `node ${this.#options.id} is starting`,
+      retryable: true,
+    });
+  }
+
+  /** Waits until the log has been applied once. Before that, a restarted node does not know whether authentication is enabled. */
+  async caughtUp(timeoutMs: number): Promise<void> {
+    if (this.#hasCaughtUp) return;
+    this.openServer();
+    await this.#open?.replica.read(() => {}, { timeoutMs });
+  }
+
+  /**
+   * Resolves if authentication is disabled, or if the credentials are those of a user with the role root.
+   *
+   * @throws RestError `UNAUTHORIZED` otherwise, or `NOT_READY` when this cannot be decided now.
+   */
+  async authorizeRoot(credentials: string | undefined): Promise<void> {
+    try {
+      await this.server?.authorizeRoot(credentials);
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      if (error.code === status.unavailable)
+        throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
+      const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
+      throw new RestError({ code: 'UNAUTHORIZED', message });
+    }
+  }
+
+  /** Publishes this member. Resolves when it serves clients and has the role with which it was added. */
+  async publish(name: string, clientURLs: readonly string[]): Promise<void> {
+    await this.#repeatUntil(async () => {
+      if (this.#open === undefined || !this.#hasCaughtUp) return false;
+      const { members } = this.#open;
+      await members.publish(name, clientURLs);
+      return !members.awaitsVote(this.#options.id);
+    }, retryMs);
+  }
+
+  /** Resolves when this node knows that its removal is committed. */
+  async removed(): Promise<void> {
+    const { id, addressesAtJoin } = this.#options;
+    await this.#repeatUntil(() => {
+      if (this.#open === undefined) return false;
+      const { membership, membershipIndex = 0, commitIndex } = this.#open.replica.status().engine;
+      const ids = [...membership.members.map((member) => member.id), ...(membership.outgoingVoters ?? [])];
+      return (
+        membershipIndex > (addressesAtJoin?.index ?? 0) && membershipIndex <= commitIndex && !ids.includes(id)
+      );
+    }, maintenanceMs);
+  }
+
+  /** Returns an HTTP URL that a member has published for clients. */
+  clientUrlOf(id: NodeId): string | undefined {
+    return this.#open?.members.clientUrlsOf(id).find((url) => url.startsWith('http'));
+  }
+
+  /** Returns the metrics that have etcd's names. */
+  currentMetrics(): readonly Metric[] {
+    return this.#open === undefined
+      ? []
+      : this.metrics.of(this.#open.replica, this.#open.server.settings.quotaBytes);
+  }
+
+  /** Answers a joining member on the port for peers. */
+  readonly describeCluster: HttpHandler = (request, response, certificateNames) => {
+    const answer = (code: number, body: string): void =>
+      void response.writeHead(code, { connection: 'close' }).end(body);
+    if (request.url !== descriptionPath) return answer(404, 'this port is for members, not for clients');
+    if (this.#open === undefined) return answer(503, 'the member is starting');
+    const { replica, members } = this.#open;
+    const { membership, membershipIndex: index = 0 } = replica.status().engine;
+    // The newest member is the most likely sender.
+    const ids = membership.members.map(({ id }) => id).reverse();
+    if (certificateNames !== undefined && !ids.some(certificateNames))
+      return answer(403, 'the certificate is not accepted for any member');
+    const { cluster, engine } = this.#options;
+    const description: ClusterDescription = {
+      cluster,
+      engine,
+      index,
+      members: ids.map((id) => members.describe(id)),
+    };
+    answer(200, JSON.stringify(description));
+  };
+
+  /** Stops the services. */
+  close(): void {
+    this.#isClosed = true;
+    this.#open?.server.close();
+  }
+
+  /** Repeats a step until it returns `true`. Never resolves if the member is closed first. */
+  async #repeatUntil(step: () => boolean | Promise<boolean>, pauseMs: number): Promise<void> {
+    while (!this.#isClosed) {
+      // A step fails while there is no leader, which the node reports separately.
+      if (await Promise.resolve(step()).catch(() => false)) return;
+      await sleep(pauseMs, undefined, { ref: false });
+    }
+    await new Promise(() => {});
+  }
+}

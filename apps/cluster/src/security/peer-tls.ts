@@ -1,0 +1,49 @@
+/** TLS settings of the transport, for certificates that name node ids and for those that name hosts, as etcd's do. */
+import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { rootCertificates } from 'node:tls';
+import type { NodeId } from '@synod/core';
+import type { TransportTls } from '@synod/transport-ws';
+import type { TlsMaterial } from './security-files.js';
+import type { PeerSecurity } from './security-options.js';
+
+/**
+ * Returns the TLS settings of the transport.
+ *
+ * @param security - Settings for connections between nodes.
+ * @param material - Current certificate. Without `ca`, the public authorities are trusted and TLS is not mutual.
+ * @param addressOf - Returns the address of a peer.
+ * @param onRefused - Called with the reason when the policy refuses the certificate of a peer.
+ */
+export function transportTls(
+  { policy, isUnverified = false }: PeerSecurity,
+  { cert, key, ca }: TlsMaterial,
+  addressOf: (peer: NodeId) => string | undefined,
+  onRefused: (peer: NodeId, reason: string) => void,
+): TransportTls {
+  const own = { cert, key, ...policy?.protocol };
+  if (isUnverified) return { ...own, ca: cert, insecureSkipVerify: true };
+  const verified = { ...own, ca: ca ?? rootCertificates, mutual: ca !== undefined };
+  if (policy === undefined) return verified;
+  const acceptsCertificate = (certificate: X509Certificate, peer: NodeId): boolean => {
+    const address = addressOf(peer);
+    if (address === undefined) return false;
+    const host = new URL(address).hostname.replace(/^\[|\]$/g, '');
+    const reason = isValidForHost(certificate, host)
+      ? policy.refusalOf(certificate)
+      : `it is not valid for ${host}`;
+    if (reason !== undefined) onRefused(peer, reason);
+    return reason === undefined;
+  };
+  return { ...verified, acceptsCertificate };
+}
+
+/**
+ * Returns whether a certificate is valid for a host (RFC 9525).
+ *
+ * @param certificate - The certificate.
+ * @param host - Host name or IP address, without brackets.
+ */
+export function isValidForHost(certificate: X509Certificate, host: string): boolean {
+  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
+}

@@ -1,0 +1,218 @@
+/** `synod etcd` as real processes: members, ports, certificates, and the protection that all interfaces share. */
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import * as fs from 'node:fs/promises';
+import * as http from 'node:http';
+import * as http2 from 'node:http2';
+import * as path from 'node:path';
+import { AsnConvert } from '@peculiar/asn1-schema';
+import * as x509 from '@peculiar/asn1-x509';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { Program, readJson, reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
+
+interface Member {
+  readonly ID: string;
+  readonly name?: string;
+}
+
+const root = await temporaryDirectory('etcd');
+afterAll(() => fs.rm(root, { recursive: true }));
+const base = await reservePorts();
+const clientUrl = (n: number, scheme = 'http') => `${scheme}://127.0.0.1:${base + n}`;
+const peerUrl = (n: number) => clientUrl(50 + n, 'https');
+const authority = createAuthority({ name: 'test', days: 90 });
+const issue = (commonName: string, ...dnsNames: string[]) =>
+  issueCertificate(authority, { commonName, dnsNames, ipAddresses: ['127.0.0.1'], days: 90 });
+const ca = await fileWith('ca.pem', authority.cert);
+const memberPem = await fileWith('member.pem', Object.values(issue('member')).join(''));
+const peerTls = (pem: string) =>
+  `--peer-cert-file ${pem} --peer-key-file ${pem} --peer-trusted-ca-file ${ca}`;
+
+test('members are added, promoted, moved and removed', async () => {
+  const common = `${peerTls(memberPem)} --peer-cert-allowed-cn member --max-request-bytes 6000000`;
+  const joining = (n: number) =>
+    `${common} --initial-cluster-state existing --initial-cluster m1=${peerUrl(1)},m${n}=${peerUrl(n)}`;
+  const change = (n: number, verb: string, body: object = {}) =>
+    post<{ member: Member; members: Member[] }>(n, `cluster/member/${verb}`, body);
+  const first = await logged(startMember(1, common));
+  const { ID } = (await change(1, 'add', { peerURLs: [peerUrl(2)] })).member;
+  await expect(change(1, 'add', { peerURLs: [peerUrl(2)] })).rejects.toThrow('already exists');
+  await expect(change(1, 'add', { peerURLs: ['m3'] })).rejects.toThrow('URLs are invalid');
+  await expect(change(1, 'add', { peerURLs: [peerUrl(3)] })).rejects.toThrow('unhealthy');
+  await expect(change(1, 'remove', { ID: '1' })).rejects.toThrow('member not found');
+
+  const intruder = startMember(
+    2,
+    `${joining(2)} ${peerTls(await fileWith('other.pem', Object.values(issue('other')).join('')))}`,
+  );
+  await logged(first, 'its common name is not member');
+  await stop(intruder);
+  const second = await logged(startMember(2, joining(2)));
+  await post(2, 'kv/put', { key: 'YQ==', value: 'A'.repeat(6_000_000) });
+
+  const learner = (await change(2, 'add', { peerURLs: [peerUrl(3)], isLearner: true })).member;
+  await expect(change(2, 'promote', learner)).rejects.toThrow('in sync with leader');
+  await logged(startMember(3, joining(3)));
+  await change(2, 'promote', learner);
+
+  await stop(second);
+  await change(1, 'update', { ID, peerURLs: [peerUrl(4)] });
+  await logged(
+    startMember(2, `${common} --listen-peer-urls ${peerUrl(5)},${peerUrl(4)} --initial-cluster ignored`),
+  );
+  await waitFor('all connections', async () =>
+    (await (await fetch(`${clientUrl(2)}/metrics`)).text()).match(/peer_connected.* 1$/gm)?.length === 2
+      ? true
+      : undefined,
+  );
+  const { members } = await change(2, 'list');
+  expect(members).toContainEqual({ ID, name: 'm2', peerURLs: [peerUrl(4)], clientURLs: [clientUrl(2)] });
+
+  expect(
+    (
+      await change(
+        3,
+        'remove',
+        members.find(({ name }) => name === 'm1'),
+      )
+    ).members,
+  ).toHaveLength(2);
+  expect(await first.ended).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('permanently removed'),
+  });
+  expect(await post(3, 'kv/range', { key: 'YQ==', count_only: true })).toMatchObject({ count: '1' });
+});
+
+test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
+  const [allowed, revoked] = [issue('a', 'app'), issue('b', 'app')];
+  const socketPath = path.join(root, 'socket');
+  await logged(
+    startMember(
+      10,
+      `--listen-client-urls ${clientUrl(10)},${clientUrl(10, 'https')},unix://${socketPath} --listen-metrics-urls ${clientUrl(11)} ` +
+        `--cert-file ${memberPem} --key-file ${memberPem} --trusted-ca-file ${ca} --client-cert-allowed-hostname app ` +
+        `--client-crl-file ${await fileWith('crl', revocationList(revoked.cert))} --peer-auto-tls --bcrypt-cost 4 --host-whitelist 127.0.0.1`,
+    ),
+  );
+  expect(await grpcStatus(clientUrl(10))).toBe('0');
+  expect(await grpcStatus(clientUrl(10, 'https'), {}, allowed)).toBe('0');
+  for (const certificate of [{}, revoked, issue('c', 'other')])
+    expect(await grpcStatus(clientUrl(10, 'https'), {}, certificate)).toBeUndefined();
+  for (const [host, statusCode] of [
+    ['127.0.0.1', 200],
+    ['rebound.example', 421],
+  ] as const) {
+    const [response] = await once(http.get({ socketPath, path: '/version', headers: { host } }), 'response');
+    expect(response.resume().statusCode).toBe(statusCode);
+  }
+  expect(await (await fetch(`${clientUrl(11)}/metrics`)).text()).toContain('etcd_server_is_leader 1');
+  expect((await fetch(`${clientUrl(11)}/v1/kv`)).status).toBe(404);
+
+  for (const name of ['root', 'guest']) await post(10, 'auth/user/add', { name, password: 'secret' });
+  await post(10, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(10, 'auth/enable', {});
+  const login = async (name: string) =>
+    (await post<{ token: string }>(10, 'auth/authenticate', { name, password: 'secret' })).token;
+  const tokens = ['', await login('guest'), await login('root')];
+  for (const route of ['kv', 'log', 'backup', 'members', 'events', 'status?hash']) {
+    const answers = tokens.map((authorization) =>
+      fetch(`${clientUrl(10)}/v1/${route}`, { headers: { authorization } }),
+    );
+    expect(
+      (await Promise.all(answers)).map(({ status }) => status),
+      route,
+    ).toEqual([401, 401, 200]);
+  }
+});
+
+test('the token of synod node also protects gRPC and JSON', async () => {
+  const token = 'a-token-of-enough-length';
+  await start(
+    `node --id n1 --cluster c --peers n1=ws://127.0.0.1:${base + 70} --client-listen ${base + 20} --data ${root}/n1 --token-file ${await fileWith('token', token)}`,
+  ).printed(/clients at/);
+  const authorization = `Bearer ${token}`;
+  expect(await grpcStatus(clientUrl(20))).toBe('16');
+  expect(await grpcStatus(clientUrl(20), { authorization })).toBe('0');
+  const put = (headers: Record<string, string>) => post(20, 'kv/put', { key: 'YQ==' }, headers);
+  await expect(put({})).rejects.toThrow('401');
+  await expect(put({ authorization, origin: 'http://other.example' })).rejects.toThrow('403');
+  await put({ authorization });
+  expect((await fetch(`${clientUrl(20)}/v1/kv/a`, { headers: { authorization } })).status).toBe(200);
+});
+
+function startMember(n: number, flags: string): Program {
+  return start(
+    `etcd --name m${n} --data-dir ${root}/m${n} --listen-client-urls ${clientUrl(n)} --listen-peer-urls ${peerUrl(n)} --election-timeout 1000 ${flags}`,
+  );
+}
+
+function start(line: string): Program {
+  const program = new Program(line.split(' '));
+  onTestFinished(async () => {
+    program.child.kill('SIGKILL');
+    await program.ended;
+  });
+  return program;
+}
+
+async function stop(program: Program): Promise<void> {
+  program.child.kill('SIGINT');
+  expect((await program.ended).code).toBe(0);
+}
+
+function logged(program: Program, text = 'ready to serve client requests'): Promise<Program> {
+  return waitFor(text, () => {
+    if (program.child.exitCode !== null) throw new Error(program.stderr);
+    return program.stderr.includes(text) ? program : undefined;
+  });
+}
+
+async function post<Document>(n: number, route: string, body: object, headers = {}): Promise<Document> {
+  return await readJson(
+    await fetch(`${clientUrl(n)}/v3/${route}`, { method: 'POST', body: JSON.stringify(body), headers }),
+  );
+}
+
+/** Reads a key, and returns the gRPC status; `undefined` if the connection is refused. */
+async function grpcStatus(url: string, metadata = {}, certificate = {}): Promise<unknown> {
+  const session = http2.connect(url, { ca: authority.cert, ...certificate }).on('error', () => {});
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': '/etcdserverpb.KV/Range',
+    'content-type': 'application/grpc',
+    ...metadata,
+  });
+  const received: http2.IncomingHttpHeaders = {};
+  for (const event of ['response', 'trailers'])
+    stream.on(event, (headers) => Object.assign(received, headers));
+  stream
+    .on('error', () => {})
+    .resume()
+    .end(Uint8Array.of(0, 0, 0, 0, 3, 10, 1, 97));
+  await new Promise((resolve) => stream.on('close', resolve));
+  session.destroy();
+  return received['grpc-status'];
+}
+
+function revocationList(cert: string): Uint8Array {
+  const { serialNumber, issuer, signature } = AsnConvert.parse(
+    new X509Certificate(cert).raw,
+    x509.Certificate,
+  ).tbsCertificate;
+  const thisUpdate = new x509.Time(new Date());
+  const revokedCertificates = [
+    new x509.RevokedCertificate({ userCertificate: serialNumber, revocationDate: thisUpdate }),
+  ];
+  const tbsCertList = new x509.TBSCertList({ signature, issuer, thisUpdate, revokedCertificates });
+  return new Uint8Array(
+    AsnConvert.serialize(new x509.CertificateList({ tbsCertList, signatureAlgorithm: signature })),
+  );
+}
+
+async function fileWith(name: string, content: string | Uint8Array): Promise<string> {
+  const file = path.join(root, name);
+  await fs.writeFile(file, content);
+  return file;
+}
