@@ -100,6 +100,8 @@ test('every listener enforces its rules, and REST needs root once authentication
   expect(await grpcStatus(clientUrl(10, 'https'), {}, allowed)).toBe('0');
   for (const certificate of [{}, revoked, issue('c', 'other')])
     expect(await grpcStatus(clientUrl(10, 'https'), {}, certificate)).toBeUndefined();
+  await fileWith('crl', revocationList(revoked.cert, false));
+  expect(await grpcStatus(clientUrl(10, 'https'), {}, allowed), 'with an unusable list').toBeUndefined();
   for (const [host, statusCode] of [
     ['127.0.0.1', 200],
     ['rebound.example', 421],
@@ -196,7 +198,7 @@ async function grpcStatus(url: string, metadata = {}, certificate = {}): Promise
   return received['grpc-status'];
 }
 
-function revocationList(cert: string): Uint8Array {
+function revocationList(cert: string, hasNextUpdate = true): Uint8Array {
   const { serialNumber, issuer, signature } = AsnConvert.parse(
     new X509Certificate(cert).raw,
     x509.Certificate,
@@ -206,6 +208,7 @@ function revocationList(cert: string): Uint8Array {
     new x509.RevokedCertificate({ userCertificate: serialNumber, revocationDate: thisUpdate }),
   ];
   const tbsCertList = new x509.TBSCertList({ signature, issuer, thisUpdate, revokedCertificates });
+  if (hasNextUpdate) tbsCertList.nextUpdate = thisUpdate;
   return new Uint8Array(
     AsnConvert.serialize(new x509.CertificateList({ tbsCertList, signatureAlgorithm: signature })),
   );

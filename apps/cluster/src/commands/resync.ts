@@ -16,7 +16,7 @@ export function addResyncCommand(program: Command): void {
       'after',
       `
 Use this for a node whose status says that its state differs from the others. --endpoint is the address of that node, not of
-the gateway. The node continues to vote meanwhile. The leader sends the snapshot with the next write at the latest. Raft only: with
+the gateway. The node continues to vote meanwhile. Raft only: with
 Multi-Paxos, restart the node instead, or replace it.
 
 Example:
@@ -28,6 +28,6 @@ Example:
 async function resync(flags: EndpointFlags): Promise<void> {
   const node = await withClient(flags, (client) => client.resync());
   printLine(
-    `${node} has requested a snapshot from the leader, which sends it after the next write; synod status shows when it is available again`,
+    `${node} has requested a snapshot from the leader; synod status shows when it is available again`,
   );
 }

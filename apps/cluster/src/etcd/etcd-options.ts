@@ -39,7 +39,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
   const settings = readSettings(flags);
   const ports = await readPorts(flags, data);
   const stored = await readMemberRecord(data);
-  const record = stored ?? (await createMemberRecord(flags, ports.peerSecurity));
+  const record = stored ?? (await createMemberRecord(flags, data, ports.peerSecurity));
   const { id, cluster, engine, index, members } = record;
   if (flags.has('engine') && parseEngineKind(flags.text('engine')) !== engine)
     flags.notes.push(`--engine has no effect: the cluster was created with ${engine}`);

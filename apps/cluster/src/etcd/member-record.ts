@@ -1,10 +1,12 @@
 /**
- * Determines which member of which cluster a process is. At the first start this follows from the `--initial-*` flags or
- * from the running cluster. The result is stored in the data directory, and later starts ignore these flags, as etcd does.
+ * Determines which member of which cluster a process is. At the first start this follows from the `--initial-*` flags,
+ * a restored snapshot or the running cluster.
+ * The result is stored in the data directory, and later starts ignore these flags, as etcd does.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
+import { readRestoredEtcdDirectory } from '@synod/etcd-server';
 import { createDirectory } from '@synod/storage-wal';
 import { isWildcard } from '../addresses.js';
 import { syncDirectory } from '../backup/backup-file.js';
@@ -13,6 +15,7 @@ import { deriveClusterName, deriveNodeId, parseEtcdUrl } from '../members/etcd-a
 import type { NamedMember } from '../members/etcd-members.js';
 import { readIfExists } from '../node/cluster-directory.js';
 import { parseEngineKind } from '../node/engine-choice.js';
+import { seedNode } from '../offline/restore-cluster.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
@@ -59,13 +62,34 @@ export async function writeMemberRecord(data: string, record: MemberRecord): Pro
 }
 
 /**
- * Returns the record for a first start.
+ * Returns the record for a first start. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
  * @param flags - The flags.
+ * @param data - The data directory.
  * @param security - TLS settings for connections to other members.
  * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
  */
-export async function createMemberRecord(flags: EtcdFlags, security: PeerSecurity): Promise<MemberRecord> {
+export async function createMemberRecord(
+  flags: EtcdFlags,
+  data: string,
+  security: PeerSecurity,
+): Promise<MemberRecord> {
+  const restored = await readRestoredEtcdDirectory(data);
+  if (restored !== undefined) {
+    const founders = restored.members.map(({ id, name, peerURLs }) => ({
+      id: id.toString(16).padStart(16, '0'),
+      name,
+      peerURLs,
+    }));
+    const record = foundingRecord(flags, founders, security);
+    await seedNode(
+      data,
+      founders.map(({ id }) => id),
+      record.engine,
+      restored.machine,
+    );
+    return record;
+  }
   const members = initialMembers(flags);
   const founding = foundingRecord(flags, members, security);
   const own = ownMember(flags, members);
@@ -79,15 +103,7 @@ export async function createMemberRecord(flags: EtcdFlags, security: PeerSecurit
   return await findAddedMember(own.peerURLs, others, security);
 }
 
-/**
- * Returns the record of a founding member.
- *
- * @param flags - The flags.
- * @param members - The founding members.
- * @param security - TLS settings for connections to other members.
- * @throws InvalidArgumentError when this member is not among them, or they could not connect to each other.
- */
-export function foundingRecord(
+function foundingRecord(
   flags: EtcdFlags,
   members: readonly NamedMember[],
   security: PeerSecurity,
@@ -135,7 +151,9 @@ function advertisedPeerUrls(flags: EtcdFlags): readonly string[] {
 }
 
 function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMember {
-  const own = members.find(({ name }) => name === flags.text('name'));
+  // A single member that was restored under the default name may start under any other.
+  const isAlone = members.length === 1 && !flags.has('initial-cluster');
+  const own = members.find(({ name }) => isAlone || name === flags.text('name'));
   if (own !== undefined) return own;
   const names = members.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(

@@ -203,7 +203,7 @@ export interface MembersDocument {
 export interface ResyncDocument {
   /** The node. */
   readonly node: NodeId;
-  /** The node has requested a snapshot from the leader. It arrives with the next write at the latest. */
+  /** The node has requested a snapshot from the leader. */
   readonly requested: true;
 }
 

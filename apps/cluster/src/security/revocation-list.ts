@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { AsnConvert } from '@peculiar/asn1-schema';
-import { CertificateList } from '@peculiar/asn1-x509';
+import { CertificateList, type RevokedCertificate } from '@peculiar/asn1-x509';
 import { InvalidArgumentError } from '@synod/core';
 import { describeError } from '../exit-codes.js';
 import { readSecurityFile } from './security-files.js';
@@ -42,15 +42,22 @@ function serialNumbersIn(bytes: Buffer, option: string): ReadonlySet<string> {
   const blocks = [...bytes.toString('latin1').matchAll(/-----BEGIN X509 CRL-----([^-]+)/g)];
   const lists = blocks.length === 0 ? [bytes] : blocks.map(([, text = '']) => Buffer.from(text, 'base64'));
   try {
-    const entries = lists.flatMap(
-      (der) => AsnConvert.parse(der, CertificateList).tbsCertList.revokedCertificates ?? [],
-    );
+    const entries = lists.flatMap(entriesOf);
     return new Set(
       entries.map(({ userCertificate }) => normalized(Buffer.from(userCertificate).toString('hex'))),
     );
-  } catch {
-    throw new InvalidArgumentError(`${option} is not a certificate revocation list in PEM or DER`);
+  } catch (error) {
+    throw new InvalidArgumentError(
+      `${option} is not a certificate revocation list in PEM or DER: ${describeError(error)}`,
+    );
   }
+}
+
+function entriesOf(der: Buffer): readonly RevokedCertificate[] {
+  const { tbsCertList } = AsnConvert.parse(der, CertificateList, { berOptions: { maxNodes: der.length } });
+  // RFC 5280 requires this field, and without it the parser silently drops all entries.
+  if (tbsCertList.nextUpdate?.getTime() === undefined) throw new Error('it has no time of the next update');
+  return tbsCertList.revokedCertificates ?? [];
 }
 
 function normalized(hex: string): string {
