@@ -37,6 +37,11 @@ const keys = ['a', 'b', 'c'];
  * independent of the machine's speed.
  */
 const stepsMax = 1_000_000;
+/**
+ * Maximum size of the store's history in bytes. It is small, so that the store compacts often, and a snapshot in the
+ * smallest chunks on the slowest network arrives within the time allowed for recovery.
+ */
+const historyLimit = 1000;
 const text = new TextDecoder();
 
 /** State of a client between its operations. */
@@ -56,7 +61,16 @@ export function kvWorkload(
 ): RuntimeWorkload<KvStateMachine, KvResult> {
   const clients = new KvClients();
   return {
-    createMachine,
+    createMachine: () => {
+      const machine = createMachine();
+      machine.load({
+        revision: machine.revision,
+        compactRevision: machine.compactRevision,
+        versions: [],
+        historyLimit,
+      });
+      return machine;
+    },
     hash: (machine) => String(machine.hash()),
     operate: (client) => clients.operate(client),
     answered: () => clients.answered,

@@ -144,7 +144,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     if (alone === undefined) return;
     await Promise.all([alone.foundAlone(), ...others.map((node) => node.start())]);
     for (const node of founders) {
-      if (node.host?.status().admission.welcomedBy.includes(alone.id) === true)
+      if (node.host?.status().admission.acceptedBy.includes(alone.id) === true)
         world.fail('identities checked', `${node.id} counts ${alone.id}, which has other founding members`);
       node.crash('process');
       node.replaceDisk();
