@@ -35,6 +35,7 @@ export default defineConfig({
         text: 'Build',
         items: [
           page('Build a lock service', '/guide/lock-service'),
+          page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),
           page('Testing your state machine', '/guide/testing-your-state-machine'),
           page('Many groups in one process', '/guide/many-groups'),

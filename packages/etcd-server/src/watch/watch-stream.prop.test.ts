@@ -1,0 +1,112 @@
+import { encodeCompact, encodeDeleteRange, encodePut, intervalOf, KvStateMachine, keyText } from '@synod/kv';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { WatchCreateRequest, WatchResponse } from '../wire/messages.js';
+import { ChangeFeed } from './change-feed.js';
+import { WatchStream } from './watch-stream.js';
+
+const key = fc.constantFrom('a', 'aa', 'ab', 'b', 'ba', 'c');
+const action = fc.constantFrom('put', 'put', 'large', 'delete', 'watch', 'watch', 'compact', 'restore', 'fill', 'drain', 'catchUp', 'progress');
+const step = fc.record({ action, key, end: fc.oneof(key, fc.constantFrom('', '\0')), number: fc.nat(8) });
+const large = new Uint8Array(300_000);
+
+/** A stream on a follower, and the events that the leader has applied. */
+class Follower {
+  readonly leader = new KvStateMachine();
+  readonly machine = new KvStateMachine();
+  readonly events: { revision: number; key: string }[] = [];
+  readonly responses: WatchResponse[] = [];
+  readonly watches: WatchCreateRequest[] = [];
+  isFull = false;
+  isScheduled = false;
+  #index = 0;
+  readonly stream = new WatchStream(
+    {
+      machine: this.machine,
+      feed: new ChangeFeed(this.machine),
+      fragmentBytes: 200,
+      header: (revision = this.machine.revision) => ({ revision }),
+      schedule: () => {
+        this.isScheduled = true;
+      },
+      count: () => {},
+    },
+    { write: (response) => this.responses.push(response) > 0 && !this.isFull, end: () => {} },
+  );
+
+  constructor() {
+    this.leader.subscribe({
+      onChange: (revision, changes) => {
+        for (const change of changes) this.events.push({ revision, key: keyText(change.type === 'put' ? change.kv.key : change.key) });
+      },
+    });
+  }
+
+  apply(command: Uint8Array): void {
+    this.leader.apply(++this.#index, command);
+    this.machine.apply(this.#index, command);
+  }
+
+  restoreAfter(command: Uint8Array): void {
+    this.leader.apply(++this.#index, command);
+    const restore = this.machine.restore();
+    for (const chunk of this.leader.snapshot()) restore.write(chunk);
+    restore.finish();
+  }
+
+  watch(first: string, end: string, startRevision: number): void {
+    const range = { key: Buffer.from(first), rangeEnd: Buffer.from(end) };
+    const watchId = BigInt(this.watches.length + 1);
+    const request = { watchId, startRevision, filters: [], prevKv: true, fragment: watchId % 2n === 0n, progressNotify: true, ...range };
+    this.watches.push({ ...request, startRevision: startRevision || this.machine.revision + 1 });
+    this.stream.create(intervalOf(range), request);
+  }
+
+  drain(): void {
+    this.isFull = false;
+    this.stream.drain();
+  }
+
+  catchUp(): void {
+    if (!this.isScheduled) return;
+    this.isScheduled = false;
+    this.stream.catchUp();
+  }
+}
+
+test('every watch gets its events once and in order, and no header announces an event that was not sent', () => {
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+      const node = new Follower();
+      for (const { action, key, end, number } of steps) {
+        if (action === 'put' || action === 'large') node.apply(encodePut({ key, value: action === 'put' ? 'x' : large }));
+        else if (action === 'delete') node.apply(encodeDeleteRange({ key, rangeEnd: end }));
+        else if (action === 'compact') node.apply(encodeCompact(number + 1));
+        else if (action === 'restore') node.restoreAfter(encodePut({ key, value: 'x' }));
+        else if (action === 'watch') node.watch(key, end, number);
+        else if (action === 'fill') node.isFull = true;
+        else if (action === 'progress') node.stream[number % 2 === 0 ? 'requestProgress' : 'notifyProgress']();
+        else node[action]();
+      }
+      for (node.drain(); node.isScheduled; ) node.catchUp();
+      for (const watch of node.watches) checkWatch(node, watch);
+    }),
+  );
+});
+
+function checkWatch({ events, responses }: Follower, watch: WatchCreateRequest): void {
+  const { first, end = 'z' } = intervalOf(watch);
+  const due = events.filter(({ revision, key }) => revision >= watch.startRevision && first <= key && key < end);
+  const created = responses.findIndex(({ watchId }) => watchId === watch.watchId);
+  for (const response of responses.slice(created + 1)) {
+    if (response.created || (response.watchId !== watch.watchId && response.watchId !== -1n)) continue;
+    if (response.canceled) {
+      expect(response.compactRevision).toBeGreaterThan(watch.startRevision);
+      return;
+    }
+    for (const { kv } of response.events ?? [])
+      expect({ revision: kv?.modRevision, key: keyText(kv?.key ?? large) }).toEqual(due.shift());
+    if (!response.fragment) expect(response.header?.revision).toBeLessThan(due[0]?.revision ?? Infinity);
+  }
+  expect(due).toEqual([]);
+}

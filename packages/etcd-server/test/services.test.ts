@@ -1,0 +1,203 @@
+/** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
+import { generateKeyPairSync } from 'node:crypto';
+import { describe, expect, test, vi } from 'vitest';
+import { type EtcdSettings, startEtcd } from '../src/index.js';
+import { followerOf, jsonClient, started } from './support/clients.js';
+import { eventually } from './wire/stub-server.js';
+
+const key = btoa('key');
+const name = btoa('name');
+const everything = { key: btoa('\0'), range_end: btoa('\0') };
+const denied = { message: 'etcdserver: permission denied' };
+const invalidToken = { message: 'etcdserver: invalid auth token' };
+const fast = { electionTimeoutMs: 200 };
+
+describe('startEtcd', () => {
+  test('frees its port, and names wrong options', async () => {
+    const etcd = await started();
+    const port = Number(new URL(etcd.endpoint).port);
+    await expect(startEtcd({ port })).rejects.toThrow('EADDRINUSE');
+    await etcd[Symbol.asyncDispose]();
+    await expect(fetch(`${etcd.endpoint}/health`)).rejects.toThrow();
+    await expect(startEtcd({ nodes: 0 })).rejects.toThrow('nodes');
+    await expect(startEtcd({ settings: { quota: 1 } as object })).rejects.toThrow('quotaBytes');
+  });
+
+  test('a follower accepts a request as large as the settings allow', async () => {
+    const call = jsonClient(await followerOf(await started({ nodes: 3, settings: { requestBytesMax: 5_000_000 } })));
+    expect(await call('kv/put', { key, value: btoa('x'.repeat(4_999_900)) })).toHaveProperty('header');
+    expect(await call('kv/put', { key, value: btoa('x'.repeat(5_000_000)) })).toMatchObject({ message: 'etcdserver: request is too large' });
+  });
+});
+
+describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
+  test('writes in flight when the leader stops are applied once, without an error', async () => {
+    const etcd = await started({ nodes: 3, engine, settings: fast });
+    const leader = await etcd.leader();
+    const call = jsonClient(await followerOf(etcd));
+    const write = async (_: unknown, writer: number) => {
+      for (let round = 0; round < 10; round++) {
+        if (round === 3 && writer === 0) await leader.stop();
+        expect(await call('kv/put', { key })).toHaveProperty('header');
+      }
+    };
+    await Promise.all(Array.from({ length: 10 }, write));
+    expect(await call('kv/range', { key })).toMatchObject({ kvs: [{ version: '100' }] });
+  });
+
+  test('a new leader gives a lease its full TTL, and then expires it', async () => {
+    const etcd = await started({ nodes: 3, engine, settings: fast });
+    const call = jsonClient(await followerOf(etcd));
+    const { ID } = await call('lease/grant', { TTL: 2 });
+    await call('kv/put', { key, lease: ID });
+    const stoppedMs = performance.now();
+    await (await etcd.leader()).stop();
+    const messages = await call.stream('watch', { create_request: { key, start_revision: 3 } });
+    await eventually(() => expect(messages[1]).toMatchObject({ events: [{ type: 'DELETE' }] }));
+    expect(performance.now() - stoppedMs).toBeGreaterThan(2000 + fast.electionTimeoutMs);
+    expect(await call('lease/keepalive', { ID })).not.toHaveProperty('result.TTL');
+  });
+});
+
+test('without a majority, only serializable reads succeed, and streams that require a leader end', async () => {
+  const etcd = await started({ nodes: 3, settings: fast });
+  const call = jsonClient(etcd, { 'grpc-timeout': '100m' });
+  const messages = await jsonClient(etcd, { 'grpc-metadata-hasleader': 'true' }).stream('watch', { create_request: { key } });
+  await Promise.all(etcd.nodes.slice(1).map((node) => node.stop()));
+  expect(await call('kv/range', { key })).toMatchObject({ code: 14 });
+  expect(await call('kv/put', { key })).toMatchObject({ code: 14 });
+  expect(await call('kv/range', { key, serializable: true })).toHaveProperty('header');
+  expect((await fetch(`${etcd.endpoint}/health`)).status).toBe(503);
+  await eventually(() => expect(messages.at(-1)).toMatchObject({ error: { message: 'etcdserver: no leader' } }));
+});
+
+test('the quota raises NOSPACE until space is freed and the alarm is deactivated', async () => {
+  const call = jsonClient(await started({ settings: { quotaBytes: 100_000 } }));
+  const put = () => call('kv/put', { key, value: btoa('x'.repeat(60_000)) });
+  await put();
+  expect(await put()).toMatchObject({ message: 'etcdserver: mvcc: database space exceeded' });
+  await call('kv/deleterange', { key });
+  await call('kv/compaction', { revision: 3 });
+  expect(await put()).toMatchObject({ code: 8 });
+  await call('maintenance/alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE', memberID: 1 });
+  expect(await put()).toHaveProperty('header');
+});
+
+test.each([
+  [{ mode: 'revision', revisions: 2 }, '4'],
+  [{ mode: 'periodic', ms: 100 }, '6'],
+] as const)('automatic compaction %o', async (autoCompaction, compact_revision) => {
+  const call = jsonClient(await started({ settings: { autoCompaction } }));
+  for (let round = 0; round < 5; round++) await call('kv/put', { key });
+  await eventually(async () => expect(await call('maintenance/hashkv')).toMatchObject({ compact_revision }));
+});
+
+test('a lock passes to its waiters in order, except those that have left or lost their lease', async () => {
+  const call = jsonClient(await followerOf(await started({ nodes: 3 })));
+  const contenders = (count: string) => eventually(async () => expect(await call('kv/range', everything)).toMatchObject({ count }));
+  for (const ID of [1, 2, 3, 4]) await call('lease/grant', { ID, TTL: 600 });
+  const first = await call('lock/lock', { name, lease: 1 });
+  const leaving = call.send('lock/lock', { name, lease: 2 }).on('error', () => {});
+  const expiring = call('lock/lock', { name, lease: 3 });
+  await contenders('3');
+  const onLocked = vi.fn();
+  const last = call('lock/lock', { name, lease: 4 }).then(onLocked);
+  await contenders('4');
+  leaving.destroy();
+  await call('lease/revoke', { ID: 3 });
+  expect(await expiring).toMatchObject({ message: 'mutex: session is expired' });
+  await contenders('2');
+  expect(onLocked).not.toHaveBeenCalled();
+  await call('lock/unlock', first);
+  await last;
+  expect(onLocked.mock.calls).toMatchObject([[{ key: btoa('name/4') }]]);
+});
+
+test('an observer sees each leader and value, and a former leader cannot proclaim', async () => {
+  const call = jsonClient(await started());
+  const { leader } = await call('election/campaign', { name, value: btoa('a') });
+  const observed = await call.stream('election/observe', { name });
+  await eventually(() => expect(observed).toHaveLength(1));
+  const next = call('election/campaign', { name, value: btoa('c') });
+  await call('election/proclaim', { leader, value: btoa('b') });
+  await call('election/resign', { leader });
+  await next;
+  expect(await call('election/proclaim', { leader })).toMatchObject({ message: 'election: not leader' });
+  await eventually(() => expect(observed).toMatchObject([...'abc'].map((value) => ({ kv: { value: btoa(value) } }))));
+});
+
+describe('authentication', () => {
+  /** Alice may read and write the keys from a to e, through two permissions, and may only write w. */
+  async function secured(settings: Partial<EtcdSettings> = {}, nodes = 3) {
+    const etcd = await started({ nodes, settings: { bcryptCost: 4, ...settings } });
+    const anonymous = jsonClient(etcd);
+    for (const user of ['root', 'alice']) {
+      await Promise.all([anonymous('auth/user/add', { name: user, password: 'secret' }), anonymous('auth/role/add', { name: user })]);
+      await anonymous('auth/user/grant', { user, role: user });
+    }
+    for (const [permType, from, to] of [[2, 'a', 'c'], [2, 'c', 'e'], [1, 'w', '']] as const)
+      await anonymous('auth/role/grant', { name: 'alice', perm: { permType, key: btoa(from), range_end: btoa(to) } });
+    await anonymous('auth/enable');
+    const logIn = async (user: string, at: number) => {
+      const { token } = await anonymous('auth/authenticate', { name: user, password: 'secret' });
+      return jsonClient(etcd.nodes[at] ?? etcd, { authorization: String(token) });
+    };
+    return { etcd, anonymous, root: await logIn('root', 1), alice: await logIn('alice', 2) };
+  }
+
+  test('no method reaches a key without permission', async () => {
+    const { root, alice, anonymous, etcd } = await secured();
+    await root('lease/grant', { ID: 1, TTL: 600 });
+    await root('kv/put', { key, lease: 1 });
+    expect(await alice('kv/range', { key: btoa('b'), range_end: btoa('e') })).toHaveProperty('header');
+    expect(await alice('kv/put', { key: btoa('w') })).toHaveProperty('header');
+    const forged = jsonClient(etcd, { authorization: `${btoa('{"alg":"none"}')}.${btoa('{"username":"root"}')}.` });
+    for (const [path, body] of [
+      ['kv/range', { key: btoa('b'), range_end: btoa('\0'), serializable: true }],
+      ['kv/range', { key: btoa('e') }],
+      ['kv/put', { key: btoa('a'), lease: 1 }],
+      ['kv/deleterange', everything],
+      ['kv/txn', { compare: [{ key }] }],
+      ['kv/txn', { failure: [{ request_txn: { success: [{ request_put: { key } }] } }] }],
+      ['kv/txn', { success: [{ request_put: { key: btoa('w'), prev_kv: true } }] }],
+      ['kv/compaction', { revision: 2 }],
+      ['lease/revoke', { ID: 1 }],
+      ['lease/timetolive', { ID: 1, keys: true }],
+      ['lock/lock', { name }],
+      ['lock/unlock', { key }],
+      ['election/leader', { name }],
+      ['auth/user/grant', { user: 'alice', role: 'root' }],
+      ['cluster/member/remove', { ID: 1 }],
+      ['maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' }],
+    ] as const) {
+      expect(await alice(path, body), path).toMatchObject(denied);
+      expect(await forged(path, body), path).toMatchObject(invalidToken);
+      expect(await anonymous(path, body), path).toMatchObject({ message: 'etcdserver: user name is empty' });
+    }
+    const messages = await alice.stream('watch', { create_request: { key } });
+    await eventually(() => expect(messages[0]?.cancel_reason).toContain(denied.message));
+  });
+
+  const privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'sec1', format: 'pem' });
+  const kinds = [{ type: 'simple', ttlSeconds: 100 }, { type: 'jwt', method: 'ES256', privateKey, ttlSeconds: 100 }] as const;
+
+  test.each(kinds)('a revoked role and a new password take effect on other nodes ($type)', async (tokens) => {
+    const { root, alice } = await secured({ tokens });
+    expect(await alice('kv/put', { key: btoa('a') })).toHaveProperty('header');
+    await root('auth/user/revoke', { name: 'alice', role: 'alice' });
+    expect(await alice('kv/put', { key: btoa('a') })).toMatchObject(denied);
+    await root('auth/user/changepw', { name: 'alice', password: 'other' });
+    expect(await alice('kv/range', { key })).toMatchObject(invalidToken);
+  });
+
+  test.each(kinds)('tokens expire, simple ones only when unused ($type)', async (tokens) => {
+    const { root } = await secured({ tokens }, 1);
+    const now = performance.now.bind(performance);
+    const codes = [];
+    for (const seconds of [0, 60, 120, 240]) {
+      vi.spyOn(performance, 'now').mockImplementation(() => now() + 1000 * seconds);
+      codes.push((await root('kv/range', { key })).code ?? 0);
+    }
+    expect(codes).toEqual([0, 0, tokens.type === 'simple' ? 0 : 16, 16]);
+  });
+});
