@@ -259,6 +259,9 @@ importers:
       '@synod/core':
         specifier: workspace:*
         version: link:../packages/core
+      '@synod/etcd-server':
+        specifier: workspace:*
+        version: link:../packages/etcd-server
       '@synod/failure-detector':
         specifier: workspace:*
         version: link:../packages/failure-detector
@@ -286,6 +289,9 @@ importers:
       '@synod/testing':
         specifier: workspace:*
         version: link:../packages/testing
+      etcd3:
+        specifier: 1.1.2
+        version: 1.1.2
       synod:
         specifier: workspace:*
         version: link:../packages/synod

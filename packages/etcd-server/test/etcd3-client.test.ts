@@ -17,11 +17,20 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     await client.namespace('app/').put('colour').value('green');
     expect(await client.getAll().prefix('app/').strings()).toEqual({ 'app/colour': 'green' });
 
-    await client.lock('job').do(() => expect(client.lock('job').acquire()).rejects.toThrow('Failed to acquire'));
+    await client
+      .lock('job')
+      .do(() => expect(client.lock('job').acquire()).rejects.toThrow('Failed to acquire'));
     expect(await client.lock('job').do(() => 'free')).toBe('free');
 
     const election = client.election('primary');
-    const leader = () => client.getAll().prefix('election/primary/').sort('Create', 'Ascend').limit(1).strings().then(Object.values);
+    const leader = () =>
+      client
+        .getAll()
+        .prefix('election/primary/')
+        .sort('Create', 'Ascend')
+        .limit(1)
+        .strings()
+        .then(Object.values);
     const first = await election.campaign('first').wait();
     const second = election.campaign('second');
     const elected = second.wait();
@@ -31,7 +40,10 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     expect(await leader()).toEqual(['second']);
     await second.resign();
 
-    const increment = () => client.stm({ retries: 50 }).transact(async (tx) => tx.put('n').value(((await tx.get('n').number()) ?? 0) + 1));
+    const increment = () =>
+      client
+        .stm({ retries: 50 })
+        .transact(async (tx) => tx.put('n').value(((await tx.get('n').number()) ?? 0) + 1));
     await Promise.all(Array.from({ length: 5 }, increment));
     expect(await client.get('n').number()).toBe(5);
   });

@@ -24,9 +24,13 @@ describe('startEtcd', () => {
   });
 
   test('a follower accepts a request as large as the settings allow', async () => {
-    const call = jsonClient(await followerOf(await started({ nodes: 3, settings: { requestBytesMax: 5_000_000 } })));
+    const call = jsonClient(
+      await followerOf(await started({ nodes: 3, settings: { requestBytesMax: 5_000_000 } })),
+    );
     expect(await call('kv/put', { key, value: btoa('x'.repeat(4_999_900)) })).toHaveProperty('header');
-    expect(await call('kv/put', { key, value: btoa('x'.repeat(5_000_000)) })).toMatchObject({ message: 'etcdserver: request is too large' });
+    expect(await call('kv/put', { key, value: btoa('x'.repeat(5_000_000)) })).toMatchObject({
+      message: 'etcdserver: request is too large',
+    });
   });
 });
 
@@ -62,13 +66,17 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
 test('without a majority, only serializable reads succeed, and streams that require a leader end', async () => {
   const etcd = await started({ nodes: 3, settings: fast });
   const call = jsonClient(etcd, { 'grpc-timeout': '100m' });
-  const messages = await jsonClient(etcd, { 'grpc-metadata-hasleader': 'true' }).stream('watch', { create_request: { key } });
+  const messages = await jsonClient(etcd, { 'grpc-metadata-hasleader': 'true' }).stream('watch', {
+    create_request: { key },
+  });
   await Promise.all(etcd.nodes.slice(1).map((node) => node.stop()));
   expect(await call('kv/range', { key })).toMatchObject({ code: 14 });
   expect(await call('kv/put', { key })).toMatchObject({ code: 14 });
   expect(await call('kv/range', { key, serializable: true })).toHaveProperty('header');
   expect((await fetch(`${etcd.endpoint}/health`)).status).toBe(503);
-  await eventually(() => expect(messages.at(-1)).toMatchObject({ error: { message: 'etcdserver: no leader' } }));
+  await eventually(() =>
+    expect(messages.at(-1)).toMatchObject({ error: { message: 'etcdserver: no leader' } }),
+  );
 });
 
 test('the quota raises NOSPACE until space is freed and the alarm is deactivated', async () => {
@@ -94,7 +102,8 @@ test.each([
 
 test('a lock passes to its waiters in order, except those that have left or lost their lease', async () => {
   const call = jsonClient(await followerOf(await started({ nodes: 3 })));
-  const contenders = (count: string) => eventually(async () => expect(await call('kv/range', everything)).toMatchObject({ count }));
+  const contenders = (count: string) =>
+    eventually(async () => expect(await call('kv/range', everything)).toMatchObject({ count }));
   for (const ID of [1, 2, 3, 4]) await call('lease/grant', { ID, TTL: 600 });
   const first = await call('lock/lock', { name, lease: 1 });
   const leaving = call.send('lock/lock', { name, lease: 2 }).on('error', () => {});
@@ -123,7 +132,9 @@ test('an observer sees each leader and value, and a former leader cannot proclai
   await call('election/resign', { leader });
   await next;
   expect(await call('election/proclaim', { leader })).toMatchObject({ message: 'election: not leader' });
-  await eventually(() => expect(observed).toMatchObject([...'abc'].map((value) => ({ kv: { value: btoa(value) } }))));
+  await eventually(() =>
+    expect(observed).toMatchObject([...'abc'].map((value) => ({ kv: { value: btoa(value) } }))),
+  );
 });
 
 describe('authentication', () => {
@@ -132,11 +143,21 @@ describe('authentication', () => {
     const etcd = await started({ nodes, settings: { bcryptCost: 4, ...settings } });
     const anonymous = jsonClient(etcd);
     for (const user of ['root', 'alice']) {
-      await Promise.all([anonymous('auth/user/add', { name: user, password: 'secret' }), anonymous('auth/role/add', { name: user })]);
+      await Promise.all([
+        anonymous('auth/user/add', { name: user, password: 'secret' }),
+        anonymous('auth/role/add', { name: user }),
+      ]);
       await anonymous('auth/user/grant', { user, role: user });
     }
-    for (const [permType, from, to] of [[2, 'a', 'c'], [2, 'c', 'e'], [1, 'w', '']] as const)
-      await anonymous('auth/role/grant', { name: 'alice', perm: { permType, key: btoa(from), range_end: btoa(to) } });
+    for (const [permType, from, to] of [
+      [2, 'a', 'c'],
+      [2, 'c', 'e'],
+      [1, 'w', ''],
+    ] as const)
+      await anonymous('auth/role/grant', {
+        name: 'alice',
+        perm: { permType, key: btoa(from), range_end: btoa(to) },
+      });
     await anonymous('auth/enable');
     const logIn = async (user: string, at: number) => {
       const { token } = await anonymous('auth/authenticate', { name: user, password: 'secret' });
@@ -151,7 +172,9 @@ describe('authentication', () => {
     await root('kv/put', { key, lease: 1 });
     expect(await alice('kv/range', { key: btoa('b'), range_end: btoa('e') })).toHaveProperty('header');
     expect(await alice('kv/put', { key: btoa('w') })).toHaveProperty('header');
-    const forged = jsonClient(etcd, { authorization: `${btoa('{"alg":"none"}')}.${btoa('{"username":"root"}')}.` });
+    const forged = jsonClient(etcd, {
+      authorization: `${btoa('{"alg":"none"}')}.${btoa('{"username":"root"}')}.`,
+    });
     for (const [path, body] of [
       ['kv/range', { key: btoa('b'), range_end: btoa('\0'), serializable: true }],
       ['kv/range', { key: btoa('e') }],
@@ -178,8 +201,14 @@ describe('authentication', () => {
     await eventually(() => expect(messages[0]?.cancel_reason).toContain(denied.message));
   });
 
-  const privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'sec1', format: 'pem' });
-  const kinds = [{ type: 'simple', ttlSeconds: 100 }, { type: 'jwt', method: 'ES256', privateKey, ttlSeconds: 100 }] as const;
+  const privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({
+    type: 'sec1',
+    format: 'pem',
+  });
+  const kinds = [
+    { type: 'simple', ttlSeconds: 100 },
+    { type: 'jwt', method: 'ES256', privateKey, ttlSeconds: 100 },
+  ] as const;
 
   test.each(kinds)('a revoked role and a new password take effect on other nodes ($type)', async (tokens) => {
     const { root, alice } = await secured({ tokens });

@@ -6,7 +6,20 @@ import { ChangeFeed } from './change-feed.js';
 import { WatchStream } from './watch-stream.js';
 
 const key = fc.constantFrom('a', 'aa', 'ab', 'b', 'ba', 'c');
-const action = fc.constantFrom('put', 'put', 'large', 'delete', 'watch', 'watch', 'compact', 'restore', 'fill', 'drain', 'catchUp', 'progress');
+const action = fc.constantFrom(
+  'put',
+  'put',
+  'large',
+  'delete',
+  'watch',
+  'watch',
+  'compact',
+  'restore',
+  'fill',
+  'drain',
+  'catchUp',
+  'progress',
+);
 const step = fc.record({ action, key, end: fc.oneof(key, fc.constantFrom('', '\0')), number: fc.nat(8) });
 const large = new Uint8Array(300_000);
 
@@ -37,7 +50,8 @@ class Follower {
   constructor() {
     this.leader.subscribe({
       onChange: (revision, changes) => {
-        for (const change of changes) this.events.push({ revision, key: keyText(change.type === 'put' ? change.kv.key : change.key) });
+        for (const change of changes)
+          this.events.push({ revision, key: keyText(change.type === 'put' ? change.kv.key : change.key) });
       },
     });
   }
@@ -57,7 +71,15 @@ class Follower {
   watch(first: string, end: string, startRevision: number): void {
     const range = { key: Buffer.from(first), rangeEnd: Buffer.from(end) };
     const watchId = BigInt(this.watches.length + 1);
-    const request = { watchId, startRevision, filters: [], prevKv: true, fragment: watchId % 2n === 0n, progressNotify: true, ...range };
+    const request = {
+      watchId,
+      startRevision,
+      filters: [],
+      prevKv: true,
+      fragment: watchId % 2n === 0n,
+      progressNotify: true,
+      ...range,
+    };
     this.watches.push({ ...request, startRevision: startRevision || this.machine.revision + 1 });
     this.stream.create(intervalOf(range), request);
   }
@@ -79,13 +101,15 @@ test('every watch gets its events once and in order, and no header announces an 
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const node = new Follower();
       for (const { action, key, end, number } of steps) {
-        if (action === 'put' || action === 'large') node.apply(encodePut({ key, value: action === 'put' ? 'x' : large }));
+        if (action === 'put' || action === 'large')
+          node.apply(encodePut({ key, value: action === 'put' ? 'x' : large }));
         else if (action === 'delete') node.apply(encodeDeleteRange({ key, rangeEnd: end }));
         else if (action === 'compact') node.apply(encodeCompact(number + 1));
         else if (action === 'restore') node.restoreAfter(encodePut({ key, value: 'x' }));
         else if (action === 'watch') node.watch(key, end, number);
         else if (action === 'fill') node.isFull = true;
-        else if (action === 'progress') node.stream[number % 2 === 0 ? 'requestProgress' : 'notifyProgress']();
+        else if (action === 'progress')
+          node.stream[number % 2 === 0 ? 'requestProgress' : 'notifyProgress']();
         else node[action]();
       }
       for (node.drain(); node.isScheduled; ) node.catchUp();
@@ -96,7 +120,9 @@ test('every watch gets its events once and in order, and no header announces an 
 
 function checkWatch({ events, responses }: Follower, watch: WatchCreateRequest): void {
   const { first, end = 'z' } = intervalOf(watch);
-  const due = events.filter(({ revision, key }) => revision >= watch.startRevision && first <= key && key < end);
+  const due = events.filter(
+    ({ revision, key }) => revision >= watch.startRevision && first <= key && key < end,
+  );
   const created = responses.findIndex(({ watchId }) => watchId === watch.watchId);
   for (const response of responses.slice(created + 1)) {
     if (response.created || (response.watchId !== watch.watchId && response.watchId !== -1n)) continue;

@@ -20,9 +20,14 @@ export async function followerOf(etcd: Etcd) {
 }
 
 /** Returns a client of the JSON gateway. Errors are returned like responses. */
-export function jsonClient({ endpoint }: { readonly endpoint: string }, headers: Record<string, string> = {}) {
-  const send = (path: string, body: object) => request(`${endpoint}/v3/${path}`, { method: 'POST', headers }).end(JSON.stringify(body));
-  const respond = async (path: string, body: object): Promise<IncomingMessage> => (await once(send(path, body), 'response'))[0];
+export function jsonClient(
+  { endpoint }: { readonly endpoint: string },
+  headers: Record<string, string> = {},
+) {
+  const send = (path: string, body: object) =>
+    request(`${endpoint}/v3/${path}`, { method: 'POST', headers }).end(JSON.stringify(body));
+  const respond = async (path: string, body: object): Promise<IncomingMessage> =>
+    (await once(send(path, body), 'response'))[0];
   const call = async (path: string, body: object = {}) => (await json(await respond(path, body))) as Json;
   /** Returns a list that grows with each message of a stream. */
   const stream = async (path: string, body: object) => {

@@ -136,7 +136,7 @@ test('damaged frames affect only their own connection', async () => {
   const random = new Random(1);
   for (let round = 0; round < (process.env.SYNOD_LONG ? 20_000 : 150); round++) {
     const damaged = Buffer.from(call);
-    damaged[random.integer(0, damaged.length - 1)] = random.integer(0, 255);
+    damaged[random.integer(0, damaged.length)] = random.integer(0, 256);
     await once(send(port, damaged).end().resume(), 'close').catch(() => {});
   }
   expect(await rawClient(url).call('KV/Put', framed())).toBe(status.ok);
