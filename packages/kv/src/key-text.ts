@@ -23,7 +23,7 @@ export function textOf(key: Uint8Array): KeyText {
 
 /** Converts a string from {@link textOf} back to the key. */
 export function keyOfText(text: KeyText): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+  return new Uint8Array(text.length).map((_, position) => text.charCodeAt(position));
 }
 
 /** Returns the direct successor of a key: there is no key between them. */

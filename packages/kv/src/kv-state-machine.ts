@@ -298,9 +298,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.leases.granted.get(id)?.index;
   }
 
-  /** Returns the keys that are attached to a lease, in ascending order. */
-  leaseKeys(id: bigint): Uint8Array[] {
-    return this.#store.leases.keysOf(id).map(keyOfText);
+  /** Returns the keys that are attached to a lease, in ascending order; any `countMax` of them if there are more. */
+  leaseKeys(id: bigint, countMax?: number): Uint8Array[] {
+    return this.#store.leases.keysOf(id, countMax).map(keyOfText);
   }
 
   /**

@@ -44,8 +44,13 @@ export class LeaseTable {
     lease.keys.add(key);
   }
 
-  /** Returns the keys of a lease in ascending order. */
-  keysOf(id: bigint): KeyText[] {
-    return [...(this.#leases.get(id)?.keys ?? [])].sort();
+  /** Returns the keys of a lease in ascending order; any `countMax` of them if there are more. */
+  keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY): KeyText[] {
+    const keys: KeyText[] = [];
+    for (const key of this.#leases.get(id)?.keys ?? []) {
+      if (keys.length >= countMax) break;
+      keys.push(key);
+    }
+    return keys.sort();
   }
 }

@@ -50,7 +50,9 @@ export class LmdbBlocks implements BlockStore {
     this.#file = file;
     this.#guard = new CallbackGuard(({ error }) => onWriteError?.(error));
     this.#removeFiles();
-    this.#database = open({ path: file, noSubdir: true, noSync: true, encoding: 'binary' });
+    // Reserves addresses only. A small map would be enlarged often, and each old mapping counts as resident memory.
+    const mapSize = 2 ** 36;
+    this.#database = open({ mapSize, path: file, noSubdir: true, noSync: true, encoding: 'binary' });
   }
 
   /** Stores a block. Called by the state machine. */

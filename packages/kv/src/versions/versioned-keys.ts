@@ -124,7 +124,9 @@ export class VersionedKeys implements KeyView {
       }
       revision = kv.modRevision;
       const prevKv = kv.version === 1 ? undefined : putAt(this.#previous(position));
-      changes.push(kv.version === 0 ? { type: 'delete', key: kv.key, prevKv } : { type: 'put', kv, prevKv });
+      changes.push(
+        kv.version === 0 ? { type: 'delete', key: (prevKv ?? kv).key, prevKv } : { type: 'put', kv, prevKv },
+      );
     }
     if (changes.length > 0) yield { revision, changes };
   }
