@@ -1,10 +1,12 @@
 /** Root component of the page: holds the state, updates it, and arranges the panels. */
+
 import { useEffect, useReducer } from 'preact/hooks';
 import { ClusterFeed } from './cluster-feed.js';
 import { ClusterHeader } from './cluster-header.js';
 import { type DashboardState, initialState, linkOf, reduce } from './dashboard-state.js';
 import { EventTimeline } from './event-timeline.js';
 import { requestFault } from './gateway-requests.js';
+import { KeyBrowserButton } from './key-browser.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
 import { MembersButton } from './members-dialog.js';
@@ -67,6 +69,7 @@ function Nodes({ state, inject }: NodesProperties) {
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
         <MembersButton nodes={cluster.nodes} />
+        <KeyBrowserButton />
         <StrategyChoice cluster={cluster} />
         <LogLegend />
       </div>

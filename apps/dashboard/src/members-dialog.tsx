@@ -28,7 +28,7 @@ export function MembersButton({ nodes }: { readonly nodes: readonly NodeView[] }
   const state = useMembers(isOpen);
   return (
     <>
-      <button type="button" class="members-button" aria-haspopup="dialog" onClick={() => setOpen(true)}>
+      <button type="button" class="dialog-button" aria-haspopup="dialog" onClick={() => setOpen(true)}>
         Members…
       </button>
       {isOpen && (

@@ -56,6 +56,37 @@ describe('the dashboard of a real cluster', () => {
     await page.locator('.log tbody').getByText('put "colour" = "green"').waitFor();
   });
 
+  it('browses keys, live changes, the history of a key, leases and locks', async () => {
+    const rowsOf = async (name: string) =>
+      await page.getByRole('region', { name, exact: true }).locator('tbody tr').allInnerTexts();
+    const expectRows = (name: string, ...rows: RegExp[]) =>
+      expect
+        .poll(() => rowsOf(name), { timeout: 30_000 })
+        .toEqual(rows.map((row) => expect.stringMatching(row)));
+    await page.getByRole('button', { name: 'Keys…' }).click();
+    await expectRows('Keys', /colour\s+green/);
+    await page.getByLabel('Prefix').fill('jobs/');
+    await page.getByText('No key has this prefix.').waitFor();
+    await page.getByText('Watching the keys').waitFor();
+
+    const key = `${cluster.url}v1/kv/${encodeURIComponent('jobs/ü &')}`;
+    await page.request.put(key, { data: '<b>queued' });
+    await page.request.delete(key);
+    await page.request.put(key, { data: 'done' });
+    const { nodes } = await (await page.request.get(`${cluster.url}v1/cluster`)).json();
+    await page.request.post(`${nodes[0].url}/v3/lease/grant`, { data: { ID: 0xabc, TTL: 600 } });
+    await page.request.post(`${nodes[0].url}/v3/lock/lock`, { data: { name: btoa('deploy'), lease: 0xabc } });
+    await expectRows('Keys', /jobs\/ü &\s+done/);
+    await expectRows('Live changes', /done/, /deleted/, /<b>queued/);
+    await expectRows('Leases', /abc\s+600\s+deploy\/abc/);
+    await expectRows('Locks and elections', /deploy\s+abc\s+0/);
+
+    await page.getByRole('button', { name: 'jobs/ü &' }).first().click();
+    await expectRows('Versions', /done/, /deleted/, /<b>queued/);
+    await page.getByRole('button', { name: 'Back' }).click();
+    await page.getByRole('button', { name: 'Close' }).click();
+  });
+
   it('kills the leader and shows the new one, which still has the key', async () => {
     const killed = await leader();
     await page.getByRole('button', { name: `Kill ${killed}` }).click();

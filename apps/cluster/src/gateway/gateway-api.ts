@@ -64,6 +64,9 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
     { method: 'GET', path: '/v1/kv/*', handler: read },
     { method: 'PUT', path: '/v1/kv/*', handler: write },
     { method: 'DELETE', path: '/v1/kv/*', handler: write },
+    { method: 'GET', path: '/v1/history', handler: read },
+    { method: 'GET', path: '/v1/changes', handler: read },
+    { method: 'GET', path: '/v1/leases', handler: read },
     { method: 'POST', path: '/v1/sessions', handler: write },
     {
       method: 'GET',

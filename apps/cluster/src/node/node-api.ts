@@ -1,7 +1,7 @@
 /** Routes of a node's REST interface. The JSON documents are described in rest-documents.ts. */
 
 import { parseInteger } from '@synod/core';
-import type { SessionSequence } from '@synod/kv';
+import type { KvStateMachine, SessionSequence } from '@synod/kv';
 import type { TransportStats } from '@synod/transport-ws';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
@@ -25,6 +25,7 @@ import type { LogTail } from './log-tail.js';
 import { nodeMetrics } from './node-metrics.js';
 import type { Consistency, Expectation, ReplicatedStore, WriteOptions } from './replicated-store.js';
 import { keyValueDocument } from './replicated-store.js';
+import { changesOf, historyOf, leasesOf } from './store-browsing.js';
 
 /** The components that the routes use. */
 export interface NodeParts {
@@ -88,6 +89,9 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
     { method: 'GET', path: '/v1/kv/*', handler: (request) => get(parts, request) },
     { method: 'PUT', path: '/v1/kv/*', handler: (request) => put(parts, request) },
     { method: 'DELETE', path: '/v1/kv/*', handler: (request) => remove(parts, request) },
+    { method: 'GET', path: '/v1/history', handler: (request) => history(parts, request) },
+    { method: 'GET', path: '/v1/changes', handler: (request) => changes(parts, request) },
+    { method: 'GET', path: '/v1/leases', handler: (request) => browse(parts, request, leasesOf) },
     { method: 'POST', path: '/v1/sessions', handler: (request) => openSession(parts, request) },
     {
       method: 'GET',
@@ -189,11 +193,36 @@ async function get(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> 
 async function range(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
   const query = {
     prefix: percentDecode(rawParameter(request, 'prefix'), 'prefix'),
-    limit: parseInteger(Number(request.query.get('limit') ?? 100), 'limit', 1, 10_000),
+    limit: readLimit(request),
     keysOnly: flag(request, 'keysOnly'),
   };
   const options = { timeoutMs: readTimeoutMs(request) };
   return respond(parts, await parts.store().range(query, readConsistency(request), options));
+}
+
+function history(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
+  const key = percentDecode(rawParameter(request, 'key'), 'key');
+  if (key.length === 0) throw invalid('the key is missing: add it as in /v1/history?key=color');
+  return browse(parts, request, (machine, limit) => historyOf(machine, key, limit));
+}
+
+function changes(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
+  const prefix = percentDecode(rawParameter(request, 'prefix'), 'prefix');
+  const since = parseInteger(Number(request.query.get('since') ?? 0), 'since', 0);
+  return browse(parts, request, (machine, limit) => changesOf(machine, { prefix, since, limit }));
+}
+
+async function browse(
+  parts: NodeParts,
+  request: HttpRequest,
+  query: (machine: KvStateMachine, limit: number) => object,
+): Promise<HttpAnswer> {
+  const limit = readLimit(request);
+  const options = { timeoutMs: readTimeoutMs(request) };
+  return respond(
+    parts,
+    await parts.store().read((machine) => query(machine, limit), readConsistency(request), options),
+  );
 }
 
 async function openSession(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
@@ -260,6 +289,10 @@ function readSequence(request: HttpRequest): SessionSequence | undefined {
     session: parseInteger(Number(session), 'Synod-Session', 1),
     sequence: parseInteger(Number(sequence), 'Synod-Sequence', 1),
   };
+}
+
+function readLimit(request: HttpRequest): number {
+  return parseInteger(Number(request.query.get('limit') ?? 100), 'limit', 1, 10_000);
 }
 
 function readConsistency(request: HttpRequest): Consistency {

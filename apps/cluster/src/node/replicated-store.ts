@@ -26,6 +26,7 @@ import { base64Of, textOf } from '../rest/key-encoding.js';
 import type {
   CompareAndSetDocument,
   DeleteDocument,
+  KeyName,
   KeyValueDocument,
   PutDocument,
   RangeDocument,
@@ -73,7 +74,8 @@ export interface StoreBackup {
   readonly content: Iterable<Uint8Array>;
 }
 
-const rangeBytesMax = 4 * 1024 * 1024;
+/** Maximum size of the keys and values in a list. */
+export const rangeBytesMax = 4 * 1024 * 1024;
 const rangePage = 100;
 
 /** The key-value store on one node. */
@@ -164,7 +166,7 @@ export class ReplicatedStore {
    * @param options - Timeout.
    */
   async get(key: Uint8Array, consistency: Consistency, options: CallOptions): Promise<Found> {
-    return await this.#read(
+    return await this.read(
       () => ({ keyValue: this.#machine.get(key), revision: this.#machine.revision }),
       consistency,
       options,
@@ -179,7 +181,7 @@ export class ReplicatedStore {
    * @param options - Timeout.
    */
   async range(query: RangeQuery, consistency: Consistency, options: CallOptions): Promise<RangeDocument> {
-    return await this.#read(() => this.#rangeNow(query), consistency, options);
+    return await this.read(() => this.#rangeNow(query), consistency, options);
   }
 
   /**
@@ -208,7 +210,19 @@ export class ReplicatedStore {
     return (await this.#replica.propose(command, options)).result;
   }
 
-  async #read<Value>(query: () => Value, consistency: Consistency, options: CallOptions): Promise<Value> {
+  /**
+   * Runs a query on the state machine.
+   *
+   * @param run - The query.
+   * @param consistency - Consistency of the read.
+   * @param options - Timeout.
+   */
+  async read<Value>(
+    run: (machine: KvStateMachine) => Value,
+    consistency: Consistency,
+    options: CallOptions,
+  ): Promise<Value> {
+    const query = () => run(this.#machine);
     if (consistency === 'linearizable') return await this.#replica.read(query, options);
     // Also through the replica, which refuses to read a state that has diverged.
     const anyAge = { ...options, maxStalenessMs: Number.POSITIVE_INFINITY };
@@ -261,19 +275,29 @@ export function keyValueDocument(keyValue: KeyValue): KeyValueDocument {
   };
 }
 
+/**
+ * Returns the fields that name a key in a JSON document.
+ *
+ * @param key - The key.
+ */
+export function keyName(key: Uint8Array): KeyName {
+  const text = textOf(key);
+  return text === undefined ? { keyBase64: base64Of(key) } : { key: text, keyBase64: base64Of(key) };
+}
+
 function keyDocument({
   key,
   createRevision,
   modRevision,
   version,
+  lease,
 }: KeyValue): Omit<KeyValueDocument, 'value' | 'valueBase64'> {
-  const text = textOf(key);
   return {
-    ...(text === undefined ? {} : { key: text }),
-    keyBase64: base64Of(key),
+    ...keyName(key),
     createRevision,
     modRevision,
     version,
+    ...(lease === 0n ? {} : { lease: lease.toString(16) }),
   };
 }
 

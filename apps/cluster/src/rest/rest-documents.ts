@@ -45,6 +45,61 @@ export interface KeyValueDocument {
   readonly modRevision: number;
   /** Number of changes since the key was created, from 1. */
   readonly version: number;
+  /** Id of the key's lease in hexadecimal, if it has one. */
+  readonly lease?: string;
+}
+
+/** A key without its value and revisions. */
+export type KeyName = Pick<KeyValueDocument, 'key' | 'keyBase64'>;
+
+/** A put or a deletion of a key, at the revision `modRevision`. */
+export type ChangeDocument =
+  | ({ readonly type: 'put' } & KeyValueDocument)
+  | ({ readonly type: 'delete'; readonly modRevision: number } & KeyName);
+
+/** Response to `GET /v1/history?key=`. */
+export interface HistoryDocument {
+  /** The changes of the key, newest first. */
+  readonly changes: readonly ChangeDocument[];
+  /** Whether the limit excluded older ones. */
+  readonly more: boolean;
+  /** Revision of the store when it was read. */
+  readonly revision: number;
+  /** Revision before which the history was discarded; 0 if it is complete. */
+  readonly compactRevision: number;
+}
+
+/** Response to `GET /v1/changes?since=`. */
+export interface ChangesDocument {
+  /** The changes, oldest first. */
+  readonly changes: readonly ChangeDocument[];
+  /** Value of `since` for the next request. */
+  readonly next: number;
+  /** Whether a single revision exceeded the limit, so that its remaining changes were left out. */
+  readonly truncated: boolean;
+  /** Revision of the store when it was read. */
+  readonly revision: number;
+}
+
+/** Response to `GET /v1/leases`. Lease ids are hexadecimal. */
+export interface LeasesDocument {
+  /** The oldest leases, with their granted time to live and up to 10 keys. */
+  readonly leases: readonly {
+    readonly id: string;
+    readonly ttlSeconds: number;
+    readonly keys: readonly KeyName[];
+    readonly moreKeys: boolean;
+  }[];
+  /** Whether the limit excluded some leases. */
+  readonly more: boolean;
+  /** Locks and elections of these keys: name, lease and revision of the holder, and number of other contenders. */
+  readonly locks: readonly (KeyName & {
+    readonly lease: string;
+    readonly createRevision: number;
+    readonly waiting: number;
+  })[];
+  /** Revision of the store when it was read. */
+  readonly revision: number;
 }
 
 /** Response to `GET /v1/kv/{key}`. */

@@ -1,0 +1,138 @@
+/** Queries of the REST interface for history, changes, leases and locks. Each limits its work and its response. */
+import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
+import type {
+  ChangeDocument,
+  ChangesDocument,
+  HistoryDocument,
+  LeasesDocument,
+} from '../rest/rest-documents.js';
+import { keyName, keyValueDocument, rangeBytesMax } from './replicated-store.js';
+
+/** A query for changes. */
+export interface ChangesQuery {
+  /** Prefix of the keys; empty for all keys. */
+  readonly prefix: Uint8Array;
+  /** The first revision; 0 for the next one. */
+  readonly since: number;
+  /** Maximum number of changes. */
+  readonly limit: number;
+}
+
+/** Number of versions after which a query stops reading. */
+const scannedMax = 20_000;
+const keysPerLeaseMax = 10;
+
+/** Returns the newest kept versions and deletions of a key. */
+export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: number): HistoryDocument {
+  const { revision, compactRevision } = machine;
+  const page = new ChangePage(limit);
+  for (const kv of machine.history(key)) {
+    if (!page.add(kv.version === 0 ? kv.key : kv, kv.modRevision)) {
+      return { changes: page.changes, more: true, revision, compactRevision };
+    }
+  }
+  return { changes: page.changes, more: false, revision, compactRevision };
+}
+
+/**
+ * Returns the changes of the next revisions.
+ *
+ * @throws CommandRefusedError `COMPACTED` when the first revision is no longer kept.
+ */
+export function changesOf(machine: KvStateMachine, { prefix, since, limit }: ChangesQuery): ChangesDocument {
+  const page = new ChangePage(limit);
+  const document = (next: number, truncated = false) => ({
+    changes: page.changes,
+    next,
+    truncated,
+    revision: machine.revision,
+  });
+  let scanned = 0;
+  for (const { revision, changes } of since === 0 ? [] : machine.changesSince(since)) {
+    const earlier = page.changes.length;
+    for (const change of changes) {
+      const { key } = change.type === 'put' ? change.kv : change;
+      if (!prefix.every((byte, at) => key[at] === byte)) continue;
+      if (page.add(change.type === 'put' ? change.kv : key, revision)) continue;
+      if (earlier === 0) return document(revision + 1, true);
+      page.changes.length = earlier;
+      return document(revision);
+    }
+    scanned += changes.length;
+    if (scanned >= scannedMax) return document(revision + 1);
+  }
+  return document(Math.max(since, machine.revision + 1));
+}
+
+/** Returns the oldest leases with some of their keys, and the locks that these keys belong to. */
+export function leasesOf(machine: KvStateMachine, limit: number): LeasesDocument {
+  const leases: LeasesDocument['leases'][number][] = [];
+  const lockPrefixes = new Map<string, Uint8Array>();
+  let bytes = 0;
+  let more = false;
+  for (const lease of machine.leaseIds()) {
+    more = leases.length === limit || bytes > rangeBytesMax;
+    if (more) break;
+    const id = lease.toString(16);
+    const keys = machine.leaseKeys(lease, keysPerLeaseMax + 1);
+    const moreKeys = keys.splice(keysPerLeaseMax).length > 0;
+    leases.push({ id, ttlSeconds: machine.leaseTtl(lease) ?? 0, keys: keys.map(keyName), moreKeys });
+    for (const key of keys) {
+      bytes += key.length;
+      const prefix = key.subarray(0, -id.length);
+      if (keyText(key).endsWith(`/${id}`)) lockPrefixes.set(keyText(prefix), prefix);
+    }
+  }
+  return { leases, more, locks: [...locksOf(machine, lockPrefixes.values())], revision: machine.revision };
+}
+
+// In etcd's locks and elections, each contender puts the key NAME/LEASE, and the oldest key is the holder.
+function* locksOf(
+  machine: KvStateMachine,
+  prefixes: Iterable<Uint8Array>,
+): Generator<LeasesDocument['locks'][number]> {
+  let scanned = 0;
+  for (const key of prefixes) {
+    const rangeEnd = prefixRangeEnd(key);
+    const { count } = machine.range({ key, rangeEnd, countOnly: true });
+    if (scanned + count > scannedMax) continue;
+    scanned += count;
+    for (const { lease, createRevision } of machine.range({
+      key,
+      rangeEnd,
+      sort: { target: 'createRevision' },
+      limit: 1,
+    }).kvs) {
+      yield {
+        ...keyName(key.subarray(0, -1)),
+        lease: lease.toString(16),
+        createRevision,
+        waiting: count - 1,
+      };
+    }
+  }
+}
+
+/** Collects changes up to a number and a size. */
+class ChangePage {
+  readonly changes: ChangeDocument[] = [];
+  readonly #limit: number;
+  #bytes = 0;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** Adds a new version or a deleted key. Returns `false` if it does not fit; the first one always fits. */
+  add(change: KeyValue | Uint8Array, modRevision: number): boolean {
+    const isDeletion = change instanceof Uint8Array;
+    this.#bytes += isDeletion ? change.length : change.key.length + change.value.length;
+    if (this.changes.length >= (this.#bytes > rangeBytesMax ? 1 : this.#limit)) return false;
+    this.changes.push(
+      isDeletion
+        ? { type: 'delete', ...keyName(change), modRevision }
+        : { type: 'put', ...keyValueDocument(change) },
+    );
+    return true;
+  }
+}
