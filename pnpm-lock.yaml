@@ -122,6 +122,9 @@ importers:
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../dashboard
+      lmdb:
+        specifier: 3.5.9
+        version: 3.5.9
 
   apps/dashboard:
     dependencies:

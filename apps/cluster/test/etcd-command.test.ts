@@ -118,7 +118,17 @@ test('every listener enforces its rules, and REST needs root once authentication
   const login = async (name: string) =>
     (await post<{ token: string }>(10, 'auth/authenticate', { name, password: 'secret' })).token;
   const tokens = ['', await login('guest'), await login('root')];
-  for (const route of ['kv', 'log', 'backup', 'members', 'events', 'status?hash']) {
+  for (const route of [
+    'kv',
+    'history?key=a',
+    'changes',
+    'leases',
+    'log',
+    'backup',
+    'members',
+    'events',
+    'status?hash',
+  ]) {
     const answers = tokens.map((authorization) =>
       fetch(`${clientUrl(10)}/v1/${route}`, { headers: { authorization } }),
     );
@@ -127,6 +137,22 @@ test('every listener enforces its rules, and REST needs root once authentication
       route,
     ).toEqual([401, 401, 200]);
   }
+});
+
+test('a node can change to --store lmdb at a restart', async () => {
+  const file = path.join(root, 'lmdb', 'store.mdb');
+  const flags = `--peer-auto-tls --snapshot-count 3 --data-dir ${path.dirname(file)}`;
+  const values = ['A', 'B', 'C', 'D'].map((letter) => letter.repeat(100_000));
+  const inMemory = await logged(startMember(15, flags));
+  for (const value of values) await post(15, 'kv/put', { key: 'YQ==', value });
+  await stop(inMemory);
+  const inFile = await logged(startMember(15, `${flags} --store lmdb`));
+  expect(await post(15, 'kv/range', { key: 'YQ==', revision: 3 })).toMatchObject({
+    kvs: [{ value: values[1] }],
+  });
+  expect((await fs.stat(file)).size).toBeGreaterThan(200_000);
+  await stop(inFile);
+  await expect(fs.stat(file)).rejects.toThrow('ENOENT');
 });
 
 test('the token of synod node also protects gRPC and JSON', async () => {

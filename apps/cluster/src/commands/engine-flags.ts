@@ -1,6 +1,8 @@
 /** Options for timing, snapshots and recordings that several commands share. */
+
 import { type Command, Option } from 'commander';
 import { recordBytesMaxDefault, snapshotDefaults, timingDefaults } from '../node/node-options.js';
+import { storeHelp } from '../node/store-choice.js';
 
 /**
  * Adds the options.
@@ -13,6 +15,7 @@ export function addEngineFlags(command: Command): Command {
     .addOption(
       new Option('--engine <name>', 'consensus engine: raft or paxos').env('SYNOD_ENGINE').default('raft'),
     )
+    .option('--store <kind>', storeHelp, 'memory')
     .option('--tick-ms <ms>', 'length of a tick, the time unit of the engine', String(timingDefaults.tickMs))
     .option(
       '--election-ticks <n>',

@@ -1,9 +1,11 @@
 /** Translates etcd's flags into the options of a node. */
+
 import { InvalidArgumentError } from '@synod/core';
 import type { ListenAddress } from '../addresses.js';
 import { type EtcdUrl, parseEtcdUrl, transportAddressOf } from '../members/etcd-addresses.js';
 import { parseEngineKind } from '../node/engine-choice.js';
 import { type NodeOptions, snapshotDefaults } from '../node/node-options.js';
+import { parseStoreKind } from '../node/store-choice.js';
 import { version } from '../version.js';
 import type { EtcdFlags } from './etcd-flags.js';
 import { readSettings, readTiming } from './etcd-settings.js';
@@ -66,6 +68,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
       ...snapshotDefaults,
       snapshotEntries: flags.integer('snapshot-count', 0) || snapshotDefaults.snapshotEntries,
     },
+    store: parseStoreKind(flags.text('store')),
     skipCommands: [],
     etcd: {
       name: flags.text('name'),

@@ -1,10 +1,12 @@
 /** The flags of `synod etcd`. Their names are those of etcd 3.4 and 3.5 (`etcd --help`). */
+import { storeHelp } from '../node/store-choice.js';
 
 /** Flags that have an effect, with their default and description. A default of type boolean marks a boolean flag. */
 export const supportedFlags = {
   name: ['default', 'name of this member'],
   'data-dir': ['', 'data directory (default NAME.etcd)'],
   engine: ['', 'consensus engine of a new cluster: raft (default) or paxos; also SYNOD_ENGINE'],
+  store: ['memory', storeHelp],
   'config-file': ['', 'YAML file that is read instead of all flags and variables'],
   'listen-client-urls': ['http://localhost:2379', 'URLs to listen on for clients'],
   'advertise-client-urls': ['', 'URLs under which clients reach this member (default: the listen URLs)'],

@@ -3,6 +3,7 @@
  * gateway runs in this process. Nodes are restarted only on request, because an operator should
  * find out why a node has exited.
  */
+
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EngineKind, LogPosition, NodeId } from '@synod/core';
@@ -12,6 +13,7 @@ import type { ReadStrategy } from '../gateway/read-strategy.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
 import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
 import type { RecordingPolicy } from '../node/node-recording.js';
+import type { StoreKind } from '../node/store-choice.js';
 import { RestError } from '../rest/rest-errors.js';
 import {
   type ClientPortFlags,
@@ -34,6 +36,8 @@ export interface LocalClusterOptions {
   readonly nodes: number | undefined;
   /** The engine. */
   readonly engine: EngineKind;
+  /** Where the nodes keep values and history. */
+  readonly store: StoreKind;
   /** Data directory of the cluster. */
   readonly data: string;
   /** Host of the gateway. The nodes listen on 127.0.0.1 only. */
@@ -178,6 +182,7 @@ function nodeProcess(
     'client-urls': [...clientUrls].map(([peer, url]) => `${peer}=${url}`).join(','),
     data: path.join(options.data, id),
     engine: options.engine,
+    store: options.store,
     'tick-ms': timing.tickMs,
     'election-ticks': timing.electionTicks,
     'heartbeat-ticks': timing.heartbeatTicks,

@@ -2,6 +2,7 @@
  * Composition root of a node: connects storage, transport, consensus engine, replica, key-value store and client
  * interfaces. These components do not depend on each other; only this module knows them all.
  */
+
 import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, Membership, NodeId } from '@synod/core';
 import { invariant, Random } from '@synod/core';
 import { sizeLimits } from '@synod/etcd-server';
@@ -41,6 +42,7 @@ import type { NodeOptions } from './node-options.js';
 import { NodeRecording } from './node-recording.js';
 import { isNoteworthy } from './noteworthy-events.js';
 import { ReplicatedStore } from './replicated-store.js';
+import { StoreFile } from './store-choice.js';
 import { describeWaiting, PeerProblems, WaitingReport } from './waiting-report.js';
 
 /** A running node. */
@@ -103,7 +105,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
   readonly #options: NodeOptions;
   readonly #engine: EngineChoice<Message>;
   readonly #startedMs = performance.now();
-  readonly #machine = new KvStateMachine(widestKvLimits);
+  readonly #storeFile: StoreFile | undefined;
+  readonly #machine: KvStateMachine;
   readonly #log = new LogTail();
   readonly #connections: NodeConnections;
   readonly #ports: ClientPorts;
@@ -135,6 +138,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
       configuredAddresses(options),
       options.addressesAtJoin,
     );
+    this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
+    this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
     this.#connections = nodeConnections(Math.max(this.#addresses.peers(options.id).length, peersMin));
     this.#ports = new ClientPorts(
@@ -184,6 +189,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       },
     );
     const founders = foundersFor(this.#storage.incarnations.identity, this.#options);
+    await this.#storeFile?.open(data, (event) => this.#publish(event));
     this.#transport = this.#createTransport(this.#storage);
     this.#followCertificates(this.#transport);
     this.#reason = 'it is waiting to be admitted by its peers';
@@ -323,6 +329,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       await Promise.all([settled, this.#ports.close()]);
     } finally {
       this.#recording?.close('the node was closed');
+      await this.#storeFile?.close();
     }
   }
 

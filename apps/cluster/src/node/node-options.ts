@@ -1,4 +1,5 @@
 /** Options of a node, and the checks of their combinations. */
+
 import {
   type EngineKind,
   InvalidArgumentError,
@@ -28,6 +29,7 @@ import {
 import { version } from '../version.js';
 import { parseEngineKind } from './engine-choice.js';
 import type { RecordingPolicy } from './node-recording.js';
+import { parseStoreKind, type StoreKind } from './store-choice.js';
 
 /** Timing of the consensus engine. */
 export interface NodeTiming {
@@ -89,6 +91,8 @@ export interface NodeOptions {
   readonly data: string;
   /** Consensus protocol. */
   readonly engine: EngineKind;
+  /** Where values and history are kept. */
+  readonly store: StoreKind;
   /** Timing of the engine. */
   readonly timing: NodeTiming;
   /** Snapshot policy. */
@@ -123,6 +127,8 @@ export const recordBytesMaxDefault = 1024 ** 3;
 export interface EngineFlags {
   /** `--engine`. */
   readonly engine: string;
+  /** `--store`. */
+  readonly store?: string;
   /** `--tick-ms`. */
   readonly tickMs: string;
   /** `--election-ticks`. */
@@ -204,12 +210,14 @@ export function readNodeOptions(flags: NodeFlags): NodeOptions {
  */
 export function readEngineFlags(flags: EngineFlags): {
   readonly engine: EngineKind;
+  readonly store: StoreKind;
   readonly timing: NodeTiming;
   readonly snapshots: SnapshotPolicy;
   readonly skipCommands: readonly LogPosition[];
   readonly recording?: RecordingPolicy;
 } {
   const engine = parseEngineKind(flags.engine);
+  const store = parseStoreKind(flags.store);
   const timing = {
     tickMs: parseInteger(Number(flags.tickMs), '--tick-ms', 5, 10_000),
     electionTicks: parseInteger(Number(flags.electionTicks), '--election-ticks', 3, 10_000),
@@ -224,9 +232,9 @@ export function readEngineFlags(flags: EngineFlags): {
   };
   const bytesMax = parseInteger(Number(flags.recordBytesMax), '--record-bytes-max', 4_096);
   const skipCommands = (flags.skipCommand?.split(',') ?? []).map(readSkip);
-  if (flags.record === undefined) return { engine, timing, snapshots, skipCommands };
+  if (flags.record === undefined) return { engine, store, timing, snapshots, skipCommands };
   if (flags.record === '') throw new InvalidArgumentError('--record is empty: it must be a directory');
-  return { engine, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
+  return { engine, store, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
 }
 
 function readSkip(text: string): LogPosition {

@@ -53,6 +53,7 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
       return `warning ${snapshotFailedProblem(String(fieldOf(event, 'reason'))).message}`;
     case 'stateDiverged':
       return `warning the state of ${String(fieldOf(event, 'differing'))} differs from that of the other nodes. "synod status" shows the remedy`;
+    case 'storeFileFailed':
     case 'nodeMismatch':
     case 'peerCertificateRefused':
     case 'certificateExpires':

@@ -82,7 +82,8 @@ export class Segment {
 
   /** Moves the bytes to a block store. Nothing may be appended afterwards. */
   seal(blocks: BlockStore): void {
-    this.#block = blocks.write(this.#writer.take().slice());
+    const bytes = this.#writer.take();
+    this.#block = blocks.write(bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice());
     this.#table = this.#table.slice(0, this.length * width);
   }
 

@@ -1,0 +1,64 @@
+/** The option `--store`: whether a node keeps values and history in memory or in a file. */
+import * as path from 'node:path';
+import { InvalidArgumentError, invariant } from '@synod/core';
+import type { Block, BlockStore } from '@synod/kv';
+import type { LmdbBlocks } from '@synod/kv/lmdb';
+import { describeError } from '../exit-codes.js';
+
+/** Where a node keeps values and history. Can differ between nodes, and change at a restart. */
+export type StoreKind = 'memory' | 'lmdb';
+
+/** Description of the option, for the help. */
+export const storeHelp = 'where values and history are kept: memory, or lmdb for data larger than the memory';
+
+/**
+ * Parses the option.
+ *
+ * @param text - Its value.
+ * @throws {@link InvalidArgumentError} for an unknown one.
+ */
+export function parseStoreKind(text = 'memory'): StoreKind {
+  if (text === 'memory' || text === 'lmdb') return text;
+  throw new InvalidArgumentError(`--store is ${JSON.stringify(text)}: it must be memory or lmdb`);
+}
+
+/** The LMDB file of a node. It is opened later than the state machine is created: when the data directory is locked. */
+export class StoreFile implements BlockStore {
+  #blocks: LmdbBlocks | undefined;
+
+  /**
+   * Creates the file.
+   *
+   * @param data - The data directory.
+   * @param onEvent - Called when writes begin to fail.
+   * @throws {@link InvalidArgumentError} when the package `lmdb` cannot be loaded.
+   */
+  async open(
+    data: string,
+    onEvent: (event: { type: 'storeFileFailed'; message: string }) => void,
+  ): Promise<void> {
+    const lmdb = await import('@synod/kv/lmdb').catch((error: unknown) => {
+      throw new InvalidArgumentError(
+        `--store lmdb needs the npm package lmdb: install it beside @synod/cluster (${describeError(error)})`,
+      );
+    });
+    const file = path.join(data, 'store.mdb');
+    const onWriteError = (error: unknown) =>
+      onEvent({
+        type: 'storeFileFailed',
+        message: `${file} cannot be written, so new values stay in memory: ${describeError(error)}`,
+      });
+    this.#blocks = new lmdb.LmdbBlocks({ file, onWriteError });
+  }
+
+  /** Stores a block. */
+  write(bytes: Uint8Array): Block {
+    invariant(this.#blocks !== undefined, 'the file is open while the replica runs');
+    return this.#blocks.write(bytes);
+  }
+
+  /** Closes and deletes the file, if it is open. */
+  async close(): Promise<void> {
+    await this.#blocks?.close();
+  }
+}
