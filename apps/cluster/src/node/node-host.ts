@@ -285,7 +285,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       skipCommands: this.#options.skipCommands,
     });
     this.#replica = replica;
-    this.#store = new ReplicatedStore(replica, this.#machine);
+    this.#store = new ReplicatedStore(replica, this.#machine, () => this.#storage?.space.isFull === true);
     const { membership, membershipIndex = 0 } = replica.status().engine;
     this.#followMembers(membership, membershipIndex);
     const [transport, service] = [this.#transport, this.#members];

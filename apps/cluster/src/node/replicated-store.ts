@@ -7,6 +7,7 @@ import type { SnapshotMeta } from '@synod/core';
 import {
   CommandRefusedError,
   defaultKvLimits,
+  encodeCompact,
   encodeCompareAndSet,
   encodeDeleteRange,
   encodeOpenSession,
@@ -82,14 +83,17 @@ const rangePage = 100;
 export class ReplicatedStore {
   readonly #replica: Replica<KvResult>;
   readonly #machine: KvStateMachine;
+  readonly #isDiskFull: () => boolean;
 
   /**
    * @param replica - Replicates the commands.
    * @param machine - The state machine of this node.
+   * @param isDiskFull - Returns whether the disk of this node is full.
    */
-  constructor(replica: Replica<KvResult>, machine: KvStateMachine) {
+  constructor(replica: Replica<KvResult>, machine: KvStateMachine, isDiskFull = () => false) {
     this.#replica = replica;
     this.#machine = machine;
+    this.#isDiskFull = isDiskFull;
   }
 
   /**
@@ -114,7 +118,8 @@ export class ReplicatedStore {
   }
 
   /**
-   * Deletes a key.
+   * Deletes a key. On a full disk it also discards the history, which still contains the value, unless the store is
+   * configured to keep its whole history.
    *
    * @param key - The key.
    * @param options - Timeout and session.
@@ -125,6 +130,10 @@ export class ReplicatedStore {
     const { revision, deleted } = readDeleteRange(
       await this.#propose(command, { ...options, freesSpace: true }),
     );
+    if (this.#isDiskFull() && Number.isFinite(this.#machine.historyLimit)) {
+      // The deletion has succeeded even if this fails, and the next one tries again.
+      this.#propose(encodeCompact(revision), { freesSpace: true }).catch(() => undefined);
+    }
     return { revision, deleted };
   }
 
