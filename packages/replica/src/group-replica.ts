@@ -267,7 +267,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     return {
       state: this.#state,
       explanation: explain(engine.explanation, {
-        room: this.#parts.room,
+        space: this.#parts.space,
         admissionGap: () => this.#gap(),
         state: this.#state,
         failure: this.#failure,
