@@ -3,6 +3,7 @@
  * Absent values are omitted, never `null`.
  */
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
+import type { SignalsDocument } from './explain-documents.js';
 
 /** Response to a failed request, with any status. */
 export interface ErrorDocument {
@@ -206,6 +207,8 @@ export interface NodeStatusDocument {
   readonly transport?: Readonly<Record<string, unknown>>;
   /** The port for clients: open connections, and refused connections and requests by reason. */
   readonly clients: { readonly connections: number; readonly refusals: Readonly<Record<string, number>> };
+  /** Recent measurements of links, disk, clock and clients; absent until the storage is open. */
+  readonly signals?: SignalsDocument | undefined;
   /** The key-value store. */
   readonly keyValue?: {
     /** Revision of the last change. */

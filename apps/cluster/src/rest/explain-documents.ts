@@ -1,0 +1,124 @@
+/**
+ * Types of the JSON documents for troubleshooting: the signals that a node measures, and the findings that follow from
+ * them. Signals give ages by a monotonic clock instead of times, because the wall clock may be the fault.
+ */
+import type { NodeId } from '@synod/core';
+
+/** Recent measurements of a node: `signals` in its status. */
+export interface SignalsDocument {
+  readonly peers: readonly PeerSignals[];
+  readonly disk: DiskSignals;
+  readonly traffic: TrafficSignals;
+  /** Number of times that the process did not run for more than half a second. */
+  readonly stalls: number;
+  readonly lastStall?: { readonly durationMs: number; readonly ageMs: number } | undefined;
+  /** The last jump of the wall clock; positive is forwards. */
+  readonly lastClockStep?: { readonly stepMs: number; readonly ageMs: number } | undefined;
+  /** How long each current condition has lasted, in milliseconds. */
+  readonly lastedMs: Readonly<Partial<Record<Condition, number>>>;
+  /** Source ports of connections to the port for peers that were answered but never confirmed (`SYN_RECV`). Linux only. */
+  readonly halfOpenPorts: readonly number[];
+}
+
+/** A state of a node whose duration is measured. */
+export type Condition = 'noLeader' | 'diskFull' | 'diskSlow' | 'diverged' | 'commitStuck' | 'overloaded';
+
+/** The link to one peer. Each node pings each peer once a second. */
+export interface PeerSignals {
+  readonly peer: NodeId;
+  /** Its URL for peers. */
+  readonly address: string;
+  readonly connected: boolean;
+  /** Time since the peer last answered a ping or connected. */
+  readonly silentMs: number;
+  /** Time since the last ping from the peer arrived. */
+  readonly pingAgeMs?: number | undefined;
+  /** Median round trip of the last ten pings. */
+  readonly roundTripMs?: number | undefined;
+  /** Share of the last ten pings without an answer within a second, from 0 to 1. */
+  readonly loss: number;
+  /** The peer's wall clock minus that of this node, less the error of the measurement. */
+  readonly clockOffsetMs?: number | undefined;
+  /** Why the last connection or attempt ended; absent while connected. */
+  readonly failure?: string | undefined;
+  /** The last refused hello since the last connection. */
+  readonly refusal?:
+    | { readonly by: 'us' | 'peer'; readonly code: string; readonly reason: string; readonly ageMs: number }
+    | undefined;
+  /** The last test of its port; present only while the peer is silent. */
+  readonly probe?: PortProbe | undefined;
+}
+
+/** Result of a test connection to a port. */
+export interface PortProbe {
+  /**
+   * `closed`: no process listens. `unreachable`: no TCP connection. `silent`: the operating system accepts the
+   * connection, but the process does not respond. `responds`: the process runs.
+   */
+  readonly result: 'closed' | 'unreachable' | 'silent' | 'responds';
+  /** Code of the system's error, such as `ENOTFOUND`. */
+  readonly error?: string | undefined;
+  /** Source port of an attempt that timed out. */
+  readonly sourcePort?: number | undefined;
+  /** Expiry time of the certificate on that port, in milliseconds since 1970. */
+  readonly certificateExpiresAtMs?: number | undefined;
+}
+
+/** The disk of the data directory. */
+export interface DiskSignals {
+  /** Median time until a write was durable, of the last 15 writes within 30 s; absent with fewer than three. */
+  readonly syncMs?: number | undefined;
+  /** Time for which writes have been in flight without any of them becoming durable. */
+  readonly blockedMs: number;
+  readonly freeBytes?: number | undefined;
+  readonly totalBytes?: number | undefined;
+}
+
+/** Requests on a port for clients. */
+export interface TrafficSignals {
+  /** Number of requests in the last 5 to 10 seconds. */
+  readonly requests: number;
+  /** The three addresses that sent most of them. */
+  readonly clients: readonly { readonly address: string; readonly requests: number }[];
+  /** Refusals by code, with the age of the last one. A code is dropped after five minutes without one. */
+  readonly refusals: readonly { readonly code: string; readonly count: number; readonly ageMs: number }[];
+}
+
+/** Response to `GET /v1/explain` of a node or gateway. */
+export interface ExplainDocument {
+  /** Time in milliseconds since 1970, by the clock of the responding process. */
+  readonly timeMs: number;
+  /** `unavailable`: writes cannot commit. `degraded`: there are findings, but writes commit. */
+  readonly verdict: 'healthy' | 'degraded' | 'unavailable';
+  /** The verdict in one sentence. */
+  readonly summary: string;
+  /** Causes first, then their consequences. Empty for a healthy cluster. */
+  readonly findings: readonly Finding[];
+  /** Sentences that answer each question. */
+  readonly answers: Readonly<Record<Question, readonly string[]>>;
+  /** The nodes whose status was available, and the others. */
+  readonly answered: readonly NodeId[];
+  readonly unanswered: readonly NodeId[];
+}
+
+/** Why is there no leader, why do writes wait, why is a node behind, why were requests refused? */
+export type Question = 'leader' | 'writes' | 'behind' | 'refused';
+
+/** One thing that is wrong. */
+export interface Finding {
+  /** Stable code for programs, such as `DISK_FULL`. The troubleshooting guide lists all. */
+  readonly code: string;
+  readonly severity: 'critical' | 'warning';
+  /** The nodes that it is about, which need not be those that reported it. For a link: sender, then receiver. */
+  readonly nodes: readonly NodeId[];
+  /** Start in milliseconds since 1970, by the clock of `timeMs`; absent when unknown. */
+  readonly sinceMs?: number | undefined;
+  /** What is wrong, in one sentence. */
+  readonly cause: string;
+  /** What follows from it, in one sentence. */
+  readonly effect: string;
+  /** The measurements on which it rests, each with the node that made it. */
+  readonly evidence: readonly { readonly node: NodeId; readonly fact: string }[];
+  /** What to do or run next. */
+  readonly next: string;
+}
