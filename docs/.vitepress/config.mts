@@ -53,6 +53,7 @@ export default defineConfig({
           page('The command synod etcd', '/guide/etcd-command'),
           page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
+          page('Migrating from and to etcd', '/guide/etcd-migration'),
           page('Upgrade', '/guide/upgrade'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
           page('Attacks and limits against them', '/guide/attacks'),

@@ -7,7 +7,9 @@ import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { BackupDamagedError } from './backup-format.js';
-import { type BackupListener, BackupReader, type BackupSummary } from './backup-reader.js';
+import { BackupReader, type BackupSummary } from './backup-reader.js';
+
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Suffix of the file name while a backup is being written. */
 export const partialSuffix = '.partial';
@@ -24,29 +26,33 @@ const readBytes = 1 << 18;
  * @throws InvalidArgumentError when the file exists.
  * @throws {@link BackupDamagedError} when the bytes are not a complete, valid backup. The file is deleted then.
  */
-export async function writeBackupFile(
-  file: string,
-  bytes: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): Promise<BackupSummary> {
+export async function writeBackupFile(file: string, bytes: Chunks): Promise<BackupSummary> {
+  const reader = new BackupReader();
+  async function* validated(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of bytes) {
+      reader.write(chunk);
+      yield chunk;
+    }
+    reader.finish();
+  }
+  await writeNewFile(file, validated());
+  return reader.finish();
+}
+
+/**
+ * Creates a file that only its owner can read, because a store contains password hashes. A failure leaves no file.
+ *
+ * @param file - Path of the file.
+ * @param bytes - The content.
+ * @throws InvalidArgumentError when the file exists.
+ */
+export async function writeNewFile(file: string, bytes: Chunks): Promise<void> {
   await checkAbsent(file);
   const partial = file + partialSuffix;
   try {
-    const reader = new BackupReader();
-    const handle = await fs.open(partial, 'w');
-    try {
-      for await (const chunk of bytes) {
-        reader.write(chunk);
-        await handle.writeFile(chunk);
-      }
-      const summary = reader.finish();
-      await handle.sync();
-      await handle.close();
-      await fs.rename(partial, file);
-      await syncDirectory(path.dirname(file));
-      return summary;
-    } finally {
-      await handle.close().catch(() => undefined);
-    }
+    await fs.writeFile(partial, bytes, { mode: 0o600, flush: true });
+    await fs.rename(partial, file);
+    await syncDirectory(path.dirname(file));
   } catch (error) {
     await fs.rm(partial, { force: true });
     throw error;
@@ -54,26 +60,13 @@ export async function writeBackupFile(
 }
 
 /**
- * Reads a backup file and validates every byte of it.
+ * Returns the bytes of a backup file.
  *
  * @param file - Path of the file.
- * @param listener - Receives the contents.
- * @throws {@link BackupDamagedError} when the file is damaged. The listener may already have received the beginning.
+ * @throws InvalidArgumentError when it does not exist.
  */
-export async function readBackupFile(file: string, listener: BackupListener = {}): Promise<BackupSummary> {
-  const handle = await openExisting(file);
-  try {
-    const reader = new BackupReader(listener);
-    const buffer = new Uint8Array(readBytes);
-    for (;;) {
-      const { bytesRead } = await handle.read(buffer, 0, readBytes);
-      if (bytesRead === 0) return reader.finish();
-      reader.write(buffer.subarray(0, bytesRead));
-      await listener.pause?.();
-    }
-  } finally {
-    await handle.close();
-  }
+export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
+  yield* (await openExisting(file)).createReadStream({ highWaterMark: readBytes });
 }
 
 /** Contents of a backup that was verified. */
@@ -92,21 +85,35 @@ export interface VerifiedBackup extends BackupSummary {
  * @throws LimitsDifferError when it was created by a store with other limits.
  */
 export async function verifyBackupFile(file: string): Promise<VerifiedBackup> {
+  const { machine, ...summary } = await loadBackup(readBackupFile(file));
+  return { ...summary, sessions: machine.stats().sessions, hash: machine.hash() };
+}
+
+/**
+ * Validates every byte of a backup and restores a store from it. Throws like {@link verifyBackupFile}.
+ *
+ * @param bytes - The backup.
+ */
+export async function loadBackup(
+  bytes: Chunks,
+): Promise<BackupSummary & { readonly machine: KvStateMachine }> {
   const machine = new KvStateMachine(widestKvLimits);
   const restore = machine.restore();
   let firstChunkAt = 0;
   try {
-    const summary = await readBackupFile(file, { chunk: (bytes) => restore.write(bytes) });
+    const reader = new BackupReader({ chunk: (state) => restore.write(state) });
+    for await (const chunk of bytes) reader.write(chunk);
+    const summary = reader.finish();
     firstChunkAt = summary.fileBytes;
     restore.finish();
-    const { revision, keys, sessions } = machine.stats();
+    const { revision, keys } = machine.stats();
     const { header } = summary;
     if (revision !== header.revision || keys !== header.keys)
       throw new BackupDamagedError(
         0,
         `its header has revision ${header.revision} and ${header.keys} keys, but the state has ${revision} and ${keys}`,
       );
-    return { ...summary, sessions, hash: machine.hash() };
+    return { ...summary, machine };
   } catch (error) {
     if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
     throw new BackupDamagedError(

@@ -10,7 +10,13 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
-import { partialSuffix, readBackupFile, verifyBackupFile, writeBackupFile } from './backup-file.js';
+import {
+  loadBackup,
+  partialSuffix,
+  readBackupFile,
+  verifyBackupFile,
+  writeBackupFile,
+} from './backup-file.js';
 import { BackupDamagedError, type BackupHeader } from './backup-format.js';
 import { BackupReader } from './backup-reader.js';
 import { backupBytes } from './backup-writer.js';
@@ -83,10 +89,7 @@ describe('the backup format', () => {
     const { header, sessions } = await verifyBackupFile(file);
     expect(header).toEqual(smallState().header);
     expect(sessions).toBe(1);
-    const machine = new KvStateMachine(widestKvLimits);
-    const restore = machine.restore();
-    await readBackupFile(file, { chunk: (bytes) => restore.write(bytes) });
-    restore.finish();
+    const { machine } = await loadBackup(readBackupFile(file));
     expect(machine.get('color')).toMatchObject({ createRevision: 2, modRevision: 2, version: 1 });
     expect(machine.get(Uint8Array.of(0xff, 0))?.value).toEqual(Uint8Array.of(1, 2, 3));
     // The session is restored: its last command gets the same response and is not applied again.

@@ -27,8 +27,6 @@ export interface BackupListener {
    * @param bytes - A view that is valid only during the call.
    */
   chunk?(bytes: Uint8Array): void;
-  /** Called between two reads of a file. The next read starts when the returned promise resolves. */
-  pause?(): Promise<void>;
 }
 
 /** Summary of a complete backup. */

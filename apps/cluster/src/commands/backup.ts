@@ -5,10 +5,11 @@ import { parseUrl } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
 import type { BackupSummary } from '../backup/backup-reader.js';
 import { fetchBackup } from '../backup/fetch-backup.js';
+import type { ClusterIdentity } from '../node/cluster-directory.js';
 import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
 import { parseIds } from '../offline/founders.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
-import { restoreCluster } from '../offline/restore-cluster.js';
+import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
 import { readClientSecurity } from '../security/security-options.js';
 import { addEndpointFlags, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
@@ -17,7 +18,8 @@ interface BackupFlags extends EndpointFlags {
   readonly data?: string;
 }
 
-interface RestoreFlags {
+/** The options of {@link addNewClusterFlags}. */
+export interface NewClusterFlags {
   readonly data: string;
   readonly nodes: string;
   readonly ids?: string;
@@ -54,16 +56,20 @@ export function addBackupCommands(program: Command): void {
       '\nExit code 18: the backup is damaged. The message names the offset and the reason.',
     )
     .action(verifyBackup);
-  program
-    .command('restore <file>')
+  addNewClusterFlags(program.command('restore <file>'), 'the engine of the backup')
     .description('create the directories of a new cluster from a backup')
+    .addHelpText('after', restoreHelp)
+    .action(restore);
+}
+
+/** Adds the options that describe a new cluster, and returns the same command. */
+export function addNewClusterFlags(command: Command, defaultEngine: string): Command {
+  return command
     .requiredOption('--data <dir>', 'directory of the new cluster; it must be empty or not exist')
     .option('--nodes <n>', `number of nodes, 1 to ${nodesMax}; their ids are n1, n2 and so on`, '3')
     .option('--ids <list>', 'ids of the nodes, as a,b,c, instead of --nodes')
-    .option('--engine <name>', 'engine, raft or paxos (default: the engine of the backup)')
-    .option('--cluster <name>', 'name of the new cluster (default: a random name)')
-    .addHelpText('after', restoreHelp)
-    .action(restore);
+    .option('--engine <name>', `engine, raft or paxos (default: ${defaultEngine})`)
+    .option('--cluster <name>', 'name of the new cluster (default: a random name)');
 }
 
 const backupHelp = `
@@ -108,12 +114,14 @@ command prints.`;
 async function createBackup(file: string | undefined, flags: BackupFlags): Promise<void> {
   if (file === undefined) throw new InvalidArgumentError('the backup file is missing: use synod backup FILE');
   if (flags.data !== undefined) return await backupDisks(file, flags.data);
+  printSummary(file, await writeBackupFile(file, liveBackup(flags)));
+}
+
+/** Returns the bytes of a backup of the running cluster that the options name. */
+export function liveBackup(flags: EndpointFlags): AsyncIterable<Uint8Array> {
   const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
   const endpoint = parseUrl(flags.endpoint, '--endpoint', 'http', 'https');
-  printSummary(
-    file,
-    await writeBackupFile(file, fetchBackup(endpoint, timeoutMs, readClientSecurity(flags))),
-  );
+  return fetchBackup(endpoint, timeoutMs, readClientSecurity(flags));
 }
 
 async function backupDisks(file: string, data: string): Promise<void> {
@@ -152,24 +160,33 @@ function printSummary(file: string, { header, trailer, fileBytes }: BackupSummar
   printLine(`  checksum  crc32c ${trailer.checksum.toString(16).padStart(8, '0')} of ${trailer.bytes} bytes`);
 }
 
-async function restore(file: string, flags: RestoreFlags): Promise<void> {
+async function restore(file: string, flags: NewClusterFlags): Promise<void> {
+  const { identity, machine } = await restoreCluster({ file, ...parseNewCluster(flags) });
+  const { cluster, engine, nodes } = identity;
+  const { revision, keys } = machine.stats();
+  const paint = paintFor(process.stdout);
+  printLine(
+    `${paint.green('restored')}: ${cluster} (${engine}), ${nodes.join(', ')}, revision ${revision}, ${keys} keys`,
+  );
+  printStartCommand(flags.data, identity);
+}
+
+/** Checks and converts the options of a new cluster. */
+export function parseNewCluster(flags: NewClusterFlags): NewCluster {
   const count = parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);
   const ids =
     flags.ids === undefined
       ? Array.from({ length: count }, (_, position) => parseNodeId(`n${position + 1}`, '--nodes'))
       : parseIds(flags.ids, '--ids');
-  const { identity, backup } = await restoreCluster({
-    file,
+  return {
     directory: flags.data,
     ids,
     engine: flags.engine === undefined ? undefined : parseEngineKind(flags.engine),
     cluster: flags.cluster,
-  });
-  const { cluster, engine, nodes } = identity;
-  const { revision, keys } = backup.header;
-  const paint = paintFor(process.stdout);
-  printLine(
-    `${paint.green('restored')}: ${cluster} (${engine}), ${nodes.join(', ')}, revision ${revision}, ${keys} keys`,
-  );
-  printLine(`  start     synod up --data ${flags.data}${engine === 'raft' ? '' : ` --engine ${engine}`}`);
+  };
+}
+
+/** Prints how to start a new cluster. */
+export function printStartCommand(data: string, { engine }: ClusterIdentity): void {
+  printLine(`  start     synod up --data ${data}${engine === 'raft' ? '' : ` --engine ${engine}`}`);
 }

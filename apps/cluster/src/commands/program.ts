@@ -10,6 +10,7 @@ import { addFaultCommand } from './fault.js';
 import { addGatewayCommand } from './gateway.js';
 import { addKeyCommands } from './keys.js';
 import { addMemberCommands } from './member.js';
+import { addMigrationCommands } from './migration.js';
 import { addNodeCommand } from './node.js';
 import { addRecoverQuorumCommand } from './recover-quorum.js';
 import { addReplayCommand } from './replay.js';
@@ -41,6 +42,7 @@ addCertificatesCommand(program);
 addReplayCommand(program);
 addRecoverQuorumCommand(program);
 addBackupCommands(program);
+addMigrationCommands(program);
 addWalCommand(program);
 program.addHelpText(
   'after',

@@ -12,28 +12,17 @@ import {
   type EngineKind,
   type GroupStorage,
   InvalidArgumentError,
-  invariant,
   type LogPosition,
   type NodeId,
-  type NodeIdentity,
-  type SnapshotWriter,
   type Term,
 } from '@synod/core';
 import type { KvStateMachine } from '@synod/kv';
 import { createDirectory, openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import {
-  checkAbsent,
-  readBackupFile,
-  syncDirectory,
-  type VerifiedBackup,
-  verifyBackupFile,
-} from '../backup/backup-file.js';
+import { checkAbsent, loadBackup, readBackupFile, syncDirectory } from '../backup/backup-file.js';
 import { type ClusterIdentity, writeClusterIdentity } from '../node/cluster-directory.js';
 
-/** Options of a restore. */
-export interface RestoreOptions {
-  /** Path of the backup file. */
-  readonly file: string;
+/** Options of a new cluster. */
+export interface NewCluster {
   /** Directory of the new cluster. It must be empty or not exist. */
   readonly directory: string;
   /** Ids of the new cluster's nodes. */
@@ -48,9 +37,19 @@ export interface RestoreOptions {
 export interface RestoredCluster {
   /** Name, nodes and engine of the cluster. */
   readonly identity: ClusterIdentity;
-  /** The backup that it was created from. */
-  readonly backup: VerifiedBackup;
+  /** Its initial state. */
+  readonly machine: KvStateMachine;
 }
+
+/** The state from which a cluster starts. */
+interface InitialState {
+  readonly machine: KvStateMachine;
+  /** Where the state was in the log of its cluster. Default: {@link firstEntry}. */
+  readonly header?: LogPosition & { readonly engine: EngineKind };
+}
+
+/** The position of a state that comes from etcd. */
+const firstEntry = { index: 1, term: 1, engine: 'raft' } as const;
 
 /** The only group of this program's nodes. */
 const group = 0;
@@ -62,26 +61,39 @@ const unfinishedSuffix = '.restoring';
 const ordinalsPerRound = 1_024;
 
 /**
- * Creates the directories of a new cluster. They are renamed to their final name once all of them are complete and
- * durable.
+ * Creates the directories of a new cluster from a backup file, with {@link createCluster}.
  *
  * @param options - Backup file, target directory and identity.
  * @throws BackupDamagedError when the backup is damaged; nothing is created then.
+ */
+export function restoreCluster(options: NewCluster & { readonly file: string }): Promise<RestoredCluster> {
+  return createCluster(options, () => loadBackup(readBackupFile(options.file)));
+}
+
+/**
+ * Creates the directories of a new cluster. They are renamed to their final name once all of them are complete and
+ * durable.
+ *
+ * @param options - Target directory and identity.
+ * @param load - Called for the state once the options have been checked.
  * @throws InvalidArgumentError when the target directory exists and is not empty.
  */
-export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
+export async function createCluster(
+  options: NewCluster,
+  load: () => Promise<InitialState>,
+): Promise<RestoredCluster> {
   const directory = path.resolve(options.directory);
   createMembership([...options.ids].sort());
   const unfinished = directory + unfinishedSuffix;
   await checkEmpty(directory);
   await checkAbsent(unfinished);
-  const backup = await verifyBackupFile(options.file);
-  const engine = options.engine ?? backup.header.engine;
+  const { machine, header = firstEntry } = await load();
+  const engine = options.engine ?? header.engine;
   const cluster = options.cluster ?? `synod-${randomBytes(4).toString('hex')}`;
   const identity = { cluster, nodes: options.ids, engine };
   await createDirectory(unfinished);
   try {
-    await createNodes(unfinished, options, backup, identity);
+    await createNodes(unfinished, identity, { machine, header });
     await writeClusterIdentity(unfinished, identity);
     await syncDirectory(unfinished);
     // Removes the directory only if it is empty. If files were added to it meanwhile, the rename fails and so does the
@@ -93,7 +105,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
     await fs.rm(unfinished, { recursive: true, force: true });
     throw error;
   }
-  return { identity, backup };
+  return { identity, machine };
 }
 
 /**
@@ -115,11 +127,7 @@ export async function seedNode(
   try {
     const log = storage.group(group);
     if (log.recover().identity !== undefined) return;
-    const at = { index: 1, term: termFor(engine, { engine: 'raft', term: 1 }) };
-    const writer = await log.beginSnapshot({ ...at, membership: createMembership([...founders].sort()) });
-    for (const chunk of machine.snapshot()) await writer.write(chunk);
-    await writer.commit();
-    await startLogAt(log, at, engine);
+    await storeState(log, founders, engine, { machine, header: firstEntry });
   } finally {
     await storage.close();
   }
@@ -127,69 +135,36 @@ export async function seedNode(
 
 async function createNodes(
   parent: string,
-  { file, ids }: RestoreOptions,
-  { header }: VerifiedBackup,
-  { cluster, engine }: ClusterIdentity & { readonly engine: EngineKind },
+  { cluster, nodes, engine }: ClusterIdentity & { readonly engine: EngineKind },
+  state: Required<InitialState>,
 ): Promise<void> {
   const storages = new Map<NodeId, WalStorage>();
+  const founders = [...nodes].sort();
   try {
-    for (const id of ids) storages.set(id, await openWalDirectory(path.join(parent, id)));
-    const at: LogPosition = { index: header.index, term: termFor(engine, header) };
-    const founders = [...ids].sort();
-    const membership = createMembership(founders);
-    const writers: SnapshotWriter[] = [];
-    for (const storage of storages.values())
-      writers.push(await storage.group(group).beginSnapshot({ ...at, membership }));
-    await copyState(file, writers);
-    for (const id of storages.keys())
-      await initializeStorage({ id, founders, clusterId: cluster }, engine, storages, at);
+    for (const id of nodes) storages.set(id, await openWalDirectory(path.join(parent, id)));
+    for (const [id, storage] of storages) {
+      await storeState(storage.group(group), founders, engine, state);
+      for (const [peer, { incarnations }] of storages)
+        if (peer !== id) await storage.incarnations.record(peer, incarnations.own);
+      await storage.incarnations.admit({ id, founders, clusterId: cluster });
+    }
   } finally {
     for (const storage of storages.values()) await storage.close();
   }
 }
 
-/** Reads the backup again and streams it to the storage of each node. */
-async function copyState(file: string, writers: readonly SnapshotWriter[]): Promise<void> {
-  for (const writer of writers) {
-    const chunks: Uint8Array[] = [];
-    let written = Promise.resolve();
-    await readBackupFile(file, {
-      chunk: (bytes) => {
-        chunks.push(bytes.slice());
-        written = written.then(async () => {
-          const chunk = chunks.shift();
-          invariant(chunk !== undefined, 'there is a chunk for every write');
-          await writer.write(chunk);
-        });
-      },
-      // Waits for the writes of one read before the next read, to limit memory use.
-      pause: () => written,
-    });
-    await written;
-    await writer.commit();
-  }
-}
-
-/**
- * Initializes a node's storage: discards the log up to the snapshot, records the incarnations of the other nodes, and
- * admits this node to voting.
- */
-async function initializeStorage(
-  node: NodeIdentity,
+/** Stores a state as the snapshot of an empty log, which then continues after it. */
+async function storeState(
+  log: GroupStorage,
+  founders: readonly NodeId[],
   engine: EngineKind,
-  storages: ReadonlyMap<NodeId, WalStorage>,
-  at: LogPosition,
+  { machine, header }: Required<InitialState>,
 ): Promise<void> {
-  const storage = storages.get(node.id);
-  invariant(storage !== undefined, `the storage of ${node.id} is open`);
-  await startLogAt(storage.group(group), at, engine);
-  for (const [peer, { incarnations }] of storages)
-    if (peer !== node.id) await storage.incarnations.record(peer, incarnations.own);
-  await storage.incarnations.admit(node);
-}
-
-function startLogAt(log: GroupStorage, at: LogPosition, engine: EngineKind): Promise<void> {
-  return log.save({
+  const at: LogPosition = { index: header.index, term: termFor(engine, header) };
+  const writer = await log.beginSnapshot({ ...at, membership: createMembership([...founders].sort()) });
+  for (const chunk of machine.snapshot()) await writer.write(chunk);
+  await writer.commit();
+  await log.save({
     receipt: { sequence: 1, last: undefined },
     discardThrough: at,
     entries: [],
@@ -210,6 +185,6 @@ async function checkEmpty(directory: string): Promise<void> {
   if (names === undefined) return await checkAbsent(directory);
   if (names.length === 0) return;
   throw new InvalidArgumentError(
-    `${directory} is not empty: a backup can only be restored to an empty directory, so that no data is overwritten`,
+    `${directory} is not empty: a cluster can only be created in an empty directory, so that no data is overwritten`,
   );
 }

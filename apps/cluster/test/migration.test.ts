@@ -1,0 +1,218 @@
+/** Migration in both directions with a real etcd. Needs `etcd` and `etcdctl` 3.4 on the path (Debian: etcd-server, etcd-client). */
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import {
+  ClusterProcess,
+  Program,
+  readJson,
+  reservePorts,
+  runSynod,
+  temporaryDirectory,
+  waitFor,
+} from './cluster-process.js';
+
+interface Response {
+  readonly header: { readonly revision: string };
+  readonly token?: string;
+  readonly kvs?: readonly Record<string, string>[];
+}
+
+const hasEtcd = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).error === undefined);
+const root = await temporaryDirectory('migration');
+afterAll(() => fs.rm(root, { recursive: true }));
+const base = await reservePorts();
+const urlOf = (n: number) => `http://127.0.0.1:${base + n}`;
+const pathOf = (name: string | number) => path.join(root, String(name));
+const allKeys = { key: 'AA==', range_end: 'AA==' };
+const lease = '9223372036854775807';
+const login = { name: 'root', password: 'se:cret' };
+
+test.runIf(hasEtcd)('history, leases and users move from etcd to Synod and back', async () => {
+  await startRealEtcd(1);
+  await fill(urlOf(1));
+  const expected = await contentsOf(urlOf(1));
+  const importing = ['import', urlOf(1), '--data', pathOf('imported'), '--nodes', '1', '--engine', 'paxos'];
+  expect(await runSynod(importing)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('user name is empty'),
+  });
+  await synod(...importing, '--etcd-user', 'root:se:cret');
+  const cluster = await ClusterProcess.start({
+    data: pathOf('imported'),
+    nodes: 1,
+    args: ['--engine', 'paxos'],
+  });
+  onTestFinished(async () => void (await cluster.stop()));
+  const { url } = await cluster.node(await cluster.leader());
+  expect(await contentsOf(url)).toEqual(expected);
+
+  await fs.writeFile(pathOf('token'), await tokenOf(url));
+  const source = ['--endpoint', url, '--token-file', pathOf('token')];
+  await synod('export', pathOf('exported.db'), ...source);
+  await etcdctl('--endpoints', url, '--user', 'root:se:cret', 'snapshot', 'save', pathOf('saved.db'));
+  expect(await etcdctl('snapshot', 'status', pathOf('saved.db'))).toBe(
+    await etcdctl('snapshot', 'status', pathOf('exported.db')),
+  );
+  await etcdctl('snapshot', 'restore', pathOf('saved.db'), ...memberFlags(2));
+  await startRealEtcd(2);
+  expect(await contentsOf(urlOf(2))).toEqual(expected);
+  // Makes bbolt rebalance the tree that Synod has written.
+  const token = await tokenOf(urlOf(2));
+  const { header } = await post(urlOf(2), 'kv/deleterange', allKeys, token);
+  await post(urlOf(2), 'kv/compaction', { revision: header.revision, physical: true }, token);
+
+  await startRealEtcd(3);
+  await synod('export', urlOf(3), ...source);
+  const values = ({ kvs }: Partial<Response> = {}) =>
+    kvs?.map(({ key, value, lease }) => [key, value, lease]);
+  expect(values(await post(urlOf(3), 'kv/range', allKeys))).toEqual(values(expected[0]));
+  const locks = await post(urlOf(3), 'kv/range', {
+    key: btoa('lock/'),
+    range_end: btoa('lock0'),
+    sort_target: 'CREATE',
+  });
+  expect(locks.kvs?.map(({ key = '' }) => atob(key))).toEqual(['lock/z', 'lock/a']);
+  expect(await runSynod(['export', urlOf(3), ...source])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('already has'),
+  });
+});
+
+test.runIf(hasEtcd)(
+  'synod etcd starts from a restored directory, but not from one in which etcd has run',
+  async () => {
+    const stopEtcd = await startRealEtcd(4);
+    await post(urlOf(4), 'kv/put', { key: 'YQ==' });
+    await etcdctl('--endpoints', urlOf(4), 'snapshot', 'save', pathOf('etcd.db'));
+    await stopEtcd();
+    expect(await startSynodEtcd(4).ended).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('etcd has run in it'),
+    });
+    expect(await synod('import', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
+      'revision 2, 1 keys',
+    );
+
+    await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
+    for (const version of ['1', '2']) {
+      const node = startSynodEtcd(5);
+      await healthy(5);
+      expect(await post(urlOf(5), 'kv/put', { key: 'YQ==', prev_kv: true })).toMatchObject({
+        prev_kv: { version },
+      });
+      node.child.kill('SIGKILL');
+      await node.ended;
+    }
+  },
+);
+
+function memberFlags(n: number): string[] {
+  const peer = urlOf(50 + n);
+  return [
+    '--name=m',
+    `--data-dir=${pathOf(n)}`,
+    `--initial-cluster=m=${peer}`,
+    `--initial-advertise-peer-urls=${peer}`,
+  ];
+}
+
+function listenFlags(n: number): string[] {
+  return [
+    `--listen-client-urls=${urlOf(n)}`,
+    `--advertise-client-urls=${urlOf(n)}`,
+    `--listen-peer-urls=${urlOf(50 + n)}`,
+  ];
+}
+
+function startSynodEtcd(n: number): Program {
+  const node = new Program(['etcd', ...memberFlags(n), ...listenFlags(n)]);
+  onTestFinished(() => void node.child.kill('SIGKILL'));
+  return node;
+}
+
+/** Returns a function that kills it. */
+async function startRealEtcd(n: number): Promise<() => Promise<void>> {
+  const child = spawn('etcd', [...memberFlags(n), ...listenFlags(n), '--bcrypt-cost=4'], { stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  const stop = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await exited;
+  };
+  onTestFinished(stop);
+  await healthy(n);
+  return stop;
+}
+
+function healthy(n: number): Promise<unknown> {
+  return waitFor(`the health of ${urlOf(n)}`, () =>
+    fetch(`${urlOf(n)}/health`)
+      .then(readJson)
+      .catch(() => undefined),
+  );
+}
+
+/** Writes enough for a tree of three levels, with overflow pages, tombstones and a compaction. */
+async function fill(url: string): Promise<void> {
+  for (let round = 0; round < 6; round++) {
+    const success = Array.from({ length: 128 }, (_, n) => ({
+      request_put: {
+        key: btoa(`\xff\0${round * 50 + n}`),
+        value: btoa(`${round}`.repeat(n === 1 ? 20_000 : n * 15)),
+      },
+    }));
+    await post(url, 'kv/txn', { success });
+    await post(url, 'kv/deleterange', { key: btoa(`\xff\0${round}5`), range_end: btoa(`\xff\0${round}7`) });
+  }
+  await post(url, 'kv/compaction', { revision: 5 });
+  await post(url, 'lease/grant', { ID: lease, TTL: 3600 });
+  for (const key of ['lock/z', 'lock/a', 'lock/z']) await post(url, 'kv/put', { key: btoa(key), lease });
+  await post(url, 'auth/role/add', { name: 'writer' });
+  await post(url, 'auth/role/grant', { name: 'writer', perm: { permType: 'WRITE', ...allKeys } });
+  await post(url, 'auth/user/add', { name: 'app', options: { no_password: true } });
+  await post(url, 'auth/user/grant', { user: 'app', role: 'writer' });
+  await post(url, 'auth/user/add', login);
+  await post(url, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(url, 'auth/enable', {});
+}
+
+/** Returns responses that describe all data, starting with the current keys. */
+async function contentsOf(url: string): Promise<Response[]> {
+  const token = await tokenOf(url);
+  await expect(post(url, 'kv/range', { ...allKeys, revision: 4 }, token)).rejects.toThrow('compacted');
+  const responses = await Promise.all([
+    ...[0, 5, 8, 11].map((revision) => post(url, 'kv/range', { ...allKeys, revision }, token)),
+    post(url, 'lease/timetolive', { ID: lease }, token),
+    post(url, 'auth/user/get', { name: 'app' }, token),
+    post(url, 'auth/role/get', { role: 'writer' }, token),
+  ]);
+  return responses.map((response) => ({
+    ...response,
+    header: { revision: response.header.revision },
+    TTL: undefined,
+  }));
+}
+
+async function tokenOf(url: string): Promise<string> {
+  return (await post(url, 'auth/authenticate', login)).token ?? '';
+}
+
+async function post(url: string, route: string, body: object, authorization?: string): Promise<Response> {
+  const headers = authorization === undefined ? {} : { authorization };
+  return await readJson(
+    await fetch(`${url}/v3/${route}`, { method: 'POST', body: JSON.stringify(body), headers }),
+  );
+}
+
+async function synod(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runSynod(args);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+async function etcdctl(...args: string[]): Promise<string> {
+  return (await promisify(execFile)('etcdctl', ['--dial-timeout=30s', ...args])).stdout;
+}
