@@ -22,14 +22,18 @@ export class Http2Stream extends EventEmitter {
   headersSent = false;
   isRequestComplete = false;
   isClosed = false;
-  /** Number of queued data bytes. */
+  /** Size of the queued messages. One that is partly sent counts in full, because all of it stays in memory. */
   writableLength = 0;
   /** The flow-control window minus the initial window, which the peer can change at any time. */
   credit = 0;
   /** Received bytes for which no window update has been sent yet. */
   consumedBytes = 0;
   readonly #owner: StreamOwner;
-  readonly #queue: { bytes: Buffer; readonly onWritten: (() => void) | undefined }[] = [];
+  readonly #queue: {
+    bytes: Uint8Array;
+    readonly size: number;
+    readonly onWritten: (() => void) | undefined;
+  }[] = [];
   #trailers: Uint8Array | undefined;
   #needsDrain = false;
 
@@ -49,9 +53,13 @@ export class Http2Stream extends EventEmitter {
   /** Sends data. Returns false if the caller should wait for `drain`. */
   write(body: Buffer | string, onWritten?: () => void): boolean {
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-    this.#queue.push({ bytes, onWritten });
+    this.#queue.push({ bytes, size: bytes.length, onWritten });
     this.writableLength += bytes.length;
     this.#send();
+    const waiting = this.#queue.at(-1);
+    // A small buffer is part of a shared pool, all of which it would keep alive.
+    if (waiting !== undefined && waiting.size < Buffer.poolSize)
+      waiting.bytes = new Uint8Array(waiting.bytes);
     this.#needsDrain ||= this.writableLength >= highWaterBytes;
     return !this.#needsDrain;
   }
@@ -102,9 +110,11 @@ export class Http2Stream extends EventEmitter {
       writer.write(frameTypes.data, 0, this.id, length === bytes.length ? bytes : bytes.subarray(0, length));
       writer.window -= length;
       this.credit -= length;
-      this.writableLength -= length;
       if (length < bytes.length) next.bytes = bytes.subarray(length);
-      else this.#queue.shift()?.onWritten?.();
+      else {
+        this.writableLength -= next.size;
+        this.#queue.shift()?.onWritten?.();
+      }
     }
     if (this.#trailers === undefined) return;
     writer.writeHeaders(this.id, this.#trailers, true);

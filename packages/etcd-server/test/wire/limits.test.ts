@@ -88,6 +88,27 @@ test('unread responses share a budget, do not block small calls, and give way wh
   for (let round = 0; round < 6; round++) expect(await other.call('KV/Range', framed())).toBe(status.ok);
 });
 
+test('a message counts against the budget until its last byte is read', async () => {
+  const { url } = await serve(
+    {
+      Watch: {
+        Watch: (sink) => ({
+          onMessage() {
+            sink.write({ cancelReason: 'x'.repeat(10_000) });
+            sink.write({});
+          },
+        }),
+      },
+    },
+    { responsesBytesMax: 15_000 },
+  );
+  const client = rawClient(url, { settings: { initialWindowSize: 9_900 } });
+  const responses = Array.from({ length: 3 }, () =>
+    once(client.open('Watch/Watch').end(framed()), 'response'),
+  );
+  expect((await Promise.all(responses)).map(([headers]) => headers['grpc-status'])).toContain('14');
+});
+
 test('a response beyond the budget is delivered and does not disturb its connection', async () => {
   const { url } = await serve(
     { KV: { ...echo.KV, Range: () => ({ kvs: [{ value: Buffer.alloc(12_000_000) }] }) } },
