@@ -165,6 +165,11 @@ export class EtcdServer {
       );
   }
 
+  /** Whether clients must authenticate as a user. */
+  get isAuthEnabled(): boolean {
+    return this.#backend.access.accounts.isEnabled;
+  }
+
   /** Ends all streams and pending writes. The replica and the transport stay open. */
   close(): void {
     clearInterval(this.#timer);

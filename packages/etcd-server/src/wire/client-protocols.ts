@@ -23,8 +23,8 @@ export interface ClientProtocolsOptions extends Http2Options {
   readonly requestsBytesMax?: number | undefined;
   /** Memory for responses that clients have not read, in bytes. Two larger responses also fit. Default 512 MiB. */
   readonly responsesBytesMax?: number | undefined;
-  /** Called at the end of each gRPC or JSON call with its status code, which is 1 (canceled) if the client has left. */
-  readonly onCall?: ((method: MethodName, code: number) => void) | undefined;
+  /** Called at the end of each gRPC or JSON call with its status code and error text. The code is 1 if the client has left. */
+  readonly onCall?: ((method: MethodName, code: number, message?: string) => void) | undefined;
 }
 
 const mebibyte = 1024 * 1024;

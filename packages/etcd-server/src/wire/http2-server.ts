@@ -15,7 +15,9 @@ export interface Http2Options {
   /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB, which is enough for about 120,000 calls. */
   readonly streamsBytesMax?: number | undefined;
   /** Called before each gRPC call. Refuses it by throwing an {@link RpcError}. */
-  readonly authorize?: ((headers: { readonly authorization: string | undefined }) => void) | undefined;
+  readonly authorize?:
+    | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
+    | undefined;
   /** Called when an idle HTTP/2 connection opens a stream. The result is called when the connection is idle again. */
   readonly onActivity?: ((socket: Socket) => () => void) | undefined;
 }
@@ -110,9 +112,9 @@ export class Http2Server {
     if (connection.bytes === 0) connection.onIdle?.();
   }
 
-  #createCall({ commonName }: Connection, stream: Http2Stream): GrpcCall | undefined {
+  #createCall({ commonName, socket }: Connection, stream: Http2Stream): GrpcCall | undefined {
     try {
-      this.#options.authorize?.({ authorization: stream.headers.get('authorization') });
+      this.#options.authorize?.({ authorization: stream.headers.get('authorization') }, socket);
       const path = stream.headers.get(':path') ?? '';
       const route = this.#routes.get(path);
       if (route === undefined) throw this.#unimplemented(path);

@@ -33,7 +33,7 @@ export interface CallHost {
   readonly responses: BufferBudget;
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;
-  readonly onCall: ((method: MethodName, code: number) => void) | undefined;
+  readonly onCall: ((method: MethodName, code: number, message?: string) => void) | undefined;
   isDraining: boolean;
 }
 
@@ -149,7 +149,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.host.requests.release(this);
     clearTimeout(this.#deadline);
     if (!this.isDisconnected) this.finish(error, body);
-    this.host.onCall?.(this.route, this.#error?.code ?? status.ok);
+    this.host.onCall?.(this.route, this.#error?.code ?? status.ok, this.#error?.message);
     if (this.#error !== undefined) this.#controller?.abort(this.#error);
     if (this.route.kind === 'unary') return;
     this.host.streams.delete(this);
