@@ -1,6 +1,7 @@
 /** Client of the REST interface, used by the commands `put`, `get`, `del`, `status`, `fault` and `resync`. */
 import { InvalidArgumentError } from '@synod/core';
 import type { MemberRequest } from '../members/member-request.js';
+import type { ExplainDocument } from '../rest/explain-documents.js';
 import { encodeKey } from '../rest/key-encoding.js';
 import type {
   ClusterDocument,
@@ -136,6 +137,24 @@ export class RestClient {
     throw this.#unexpectedResponse(200);
   }
 
+  /** Returns the diagnosis of the cluster. */
+  async explain(): Promise<ExplainDocument> {
+    const document = this.#document(await this.#send('GET', '/v1/explain'));
+    if (isExplanation(document)) return document;
+    throw this.#unexpectedResponse(200);
+  }
+
+  /** Returns the log level of the connected node, after changing it if a level is given. */
+  async logLevel(level: string | undefined): Promise<string> {
+    const body = level === undefined ? undefined : Buffer.from(JSON.stringify({ level }));
+    const response = await this.#send(body === undefined ? 'GET' : 'PUT', '/v1/log-level', body);
+    if (response.status === 404)
+      throw new InvalidArgumentError(
+        `${this.#client.url} has no log level: --endpoint must be the URL of a node`,
+      );
+    return String(fieldOf(this.#document(response), 'level'));
+  }
+
   /** Closes the connections. */
   close(): void {
     this.#client.close();
@@ -186,6 +205,10 @@ export class RestClient {
 function nodeOf(response: NodeResponse): string {
   const node = response.headers['synod-node'];
   return typeof node === 'string' ? node : 'unknown';
+}
+
+function isExplanation(document: unknown): document is ExplainDocument {
+  return Array.isArray(fieldOf(document, 'findings')) && Array.isArray(fieldOf(document, 'nodes'));
 }
 
 function isMembers(document: unknown): document is MembersDocument {

@@ -7,10 +7,10 @@ import { type EtcdLog, openEtcdLog } from '../etcd/etcd-log.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
 import { writeMemberRecord } from '../etcd/member-record.js';
+import { logLineOf } from '../log/log-lines.js';
 import { withDataOption } from '../node/directory-owner.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
 import type { NodeOptions } from '../node/node-options.js';
-import { noticeOf } from '../rest/operator-notices.js';
 import type { EventDocument } from '../rest/rest-documents.js';
 import { version } from '../version.js';
 import { runUntil, shutdownRequested } from './shutdown-signal.js';
@@ -26,7 +26,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   if (flags.has('help')) return printLine(helpText());
   if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
   const requested = shutdownRequested();
-  const log = openEtcdLog(flags);
+  const { log, threshold } = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);
   const start = await Promise.race([readEtcdOptions(flags), requested]).catch((error: unknown) => {
     throw withDataOption(error, data);
@@ -38,7 +38,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     'info',
     `Synod ${version} starts member ${options.id} of cluster ${options.cluster} with ${options.engine}, data in ${data}`,
   );
-  const node = await Promise.race([startNode(options), requested]);
+  const node = await Promise.race([startNode(options, threshold), requested]);
   if (node === undefined) return;
   if (newRecord !== undefined) await writeMemberRecord(data, newRecord);
   logProgress(node, options, log);
@@ -53,15 +53,11 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
 
 function logProgress(node: RunningNode, { id, cluster, etcd }: NodeOptions, log: EtcdLog): void {
   const logEvent = ({ event }: EventDocument): void => {
-    const notice = noticeOf(event);
-    if (notice !== undefined) log('warn', notice.replace(/^\w+ /, ''));
-    else if (event.type === 'leaderChanged')
-      log('info', `the leader is ${String(event.leader ?? 'unknown')}`);
-    else log('debug', JSON.stringify(event));
+    const { level, message } = logLineOf(event);
+    log(level, message);
   };
   for (const event of node.events.since(0)) logEvent(event);
   node.events.subscribe(logEvent);
-  node.onWaiting((text) => log('warn', text));
   const { name = id, clientURLs = [] } = etcd ?? {};
   const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
   void node.etcd.publish(name, urls).then(() => {

@@ -2,10 +2,13 @@
 
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { IncarnationLostError } from '@synod/replica';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
+import type { FeedEvent } from '../http/event-feed.js';
 import type { NodeReport } from '../local/node-process.js';
+import { isEnabled, type LogLevel, type LogThreshold, logLevels } from '../log/log-level.js';
+import { formatJson, formatText, logLineOf } from '../log/log-lines.js';
 import { type JoinFlags, joinCluster } from '../node/join-cluster.js';
 import { lostDiskError } from '../node/lost-disk.js';
 import { startNode } from '../node/node-host.js';
@@ -13,7 +16,7 @@ import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-
 import { addEngineFlags } from './engine-flags.js';
 import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
 import { runUntil, shutdownRequested } from './shutdown-signal.js';
-import { printLine, printNotices } from './terminal.js';
+import { printLine } from './terminal.js';
 
 /**
  * Adds the command.
@@ -49,7 +52,16 @@ export function addNodeCommand(program: Command): void {
       'client addresses of the nodes, to direct clients to the leader, as n1=http://HOST:PORT,…',
     )
     .option('--cacert <file>', 'with --join: certificate authorities of the server at that address, in PEM')
-    .option('--verbose', 'also print elections, votes, snapshots and connections');
+    .addOption(
+      new Option('--log-level <level>', 'lowest level that is printed').choices(logLevels).default('info'),
+    )
+    .addOption(
+      new Option('--log-format <format>', 'default: text on a terminal, otherwise json').choices([
+        'text',
+        'json',
+      ]),
+    )
+    .addOption(new Option('--verbose', 'the same as --log-level debug').implies({ logLevel: 'debug' }));
   addPeerSecurityFlags(addClientPortFlags(addEngineFlags(command)))
     .addHelpText(
       'after',
@@ -71,7 +83,8 @@ Exit codes: 2 invalid option, 10 data corrupt, 11 data directory deleted or repl
 /** The command line: `--cluster` and `--peers`, or `--join`. */
 type Flags = Omit<NodeFlags, 'cluster' | 'peers'> &
   Partial<Pick<NodeFlags, 'cluster' | 'peers'> & Pick<JoinFlags, 'join' | 'advertise' | 'cacert'>> & {
-    readonly verbose?: boolean;
+    readonly logLevel: LogLevel;
+    readonly logFormat?: 'text' | 'json';
   };
 
 async function readOptions(flags: Flags): Promise<NodeOptions> {
@@ -93,23 +106,21 @@ async function runNode(flags: Flags): Promise<void> {
     report({ type: 'failed', code: 'INTERNAL', message: error.stack ?? String(error) }),
   );
   const requested = shutdownRequested();
+  const threshold = { level: flags.logLevel };
+  const log = openLog(flags, threshold);
   let options: NodeOptions | undefined;
   try {
     options = await readOptions(flags);
     // Opening a long log takes time. A crash during it is harmless, so a node that is asked to stop does not finish it.
-    const node = await Promise.race([startNode(options), requested]);
+    const node = await Promise.race([startNode(options, threshold), requested]);
     if (node === undefined) return;
     report({ type: 'listening', clientUrl: node.clientUrl, peerUrl: node.peerUrl });
-    printLine(
-      `node ${options.id} of ${options.cluster}: clients at ${node.clientUrl}, peers at ${node.peerUrl}, data in ${options.data}`,
-    );
-    printNotices(node.events);
-    node.onWaiting(printLine);
-    if (flags.verbose === true) {
-      for (const { event } of node.events.since(0)) printLine(JSON.stringify(event));
-      node.events.subscribe(({ event }) => printLine(JSON.stringify(event)));
-    }
+    const message = `node ${options.id} of ${options.cluster}: clients at ${node.clientUrl}, peers at ${node.peerUrl}, data in ${options.data}`;
+    for (const event of node.events.since(0)) log(event);
+    log({ node: options.id, timeMs: Date.now(), event: { type: 'started', message } });
+    node.events.subscribe(log);
     await runUntil(node, requested);
+    log({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
   } catch (cause) {
     const error =
       options !== undefined && cause instanceof IncarnationLostError
@@ -122,6 +133,14 @@ async function runNode(flags: Flags): Promise<void> {
     });
     throw error;
   }
+}
+
+function openLog({ logFormat = process.stdout.isTTY ? 'text' : 'json' }: Flags, threshold: LogThreshold) {
+  const format = logFormat === 'text' ? formatText : formatJson;
+  return (document: FeedEvent): void => {
+    const line = logLineOf(document.event);
+    if (isEnabled(line.level, threshold)) printLine(format(document, line));
+  };
 }
 
 /** Returns the options that an initial member would need to join at the running node `peer`. */

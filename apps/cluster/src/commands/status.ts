@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { formatTerm } from '../node/engine-choice.js';
 import type { ClusterDocument, NodeStatusDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
-import { paintFor, printLine } from './terminal.js';
+import { alignColumns, paintFor, printLine } from './terminal.js';
 
 interface StatusFlags extends EndpointFlags {
   readonly json?: boolean;
@@ -54,12 +54,7 @@ function print({ cluster, leader, term, nodes }: StatusTable): void {
   );
   const heading = ['node', 'role', 'term', 'commit', 'applied', 'last', 'address', ''];
   const rows = [heading, ...nodes.map(row)];
-  const widths = heading.map((_, column) => Math.max(...rows.map((cells) => (cells[column] ?? '').length)));
-  for (const [position, cells] of rows.entries()) {
-    const line = cells
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd();
+  for (const [position, line] of alignColumns(rows).entries()) {
     printLine(`  ${position === 0 ? paint.dim(line) : line}`);
   }
   for (const { id, reachable, status } of nodes) {

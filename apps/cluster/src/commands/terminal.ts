@@ -38,16 +38,27 @@ export function printLine(line = ''): void {
   writeOutput(`${line}\n`);
 }
 
+/** Formats rows of cells as lines with aligned columns. */
+export function alignColumns(rows: readonly (readonly string[])[]): readonly string[] {
+  const widthOf = (column: number): number => Math.max(...rows.map((cells) => cells[column]?.length ?? 0));
+  return rows.map((cells) =>
+    cells
+      .map((cell, column) => cell.padEnd(widthOf(column)))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
 /**
  * Prints events that an operator must know about to standard error, both those in the history and future ones.
  *
- * @param events - Events of a node or gateway.
+ * @param events - Events of a gateway.
  * @param from - Only events of this node. The feed of a gateway contains the events of all nodes, which print their
  * own.
  */
-export function printNotices(events: EventFeed, from?: string): void {
+export function printNotices(events: EventFeed, from: string): void {
   const print = ({ node, event }: EventDocument): void => {
-    const notice = from === undefined || node === from ? noticeOf(event) : undefined;
+    const notice = node === from ? noticeOf(event) : undefined;
     if (notice !== undefined) process.stderr.write(`${notice}\n`);
   };
   for (const event of events.since(0)) print(event);

@@ -12,7 +12,7 @@ import {
   startLocalCluster,
 } from '../local/local-cluster.js';
 import { type EngineFlags, readEngineFlags } from '../node/node-options.js';
-import { isNoticeLine } from '../rest/operator-notices.js';
+import { noticeInLine } from '../rest/operator-notices.js';
 import { addEngineFlags } from './engine-flags.js';
 import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
@@ -118,7 +118,8 @@ export function readClusterOptions(
     security: readSecurityFlags(flags),
     verbose,
     onLine: (id, line) => {
-      if (verbose || isNoticeLine(line)) process.stderr.write(`${paint.dim(`[${id}]`)} ${line}\n`);
+      const shown = verbose ? line : noticeInLine(line);
+      if (shown !== undefined) process.stderr.write(`${paint.dim(`[${id}]`)} ${shown}\n`);
     },
     onUnexpectedExit: (id, { message, code }) => {
       const ended = code === undefined || message.includes('exit code') ? '' : ` with exit code ${code}`;

@@ -2,31 +2,32 @@
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
 import { describeError } from '../exit-codes.js';
+import { isEnabled, type LogLevel, type LogThreshold, logLevels } from '../log/log-level.js';
 import type { EtcdFlags } from './etcd-flags.js';
 
-const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const;
-
 /** Writes one line, if its level is enabled. */
-export type EtcdLog = (level: (typeof levels)[number], message: string) => void;
+export type EtcdLog = (level: LogLevel, message: string) => void;
 
 /**
- * Opens the log.
+ * Opens the log. Its level can be changed through `threshold`.
  *
  * @param flags - The flags.
  * @throws InvalidArgumentError when a flag is invalid or a file cannot be opened.
  */
-export function openEtcdLog(flags: EtcdFlags): EtcdLog {
-  const lowest = levels.indexOf(flags.has('debug') ? 'debug' : flags.choice('log-level', levels));
+export function openEtcdLog(flags: EtcdFlags): { readonly log: EtcdLog; readonly threshold: LogThreshold } {
+  const lowest = flags.has('debug') ? 'debug' : flags.choice('log-level', [...logLevels, 'panic', 'fatal']);
+  const threshold: LogThreshold = { level: logLevels.find((level) => level === lowest) ?? 'error' };
   const isJson = flags.choice('logger', ['capnslog', 'zap']) === 'zap';
   const outputs = flags.list('log-outputs').map(openOutput);
-  return (level, msg) => {
-    if (levels.indexOf(level) < lowest) return;
+  const log: EtcdLog = (level, msg) => {
+    if (!isEnabled(level, threshold)) return;
     const ts = new Date().toISOString();
     const line = isJson
       ? JSON.stringify({ level, ts, msg })
       : `${ts} ${level.charAt(0).toUpperCase()} | ${msg}`;
     for (const write of outputs) write(`${line}\n`);
   };
+  return { log, threshold };
 }
 
 function openOutput(name: string): (text: string) => void {

@@ -1,6 +1,8 @@
 /** Routes of the gateway's REST interface. The JSON documents are described in rest-documents.ts. */
 import type { EndpointHealthStatus } from '@synod/balancer';
 import { parseInteger } from '@synod/core';
+import type { Observation } from '../explain/cluster-view.js';
+import { explainRoute } from '../explain/explain-route.js';
 import { checkHost, checkOrigin } from '../http/client-origin.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
@@ -9,6 +11,7 @@ import { metricsAnswer } from '../http/metrics-text.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
 import { gatewayMetrics } from '../node/node-metrics.js';
+import type { TrafficSignals } from '../rest/explain-documents.js';
 import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import type { CertificatesInUse } from '../security/certificates-in-use.js';
@@ -36,6 +39,8 @@ export interface GatewayParts extends GatewayOptions {
   readonly startedMs: number;
   /** Returns the number of refused connections and requests by reason. */
   refusals(): Readonly<Record<string, number>>;
+  /** Returns the recent requests and refusals. */
+  traffic(): TrafficSignals;
   /** The gateway's own certificates. */
   readonly certificates: Pick<CertificatesInUse, 'certificates' | 'problems'>;
   /** Whether the gateway is shutting down. */
@@ -84,6 +89,7 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
     },
     { method: 'GET', path: '/v1/health', handler: () => health(parts) },
     { method: 'GET', path: '/v1/cluster', handler: () => json(clusterDocument(parts), 200, noStore) },
+    explainRoute(() => observationOf(parts)),
     { method: 'GET', path: '/v1/cluster/log', handler: (request) => clusterLog(parts, request) },
     {
       method: 'GET',
@@ -190,6 +196,16 @@ function clusterDocument(parts: GatewayParts): ClusterDocument {
       requests: { ...forwarder.counters },
     },
   };
+}
+
+function observationOf(parts: GatewayParts): Observation {
+  const nodes = parts.directory.nodes().map(({ id, reachable, status, reason }) => ({
+    id,
+    status: reachable ? status : undefined,
+    reason,
+    process: parts.processOf?.(id),
+  }));
+  return { observer: 'gateway', timeMs: Date.now(), nodes, gatewayTraffic: parts.traffic() };
 }
 
 function nodeView(

@@ -88,6 +88,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       dashboard: await readDashboard(options.dashboardDirectory),
       startedMs,
       refusals: () => server.refusals,
+      traffic: () => server.traffic.document(),
       isStopping: () => server.isDraining,
       certificates,
     }),

@@ -9,9 +9,10 @@ import { PhiAccrualDetector } from '@synod/failure-detector';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient } from '../client/node-client.js';
 import { readAddress } from '../members/node-addresses.js';
+import { readNodeStatus } from '../rest/node-status.js';
 import { isServing } from '../rest/operator-notices.js';
 import type { LeaderHint, NodeStatusDocument } from '../rest/rest-documents.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
+import { fieldOf } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import { NodeIdentities } from './node-identities.js';
 
@@ -373,27 +374,6 @@ function unknownNode(id: NodeId, url: string, { connectionsMax, security }: Dire
     lastAnswerMs: undefined,
     status: undefined,
   };
-}
-
-/** Validates only the fields that the gateway uses. The others are passed on unchanged. */
-function readNodeStatus(text: string): NodeStatusDocument | undefined {
-  const document = parseJson(text);
-  return isNodeStatus(document) ? document : undefined;
-}
-
-function isNodeStatus(document: unknown): document is NodeStatusDocument {
-  if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
-    return false;
-  const engine = fieldOf(document, 'engine');
-  if (engine === undefined) return true;
-  const leader = fieldOf(engine, 'leader');
-  const hasIdentity =
-    typeof fieldOf(engine, 'role') === 'string' && typeof fieldOf(engine, 'id') === 'string';
-  return (
-    hasIdentity &&
-    typeof fieldOf(engine, 'term') === 'number' &&
-    (leader === undefined || typeof leader === 'string')
-  );
 }
 
 /** Returns the members in a node's status with their client addresses; an address is empty if the log has none. */

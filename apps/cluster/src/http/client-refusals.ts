@@ -1,4 +1,5 @@
 /** Counts refused connections and requests on a port for clients, by reason. */
+import type { RecentTraffic } from './recent-traffic.js';
 
 /** Counted reasons. Other errors are normal responses to valid requests. */
 const reasons = [
@@ -21,13 +22,20 @@ const reasons = [
 /** Counts refusals by reason. */
 export class ClientRefusals {
   readonly #counts = new Map<string, number>(reasons.map((reason) => [reason, 0]));
+  readonly #traffic: RecentTraffic;
+
+  /** @param traffic - Receives all errors except those for a missing key or path. */
+  constructor(traffic: RecentTraffic) {
+    this.#traffic = traffic;
+  }
 
   /**
-   * Counts a refusal. Reasons that are not in the list above are ignored.
+   * Counts a refusal. Reasons that are not in the list above get no total.
    *
    * @param reason - A reason from the list above, or the code of any error.
    */
   count(reason: string): void {
+    if (!reason.endsWith('_NOT_FOUND')) this.#traffic.refusal(reason);
     const before = this.#counts.get(reason);
     if (before !== undefined) this.#counts.set(reason, before + 1);
   }

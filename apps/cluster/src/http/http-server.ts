@@ -19,6 +19,7 @@ import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
+import { RecentTraffic } from './recent-traffic.js';
 import { BodyBudget } from './request-body.js';
 
 /**
@@ -75,7 +76,9 @@ export class HttpServer {
   readonly #budget: BodyBudget;
   readonly #access: ClientAccess;
   readonly #connections: HttpConnections;
-  readonly #refusals = new ClientRefusals();
+  /** Recent requests by client, and recent refusals. */
+  readonly traffic = new RecentTraffic();
+  readonly #refusals = new ClientRefusals(this.traffic);
   readonly #security: HttpSecurity;
   /** They accept connections and pass them to the plain or the secure server, which do not listen themselves. */
   readonly #listeners: Server[] = [];
@@ -274,6 +277,7 @@ export class HttpServer {
   async #handle(incoming: http.IncomingMessage, outgoing: http.ServerResponse): Promise<void> {
     let request: HttpRequest | undefined;
     let reply: HttpReply | undefined;
+    this.traffic.request(incoming.socket.remoteAddress);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
       const found = this.#find(incoming);

@@ -212,7 +212,7 @@ function nodeProcess(
       fileURLToPath(new URL('./main.js', import.meta.url)),
       'node',
       ...Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]),
-      ...(options.verbose ? ['--verbose'] : []),
+      ...(options.verbose ? ['--verbose', '--log-format', 'text'] : []),
     ],
     onLine: options.onLine,
     onUnexpectedExit: options.onUnexpectedExit,

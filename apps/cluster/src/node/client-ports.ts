@@ -18,6 +18,9 @@ const localRoutes: readonly string[] = [
   'GET /v1/kv',
   'GET /v1/kv/*',
   'GET /v1/events',
+  'GET /v1/explain',
+  'GET /v1/log-level',
+  'PUT /v1/log-level',
   'GET /v1/members',
   'POST /v1/resync',
 ];
@@ -65,15 +68,21 @@ export class ClientPorts {
       isServing: () => etcd.server !== undefined,
       messageBytesMax: sizeLimits(options.etcd?.settings.requestBytesMax).messageBytesMax,
       ...(streamsMax === undefined ? {} : { streamsMax }),
-      authorize: ({ authorization }) => {
+      authorize: ({ authorization }, socket) => {
+        this.server.traffic.request(socket.remoteAddress);
         try {
           access.checkToken(authorization);
         } catch (error) {
+          this.server.traffic.refusal('UNAUTHORIZED');
           throw new RpcError(status.unauthenticated, describeError(error));
         }
       },
       onActivity: (socket) => this.server.markBusy(socket),
-      onCall: (method, code) => etcd.metrics.countCall(method, code),
+      onCall: (method, code, message) => {
+        etcd.metrics.countCall(method, code);
+        const refusal = message === undefined ? undefined : refusalOf(code, message);
+        if (refusal !== undefined) this.server.traffic.refusal(refusal);
+      },
     });
     for (const server of this.server.servers) this.#protocols.attach(server);
   }
@@ -154,6 +163,18 @@ export class ClientPorts {
     };
     return { ...route, handler };
   }
+}
+
+/** Returns the code under which a failed etcd call counts as refused; `undefined` for a normal result. */
+function refusalOf(code: number, message: string): string | undefined {
+  if (code === status.unauthenticated || code === status.permissionDenied) return 'UNAUTHORIZED';
+  if (code === status.deadlineExceeded || message.includes('timed out')) return 'TIMED_OUT';
+  if (message.endsWith('too many requests')) return 'OVERLOADED';
+  if (message.endsWith('space exceeded')) return 'NO_SPACE';
+  if (code === status.resourceExhausted || message.endsWith('too large')) return 'TOO_LARGE';
+  if (code === status.unavailable) return 'UNAVAILABLE';
+  if (code === status.dataLoss) return 'CORRUPT';
+  return code === status.invalidArgument ? 'INVALID_ARGUMENT' : undefined;
 }
 
 function delegate(handle: (incoming: IncomingMessage, outgoing: ServerResponse) => boolean): HttpHandler {

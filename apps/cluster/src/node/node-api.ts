@@ -3,12 +3,15 @@
 import { parseInteger } from '@synod/core';
 import type { KvStateMachine, SessionSequence } from '@synod/kv';
 import type { TransportStats } from '@synod/transport-ws';
+import type { Observation } from '../explain/cluster-view.js';
+import { explainRoute } from '../explain/explain-route.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
 import { type Metric, metricsAnswer } from '../http/metrics-text.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
+import { type LogThreshold, logLevelRoutes } from '../log/log-level.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
 import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
 import { isServing } from '../rest/operator-notices.js';
@@ -61,6 +64,10 @@ export interface NodeParts {
   readonly log: LogTail;
   /** Events of the node. */
   readonly events: EventFeed;
+  /** Collects the statuses of all nodes. */
+  observe(): Promise<Observation>;
+  /** The level of the node's log. */
+  readonly logThreshold: LogThreshold;
   /** Returns the URL of a node's REST interface, if known. */
   urlOf(id: string): string | undefined;
 }
@@ -105,6 +112,8 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
         metricsAnswer([...nodeMetrics(parts.status(false), parts.transport()), ...parts.etcdMetrics()]),
     },
     { method: 'GET', path: '/v1/health', handler: () => health(parts) },
+    explainRoute(() => parts.observe()),
+    ...logLevelRoutes(parts.logThreshold),
     { method: 'GET', path: '/v1/members', handler: (request) => members(parts, request, { type: 'list' }) },
     { method: 'PUT', path: '/v1/members/*', handler: (request) => setMember(parts, request) },
     {

@@ -18,9 +18,12 @@ import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type TransportTls, type WebSocketTransport } from '@synod/transport-ws';
 import { isWildcard, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
+import { answerStatusCalls, observeCluster } from '../explain/status-exchange.js';
 import { EventFeed } from '../http/event-feed.js';
 import { type NodeConnections, nodeConnections } from '../http/file-descriptors.js';
 import { withListenOption } from '../http/listen-error.js';
+import type { LogThreshold } from '../log/log-level.js';
+import { RepeatedEvents } from '../log/repeated-events.js';
 import { MemberService } from '../members/member-service.js';
 import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
 import { snapshotFailedProblem, stateDivergedProblem, storageFullProblem } from '../rest/operator-notices.js';
@@ -29,6 +32,7 @@ import { RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { transportTls } from '../security/peer-tls.js';
 import type { TlsMaterial } from '../security/security-files.js';
+import { NodeSignals } from '../signals/node-signals.js';
 import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
 import { campaignIfLeaderLost, leadIfAlone } from './early-elections.js';
@@ -60,13 +64,6 @@ export interface RunningNode {
   /** Events of the node. */
   readonly events: EventFeed;
   /**
-   * Reports what the node is waiting for, as one line of text, once it has waited for some seconds, and when that
-   * changes.
-   *
-   * @param report - Called with the text.
-   */
-  onWaiting(report: (text: string) => void): void;
-  /**
    * Prepares the shutdown so that clients see no errors: transfers the leadership, asks clients to disconnect, and
    * completes the requests in flight. Takes at most four seconds; then call `close`.
    */
@@ -79,10 +76,14 @@ export interface RunningNode {
  * Starts a node. Its REST interface starts first and returns `STARTING` until storage, transport and replica are ready.
  *
  * @param options - Options.
+ * @param logThreshold - The log level, which the REST interface can change.
  * @throws SynodError when an address cannot be bound or the storage cannot be used. All resources are released then.
  */
-export async function startNode(options: NodeOptions): Promise<RunningNode> {
-  const node = withEngine(options.engine, (engine) => new Node(options, engine));
+export async function startNode(
+  options: NodeOptions,
+  logThreshold: LogThreshold = { level: 'info' },
+): Promise<RunningNode> {
+  const node = withEngine(options.engine, (engine) => new Node(options, engine, logThreshold));
   try {
     await node.open();
   } catch (error) {
@@ -119,6 +120,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #recording: NodeRecording<Message> | undefined;
   readonly #certificates = new CertificatesInUse((event) => this.#publish(event));
   readonly #peerProblems = new PeerProblems();
+  readonly #signals: NodeSignals;
+  readonly #repeated = new RepeatedEvents((event) =>
+    this.events.publish({ node: this.#options.id, timeMs: Date.now(), event: toPlainData(event) }),
+  );
   readonly #addresses: NodeAddresses;
   #members: MemberService | undefined;
   /** Disconnects removed members after {@link removalDelayMs}. */
@@ -129,7 +134,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #reason = 'it is opening its storage';
   readonly events = new EventFeed(Date.now());
 
-  constructor(options: NodeOptions, engine: EngineChoice<Message>) {
+  constructor(options: NodeOptions, engine: EngineChoice<Message>, logThreshold: LogThreshold) {
     this.#options = options;
     this.#engine = engine;
     this.#clientPort = options.client.port;
@@ -151,6 +156,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
         backups: new LiveBackups({ node: options.id, cluster: options.cluster, engine: options.engine }),
         resync: () => this.#resync(),
         log: this.#log,
+        observe: () => observeCluster(this.#transport, () => this.#status(false, true)),
+        logThreshold,
         events: this.events,
         urlOf: (id) => this.etcd.clientUrlOf(id),
         etcdMetrics: () => this.etcd.currentMetrics(),
@@ -160,6 +167,14 @@ class Node<Message extends EngineMessage> implements RunningNode {
       this.etcd,
       this.#connections.clients,
     );
+    this.#signals = new NodeSignals({
+      directory: options.data,
+      traffic: this.#ports.server.traffic,
+      peers: () => this.#addresses.peers(options.id).filter(({ id }) => id !== options.id),
+      replica: () => this.#replica?.status(),
+      isDiskFull: () => this.#storage?.space.isFull === true,
+      publish: (event) => this.#publish(event),
+    });
   }
 
   get clientUrl(): string {
@@ -192,6 +207,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     await this.#storeFile?.open(data, (event) => this.#publish(event));
     this.#transport = this.#createTransport(this.#storage);
     this.#followCertificates(this.#transport);
+    this.#startObserving(this.#transport);
     this.#reason = 'it is waiting to be admitted by its peers';
     this.#host = await openReplicaHost({
       id,
@@ -244,6 +260,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       random: new Random(`${storage.incarnations.own} ${Date.now()}`),
       onEvent: (event) => {
         this.#peerProblems.update(event);
+        this.#signals.observe(event);
         this.#publish(event);
       },
     });
@@ -301,8 +318,12 @@ class Node<Message extends EngineMessage> implements RunningNode {
     );
   }
 
-  onWaiting(print: (text: string) => void): void {
-    const report = new WaitingReport(print);
+  #startObserving(transport: WebSocketTransport): void {
+    this.#signals.start(transport);
+    answerStatusCalls(transport, this.#options.id, () => this.#status(false, true));
+    const report = new WaitingReport((message) =>
+      this.#publish({ type: message.startsWith('waiting') ? 'waiting' : 'waitingEnded', message }),
+    );
     this.#waiting = setInterval(() => report.update(this.#waitsFor(), performance.now()), 500);
     this.#waiting.unref();
   }
@@ -320,6 +341,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   async close(): Promise<void> {
     clearInterval(this.#waiting);
+    this.#signals.close();
     clearTimeout(this.#removalTimer);
     this.#certificates.close();
     this.etcd.close();
@@ -442,7 +464,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
     return new RestError({ code: 'STARTING', message, retryable: true });
   }
 
-  #status(withHash: boolean): NodeStatusDocument {
+  /** The status needs no etcd user, so by default it names no clients while authentication is enabled. */
+  #status(withHash: boolean, withClients = this.etcd.server?.isAuthEnabled === false): NodeStatusDocument {
     const { id, cluster } = this.#options;
     const { version } = this.#options;
     const replica = this.#replica?.status();
@@ -463,6 +486,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       clients: { connections: this.#ports.server.connections, refusals: this.#ports.server.refusals },
       ...(replica === undefined ? {} : { engine: replica.engine }),
       ...this.#counters(withHash),
+      signals: this.#signals.document(withClients),
     };
   }
 
@@ -491,19 +515,16 @@ class Node<Message extends EngineMessage> implements RunningNode {
     };
   }
 
-  #publishHostEvent({ node, event }: HostEvent): void {
+  #publishHostEvent({ event }: HostEvent): void {
+    if (event.type === 'saved') this.#signals.disk.saved(event.durationMs);
     if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
     if (event.type === 'leaderChanged' && event.leader !== undefined) this.etcd.metrics.countLeader();
     if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
-    this.#publish(event, node);
+    this.#publish(event);
   }
 
-  #publish(
-    event: { readonly type: string; readonly [field: string]: unknown },
-    node: NodeId = this.#options.id,
-  ): void {
-    if (isNoteworthy(event.type))
-      this.events.publish({ node, timeMs: Date.now(), event: toPlainData(event) });
+  #publish(event: { readonly type: string; readonly [field: string]: unknown }): void {
+    if (isNoteworthy(event.type)) this.#repeated.add(event);
   }
 }
 

@@ -21,7 +21,14 @@ export interface SignalsDocument {
 }
 
 /** A state of a node whose duration is measured. */
-export type Condition = 'noLeader' | 'diskFull' | 'diskSlow' | 'diverged' | 'commitStuck' | 'overloaded';
+export type Condition =
+  | 'noLeader'
+  | 'diskFull'
+  | 'diskFilling'
+  | 'diskSlow'
+  | 'diverged'
+  | 'commitStuck'
+  | 'overloaded';
 
 /** The link to one peer. Each node pings each peer once a second. */
 export interface PeerSignals {
@@ -90,15 +97,31 @@ export interface ExplainDocument {
   readonly timeMs: number;
   /** `unavailable`: writes cannot commit. `degraded`: there are findings, but writes commit. */
   readonly verdict: 'healthy' | 'degraded' | 'unavailable';
-  /** The verdict in one sentence. */
+  /** Whether writes commit, and the first cause. */
   readonly summary: string;
   /** Causes first, then their consequences. Empty for a healthy cluster. */
   readonly findings: readonly Finding[];
   /** Sentences that answer each question. */
   readonly answers: Readonly<Record<Question, readonly string[]>>;
-  /** The nodes whose status was available, and the others. */
-  readonly answered: readonly NodeId[];
-  readonly unanswered: readonly NodeId[];
+  readonly nodes: readonly NodeSummary[];
+}
+
+/** The main figures of a node. Unknown ones are absent. */
+export interface NodeSummary {
+  readonly id: NodeId;
+  /** Its role, or its state while it is not running; absent when it did not answer. */
+  readonly role?: string | undefined;
+  readonly uptimeMs?: number | undefined;
+  readonly commitIndex?: number | undefined;
+  /** Committed entries that it has not stored or applied. */
+  readonly lag?: number | undefined;
+  readonly syncMs?: number | undefined;
+  readonly freeBytes?: number | undefined;
+  /** Number of peers that answer its pings, and the round trip to the slowest of them. */
+  readonly links?: number | undefined;
+  readonly roundTripMs?: number | undefined;
+  /** Open connections of clients. */
+  readonly clients?: number | undefined;
 }
 
 /** Why is there no leader, why do writes wait, why is a node behind, why were requests refused? */

@@ -1,9 +1,9 @@
 /**
- * Events that operators must know about. They are always printed on the console of a node or gateway. Conditions that
+ * Events that operators must know about. Even `synod up` and the gateway, which have no log, print them. Conditions that
  * persist are also listed as problems in its status and health.
  */
 import type { NodeStatusDocument, ProblemDocument } from './rest-documents.js';
-import { fieldOf } from './rest-errors.js';
+import { fieldOf, parseJson } from './rest-errors.js';
 
 /** The disk of a node is full. */
 export const storageFullProblem: ProblemDocument = {
@@ -67,10 +67,14 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
 }
 
 /**
- * Returns whether a line that a node printed is a notice, a warning or an error.
+ * Returns the notice or error in a line that a node printed; `undefined` for the other lines of its log.
  *
  * @param line - The line.
  */
-export function isNoticeLine(line: string): boolean {
-  return /^(error|warning|notice) /.test(line);
+export function noticeInLine(line: string): string | undefined {
+  if (line.startsWith('error ')) return line;
+  const fields = parseJson(line);
+  return typeof fields === 'object'
+    ? noticeOf({ ...fields, type: String(fieldOf(fields, 'event')) })
+    : undefined;
 }

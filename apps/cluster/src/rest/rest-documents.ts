@@ -207,7 +207,7 @@ export interface NodeStatusDocument {
   readonly transport?: Readonly<Record<string, unknown>>;
   /** The port for clients: open connections, and refused connections and requests by reason. */
   readonly clients: { readonly connections: number; readonly refusals: Readonly<Record<string, number>> };
-  /** Recent measurements of links, disk, clock and clients; absent until the storage is open. */
+  /** Recent measurements of links, disk, clock and clients; absent in older releases. */
   readonly signals?: SignalsDocument | undefined;
   /** The key-value store. */
   readonly keyValue?: {

@@ -1,0 +1,60 @@
+/** `synod explain`: says what is wrong with a cluster, since when, and what to do. */
+import { Argument, type Command } from 'commander';
+import type { Finding, Question } from '../rest/explain-documents.js';
+import { formatDuration } from '../signals/quantities.js';
+import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
+import { type Paint, paintFor, printLine } from './terminal.js';
+
+const questions: readonly Question[] = ['leader', 'writes', 'behind', 'refused'];
+
+/** Adds the command to a program. */
+export function addExplainCommand(program: Command): void {
+  addEndpointFlags(
+    program.command('explain').description('say what is wrong with the cluster and what to do'),
+  )
+    .addArgument(new Argument('[question]', 'answer only one question').choices(questions))
+    .option('--json', 'print the whole response as JSON')
+    .addHelpText(
+      'after',
+      `
+Example:
+  $ synod explain --endpoint http://127.0.0.1:8701     any node, also without a leader
+  $ synod explain leader                               why is there no leader?
+  $ synod explain writes                               why do writes wait?
+  $ synod explain behind                               why is a node behind?
+  $ synod explain refused                              why were requests refused?`,
+    )
+    .action(explain);
+}
+
+async function explain(
+  question: Question | undefined,
+  flags: EndpointFlags & { readonly json?: boolean },
+): Promise<void> {
+  const document = await withClient(flags, (client) => client.explain());
+  if (flags.json === true) return printLine(JSON.stringify(document, null, 2));
+  const paint = paintFor(process.stdout);
+  const answer = question === undefined ? undefined : document.answers[question];
+  const { verdict, summary } = document;
+  printLine(
+    answer?.join('\n') ?? `${verdict === 'healthy' ? paint.green(verdict) : paint.red(verdict)}: ${summary}`,
+  );
+  for (const finding of document.findings)
+    if (answer?.includes(finding.cause) !== false) printFinding(finding, document.timeMs, paint);
+}
+
+function printFinding(finding: Finding, timeMs: number, paint: Paint): void {
+  const { code, severity, sinceMs, cause, effect, evidence, next } = finding;
+  const print = (label: string, text: string): void => printLine(`  ${paint.dim(label.padEnd(9))}${text}`);
+  printLine(`\n${paint.bold(code)} (${severity})`);
+  print('cause', cause);
+  print('effect', effect);
+  if (sinceMs !== undefined)
+    print(
+      'since',
+      `${new Date(sinceMs).toISOString().slice(0, 19)}Z, ${formatDuration(timeMs - sinceMs)} ago`,
+    );
+  for (const [at, { node, fact }] of evidence.entries())
+    print(at === 0 ? 'evidence' : '', `${node}: ${fact}`);
+  print('next', next);
+}

@@ -1,0 +1,123 @@
+/** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseInteger } from '@synod/core';
+import type { Command } from 'commander';
+import type { RestClient } from '../client/rest-client.js';
+import { describeError } from '../exit-codes.js';
+import type { ExplainDocument, NodeSummary } from '../rest/explain-documents.js';
+import { formatBytes, formatDuration } from '../signals/quantities.js';
+import { writeOutput } from './console-output.js';
+import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
+import { shutdownRequested } from './shutdown-signal.js';
+import { alignColumns, printLine } from './terminal.js';
+
+/** Control sequences of xterm: alternate screen without a cursor, normal screen, and erasing. */
+const screen = {
+  enter: '\u001b[?1049h\u001b[?25l',
+  leave: '\u001b[?25h\u001b[?1049l',
+  clear: '\u001b[H\u001b[J',
+};
+const heading = ['node', 'role', 'commit', 'entries/s', 'lag', 'sync', 'rtt', 'links', 'free', 'conns'];
+
+/** Adds the command to a program. */
+export function addTopCommand(program: Command): void {
+  addEndpointFlags(program.command('top').description('watch nodes, rates and findings in the terminal'))
+    .option('--interval-ms <ms>', 'time between updates', '1000')
+    .addHelpText(
+      'after',
+      '\nExample:\n  $ synod top --endpoint http://127.0.0.1:8701\n\nq quits. If the output is not a terminal, one screen is printed.',
+    )
+    .action(top);
+}
+
+async function top(flags: EndpointFlags & { readonly intervalMs: string }): Promise<void> {
+  const intervalMs = parseInteger(Number(flags.intervalMs), '--interval-ms', 100, 3_600_000);
+  await withClient(flags, async (client) => {
+    const first = await client.explain();
+    if (process.stdout.isTTY && process.env.TERM !== 'dumb') return await watch(client, first, intervalMs);
+    await sleep(intervalMs);
+    printLine(linesOf(await client.explain(), first).join('\n'));
+  });
+}
+
+async function watch(client: RestClient, first: ExplainDocument, intervalMs: number): Promise<void> {
+  let last = first;
+  let lines = linesOf(first, first);
+  let isOpen = true;
+  const draw = (): void => {
+    const wrap = new RegExp(`.{1,${process.stdout.columns || 80}}|^$`, 'g');
+    const visible = lines.flatMap((line) => line.match(wrap) ?? []).slice(0, (process.stdout.rows || 24) - 1);
+    writeOutput(`${screen.clear}${visible.join('\n')}\nq quits`);
+  };
+  const refresh = async (): Promise<void> => {
+    while (isOpen) {
+      draw();
+      await sleep(intervalMs);
+      try {
+        const next = await client.explain();
+        [lines, last] = [linesOf(next, last), next];
+      } catch (error) {
+        lines = [`no answer: ${describeError(error)}`, '', 'The last answer was:', ...linesOf(last, last)];
+      }
+    }
+  };
+  writeOutput(screen.enter);
+  process.stdout.on('resize', draw);
+  try {
+    await Promise.race([shutdownRequested(), quitPressed(), refresh()]);
+  } finally {
+    isOpen = false;
+    writeOutput(screen.leave);
+  }
+}
+
+/** Resolves at q or Ctrl-C. Node.js restores the mode of the terminal at exit. */
+function quitPressed(): Promise<void> {
+  return new Promise((resolve) => {
+    if (!process.stdin.isTTY) return;
+    process.stdin.setRawMode(true).on('data', (keys) => {
+      if (keys.includes('q') || keys.includes('\u0003')) resolve();
+    });
+  });
+}
+
+function linesOf(
+  { timeMs, verdict, nodes, findings }: ExplainDocument,
+  before: ExplainDocument,
+): readonly string[] {
+  const rows = nodes.map((node) => [
+    node.id,
+    node.role ?? 'unknown',
+    cell(node.commitIndex),
+    cell(
+      rateOf(
+        node,
+        before.nodes.find(({ id }) => id === node.id),
+      ),
+    ),
+    cell(node.lag),
+    cell(node.syncMs, formatDuration),
+    cell(node.roundTripMs, formatDuration),
+    cell(node.links, (links) => `${links}/${nodes.length - 1}`),
+    cell(node.freeBytes, formatBytes),
+    cell(node.clients),
+  ]);
+  return [
+    `${new Date(timeMs).toISOString().slice(11, 19)}Z  ${verdict}`,
+    '',
+    ...alignColumns([heading, ...rows]),
+    '',
+    ...findings.flatMap(({ code, cause, next }) => [`${code}  ${cause}`, `  ${next}`]),
+  ];
+}
+
+/** Uses the uptime of the node, so that neither a clock step nor a restart gives a wrong rate. */
+function rateOf(now: NodeSummary, before: NodeSummary | undefined): number | undefined {
+  if (now.commitIndex === undefined || before?.commitIndex === undefined) return undefined;
+  const elapsedMs = (now.uptimeMs ?? 0) - (before.uptimeMs ?? 0);
+  return elapsedMs > 0 ? Math.round(((now.commitIndex - before.commitIndex) * 1_000) / elapsedMs) : undefined;
+}
+
+function cell(value: number | undefined, format: (value: number) => string = String): string {
+  return value === undefined ? '-' : format(value);
+}

@@ -1,0 +1,103 @@
+/** Answers the four questions of an operator from the findings. */
+import type { ExplainDocument } from '../rest/explain-documents.js';
+import { formatDuration } from '../signals/quantities.js';
+import { type ClusterView, lagOf, type Symptom } from './cluster-view.js';
+
+/** Findings that delay neither elections nor writes. */
+const harmless = /^(CLOCK_|DISK_FILLING|CERTIFICATE_EXPIRES|SNAPSHOT_FAILED)/;
+
+/** Meaning of refusals by code. The first match counts. */
+const meanings: readonly (readonly [RegExp, string])[] = [
+  [/^NOT_LEADER/, 'It was not the leader: use a gateway, or the leader that the response names.'],
+  [/^(NO_LEADER|NO_HEALTHY_NODE|UNAVAILABLE)/, 'No leader was available: see synod explain leader.'],
+  [
+    /^(TIMED_OUT|OUTCOME_UNKNOWN|NODE_UNREACHABLE)/,
+    'No result arrived in time, but a write may have taken effect: see synod explain writes.',
+  ],
+  [
+    /^(OVERLOADED|TOO_MANY_STREAMS|CONNECTION)/,
+    'Too many requests or connections were open: send fewer at a time.',
+  ],
+  [/^STORAGE_FULL/, 'The disk was full: free space.'],
+  [/^NO_SPACE/, 'The quota or the disk was exhausted: delete keys, compact, and run etcdctl alarm disarm.'],
+  [/^(STATE_DIVERGED|CORRUPT)/, 'The data of a node differed from that of the others.'],
+  [/^(STARTING|NOT_READY|NOT_ADMITTED|CLOSED)/, 'The node was starting or stopping: try again.'],
+  [/^UNAUTHORIZED/, 'The token was missing or wrong, or the user lacks the permission.'],
+  [/^TLS_FAILED/, 'The client used no TLS, or one side did not accept the certificate of the other.'],
+  [/TOO_LARGE$/, 'The request exceeded a size limit.'],
+];
+
+/**
+ * Returns the answers.
+ *
+ * @param view - The cluster.
+ * @param faults - All findings except the outage.
+ * @param outage - Why no write can commit, if so.
+ */
+export function answersOf(
+  view: ClusterView,
+  faults: readonly Symptom[],
+  outage: Symptom | undefined,
+): ExplainDocument['answers'] {
+  const delaying = faults.filter(({ code }) => !harmless.test(code));
+  const causes = delaying.map(({ cause }) => cause);
+  return {
+    leader: outage?.code === 'NO_LEADER' ? [outage.cause, ...causes] : [`${view.leader} is the leader.`],
+    writes: [outage?.cause ?? writePath(view), ...causes],
+    behind: behind(view, delaying),
+    refused: [
+      ...refused(view),
+      ...faults.filter(({ code }) => code === 'OVERLOADED').map(({ cause }) => cause),
+    ],
+  };
+}
+
+/** Estimates the time of a commit: round trip and sync of the slowest node in the fastest majority. */
+function writePath({ leader, leading, reports, links, voters, quorum }: ClusterView): string {
+  if (leading === undefined) return `${leader} leads, but its status is not available.`;
+  const timesMs = reports.flatMap(({ id, signals: { disk }, storage }) => {
+    const tripMs =
+      id === leader ? 0 : links.find(({ from, peer }) => from === leader && peer === id)?.roundTripMs;
+    const stores = voters.includes(id) && storage?.full !== true;
+    return stores && tripMs !== undefined && disk.syncMs !== undefined ? tripMs + disk.syncMs : [];
+  });
+  const commitMs = timesMs.sort((left, right) => left - right)[quorum - 1];
+  const { lastIndex, commitIndex, appliedIndex } = leading;
+  const queues = `On the leader ${leader}, ${lastIndex - commitIndex} entries wait for a majority and ${commitIndex - appliedIndex} wait to be applied.`;
+  return commitMs === undefined
+    ? queues
+    : `${queues} A majority stores an entry in about ${formatDuration(commitMs)}.`;
+}
+
+function behind(view: ClusterView, faults: readonly Symptom[]): readonly string[] {
+  if (view.leading === undefined)
+    return ['Without the status of a leader, the lag is unknown: see synod explain leader.'];
+  const sentences = view.nodes.flatMap((node) => {
+    const lag = lagOf(view, node);
+    if (lag === 0) return [];
+    const causes = faults.filter(({ nodes }) => nodes.includes(node.id)).map(({ cause }) => cause);
+    return [
+      lag === undefined
+        ? `${node.id} has not answered this leader.`
+        : `${node.id} is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind.`,
+      ...(causes.length === 0
+        ? [`No fault of ${node.id} was found; a small lag is normal during writes.`]
+        : causes),
+    ];
+  });
+  return sentences.length === 0 ? ['No node is behind.'] : sentences;
+}
+
+function refused({ ports }: ClusterView): readonly string[] {
+  const sentences = ports
+    .flatMap(({ id, traffic }) => traffic.refusals.map((refusal) => ({ id, ...refusal })))
+    .sort((left, right) => left.ageMs - right.ageMs)
+    .map(({ id, code, count, ageMs }) => {
+      const meaning =
+        meanings.find(([pattern]) => pattern.test(code))?.[1] ?? 'The response says what was wrong.';
+      return `${id} refused ${count} ${count === 1 ? 'request' : 'requests'} with ${code}, the last ${formatDuration(ageMs)} ago. ${meaning}`;
+    });
+  return sentences.length === 0
+    ? ['The nodes that answered have refused no request in the last five minutes.']
+    : sentences;
+}

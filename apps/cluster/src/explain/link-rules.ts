@@ -1,0 +1,120 @@
+/** Rules for the links between nodes, and for the clock offsets that are measured on them. */
+import type { NodeId } from '@synod/core';
+import { limits } from '../signals/limits.js';
+import { describeStep, formatDuration, median } from '../signals/quantities.js';
+import { type ClusterView, type Link, type Symptom, silenceOf, works } from './cluster-view.js';
+import { linkFacts } from './link-facts.js';
+
+/** When both directions fail together, their last pings differ by less than this. */
+const pingSkewMs = 1_700;
+
+/** Returns at most one finding for each pair of nodes. Links to the `absent` nodes are explained already. */
+export function linkFaults(view: ClusterView, absent: ReadonlySet<NodeId>): readonly Symptom[] {
+  return view.links.flatMap((link) => {
+    const { from, peer } = link;
+    const back = view.links.find((each) => each.from === peer && each.peer === from);
+    if (absent.has(from) || absent.has(peer) || (back !== undefined && peer < from)) return [];
+    const ends = back === undefined ? [link] : [link, back];
+    if (ends.every(works)) return slow(link, ends);
+    // Without any sign that the peer runs, nothing shows that the link is at fault.
+    const peerRuns = back !== undefined || link.refusal !== undefined || link.probe?.result === 'responds';
+    if (!peerRuns || ends.some(({ silentMs }) => silentMs <= limits.silentMs)) return [];
+    const symptom = broken(link, ends);
+    return (back && (oneWay(view, symptom, link, back) ?? oneWay(view, symptom, back, link))) ?? symptom;
+  });
+}
+
+/** Returns a finding for each node whose wall clock differs from those of most of its peers. */
+export function clockFaults({ reports, links }: ClusterView): readonly Symptom[] {
+  return reports.flatMap(({ id, signals: { lastClockStep: step } }) => {
+    const measured = links.filter(({ from, clockOffsetMs }) => from === id && clockOffsetMs !== undefined);
+    const differing = measured.filter(({ clockOffsetMs = 0 }) => Math.abs(clockOffsetMs) > limits.clockMs);
+    // Of only two clocks, the one that has jumped is taken to be wrong.
+    const other = measured.length === 1 ? reports.find((each) => each.id === measured[0]?.peer) : undefined;
+    if (differing.length * 2 <= measured.length || (step === undefined && other?.signals.lastClockStep))
+      return [];
+    const aheadMs = -(median(differing.map(({ clockOffsetMs = 0 }) => clockOffsetMs)) ?? 0);
+    const hasJumped = step !== undefined && Math.abs(step.stepMs - aheadMs) < Math.abs(aheadMs) / 2;
+    const offset = `${formatDuration(aheadMs)} ${aheadMs > 0 ? 'ahead of' : 'behind'} ${differing.map(({ peer }) => peer).join(' and ')}`;
+    return {
+      code: hasJumped ? 'CLOCK_STEPPED' : 'CLOCK_OFFSET',
+      severity: 'warning',
+      nodes: [id],
+      ageMs: hasJumped ? step.ageMs : undefined,
+      cause: `The clock of ${id} ${hasJumped ? 'has jumped and is' : 'is'} ${offset}.`,
+      effect: 'Log times and checks of certificates use this clock; elections do not.',
+      evidence: [
+        { node: id, fact: `pings show it ${offset}; the limit is ${limits.clockMs} ms` },
+        ...(hasJumped ? [{ node: id, fact: describeStep(step.stepMs) }] : []),
+      ],
+      next: `On ${id}, run: chronyc tracking`,
+    };
+  });
+}
+
+/** Both ends must agree, because a pause of one process also delays its own pings. */
+function slow({ from, peer }: Link, ends: readonly Link[]): readonly Symptom[] {
+  const isLossy = ends.every(({ loss }) => loss >= limits.loss);
+  if (!isLossy && !ends.every(({ roundTripMs = 0 }) => roundTripMs > limits.roundTripMs)) return [];
+  return [
+    {
+      code: isLossy ? 'LINK_LOSSY' : 'LINK_SLOW',
+      severity: 'warning',
+      nodes: [from, peer],
+      cause: `Messages between ${from} and ${peer} are ${isLossy ? 'often lost or more than a second late' : `slow: a round trip takes more than ${limits.roundTripMs} ms`}.`,
+      effect: 'Writes that need this link for their majority wait for it.',
+      evidence: ends.map((end) => ({
+        node: end.from,
+        fact: `round trip ${formatDuration(end.roundTripMs ?? 0)}, ${Math.round(end.loss * 100)} % of the pings lost or late`,
+      })),
+      next: `On ${from}, run mtr to ${peer}. If the network is fast, check the CPU load of both.`,
+    },
+  ];
+}
+
+function broken({ from, peer, address }: Link, ends: readonly Link[]): Symptom {
+  const refusal = ends.find((end) => end.probe === undefined && end.refusal !== undefined)?.refusal?.reason;
+  const reason =
+    refusal ?? ends.find(({ failure = '' }) => /certificate|\b(ssl|tls)\b/i.test(failure))?.failure;
+  return {
+    code: reason === undefined ? 'LINK_BROKEN' : 'LINK_REFUSED',
+    severity: 'critical',
+    nodes: [from, peer],
+    ageMs: silenceOf(ends),
+    cause: `${from} and ${peer} are both running but cannot communicate${reason === undefined ? '' : `: ${reason}`}.`,
+    effect: 'While one of them leads, the other receives no entries.',
+    evidence: linkFacts(ends),
+    next:
+      reason === undefined
+        ? `Check that ${address} is the address of ${peer}, and the firewalls and routes between the two.`
+        : `Compare the options and certificates of ${from} and ${peer}.`,
+  };
+}
+
+/**
+ * Tests whether only what the sender of `link` sends is lost. TCP then fails in both directions, so the evidence is
+ * something from the other node that arrived and whose answer did not.
+ */
+function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Symptom | undefined {
+  const { from, peer } = link;
+  const heardLongerMs = (back.pingAgeMs ?? 0) - (link.pingAgeMs ?? Number.POSITIVE_INFINITY);
+  const port = back.probe?.sourcePort ?? 0;
+  const isHalfOpen = view.reports.some(
+    ({ id, signals }) => id === from && signals.halfOpenPorts.includes(port),
+  );
+  if (!isHalfOpen && heardLongerMs < pingSkewMs) return undefined;
+  const received = isHalfOpen
+    ? `a TCP connection request (source port ${port})`
+    : `${formatDuration(heardLongerMs)} of further pings`;
+  return {
+    ...symptom,
+    code: 'ONE_WAY_PARTITION',
+    nodes: [from, peer],
+    cause: `Packets from ${from} to ${peer} are lost; the other direction works.`,
+    evidence: [
+      { node: from, fact: `answered ${received} of ${peer}, which received no answer` },
+      ...symptom.evidence,
+    ],
+    next: `Check the route and outgoing firewall rules of ${from}, and the incoming rules of ${peer}: ip route; nft list ruleset`,
+  };
+}

@@ -1,0 +1,132 @@
+/** Rules for why a node does not take part at all: its process, its identity, its certificate or its options. */
+import { exitCodes } from '../exit-codes.js';
+import { limits } from '../signals/limits.js';
+import {
+  type ClusterView,
+  type Link,
+  type ObservedNode,
+  type Symptom,
+  silenceOf,
+  works,
+} from './cluster-view.js';
+import { linkFacts } from './link-facts.js';
+
+/** A node with the links from and to it. */
+interface Member extends ObservedNode {
+  readonly incoming: readonly Link[];
+  readonly links: readonly Link[];
+}
+
+type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
+
+/** What to correct, by the code of a refused hello. */
+const optionsByRefusal: Readonly<Record<string, string>> = {
+  WRONG_CLUSTER: 'the --cluster of the others (synod etcd: --initial-cluster and --initial-cluster-token)',
+  UNAUTHENTICATED: 'the --peer-token-file of the others',
+  WRONG_CERTIFICATE: 'a --peer-cert that has its id as a DNS name',
+  VERSION_MISMATCH: 'the release of the others',
+};
+
+/** Returns at most one finding for each node that has no working link. */
+export function absentMembers(view: ClusterView): readonly Symptom[] {
+  return view.nodes.flatMap((node) => {
+    const links = view.links.filter(({ from, peer }) => from === node.id || peer === node.id);
+    if (links.some(works) || (links.length === 0 && node.status !== undefined)) return [];
+    const member = { ...node, links, incoming: links.filter(({ peer }) => peer === node.id) };
+    const cause =
+      lostData(member) ??
+      stopped(member, view) ??
+      expired(member, view) ??
+      misconfigured(member, view) ??
+      silent(member);
+    if (cause === undefined) return [];
+    const ofObserver = node.process?.exit?.message ?? (node.status === undefined ? node.reason : undefined);
+    return {
+      severity: 'critical',
+      nodes: [node.id],
+      ageMs: silenceOf(member.incoming) ?? silenceOf(links),
+      effect: `${node.id} neither votes nor stores entries.`,
+      evidence: [
+        ...linkFacts(links),
+        ...(ofObserver === undefined ? [] : [{ node: view.observer, fact: ofObserver }]),
+      ],
+      ...cause,
+    };
+  });
+}
+
+function lostData({ id, links, process }: Member): Cause | undefined {
+  const isRefused = links.some(
+    ({ from, refusal }) =>
+      refusal?.code === 'INCARNATION_LOST' && refusal.by === (from === id ? 'peer' : 'us'),
+  );
+  if (!isRefused && process?.exit?.code !== exitCodes.INCARNATION_LOST) return undefined;
+  return {
+    code: 'DATA_LOST',
+    cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it has lost its votes.`,
+    next: `Start ${id} with its old directory. If that is gone, start a node NEW with --join and run: synod member replace ${id} NEW`,
+  };
+}
+
+function stopped({ id, status, incoming, process, reason }: Member, view: ClusterView): Cause | undefined {
+  const isClosed =
+    view.reports.length === 0
+      ? reason?.includes('ECONNREFUSED')
+      : incoming.some(({ probe }) => probe?.result === 'closed');
+  if (status !== undefined || !(process === undefined ? isClosed : process.state === 'stopped'))
+    return undefined;
+  return {
+    code: 'NODE_DOWN',
+    cause: `${id} is not running: no process listens at its address.`,
+    next: `Read the end of the log of ${id} and start it again. If it is running, check its address and the firewall.`,
+  };
+}
+
+function expired({ id, status, incoming }: Member, { timeMs }: ClusterView): Cause | undefined {
+  const own = status?.certificates.filter(({ use }) => use.endsWith('between nodes')) ?? [];
+  const seen = incoming.flatMap(({ probe }) => probe?.certificateExpiresAtMs ?? []);
+  const expiresAtMs = Math.min(...own.map((certificate) => certificate.expiresAtMs), ...seen);
+  if (expiresAtMs > timeMs) return undefined;
+  return {
+    code: 'CERTIFICATE_EXPIRED',
+    cause: `A certificate of ${id} for connections between nodes expired at ${new Date(expiresAtMs).toISOString()}.`,
+    next: `Write a new one to the same file, which needs no restart: synod certificates --nodes ${id}`,
+  };
+}
+
+/** A refusal has two sides. The one that is wrong disagrees with several nodes, or with one that has other peers. */
+function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefined {
+  const refused = links.filter(
+    ({ refusal, probe }) =>
+      refusal !== undefined &&
+      refusal.code !== 'INCARNATION_LOST' &&
+      refusal.ageMs < limits.recentMs &&
+      probe === undefined,
+  );
+  const others = new Set(refused.map(({ from, peer }) => (from === id ? peer : from)));
+  const isOutvoted = others.size > 1 || view.links.some((link) => others.has(link.from) && works(link));
+  const refusal = refused[0]?.refusal;
+  if (refusal === undefined || !isOutvoted) return undefined;
+  return {
+    code: 'WRONG_CONFIGURATION',
+    cause: `The options of ${id} do not match those of ${[...others].join(' and ')}: ${refusal.reason}.`,
+    next: `Restart ${id} with ${optionsByRefusal[refusal.code] ?? 'the --peers and --engine of the others'}.`,
+  };
+}
+
+function silent({ id, status, incoming, process }: Member): Cause | undefined {
+  const results = new Set(incoming.flatMap(({ probe }) => probe?.result ?? []));
+  if (status !== undefined || results.has('responds')) return undefined;
+  if (results.has('silent'))
+    return {
+      code: 'PROCESS_PAUSED',
+      cause: `The process of ${id} is paused or blocked: its machine accepts connections, but it answers nobody.`,
+      next: `On its machine, run: ps -o stat,wchan,%cpu -p ${process?.pid ?? 'PID'}. State T needs kill -CONT; state D waits for disk or swap.`,
+    };
+  if (!results.has('unreachable')) return undefined;
+  return {
+    code: 'NODE_UNREACHABLE',
+    cause: `${id} cannot be reached from ${incoming.map(({ from }) => from).join(' and ')}: its machine is down, or the network between them is.`,
+    next: `Check that the machine of ${id} is up, and run synod explain there.`,
+  };
+}

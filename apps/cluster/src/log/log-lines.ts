@@ -1,0 +1,97 @@
+/** Turns events into log lines: a level and a sentence, formatted for a terminal or as JSON. */
+
+import type { FeedEvent } from '../http/event-feed.js';
+import { noticeOf } from '../rest/operator-notices.js';
+import type { EventDocument } from '../rest/rest-documents.js';
+import { fieldOf } from '../rest/rest-errors.js';
+import type { LogLevel } from './log-level.js';
+
+type Event = EventDocument['event'];
+
+/** What is printed for an event. */
+export interface LogLine {
+  readonly level: LogLevel;
+  readonly message: string;
+}
+
+/** Level and sentence by type of event. `{name}` stands for a field of the event. */
+const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
+  started: ['info', '{message}'],
+  waiting: ['warn', '{message}'],
+  waitingEnded: ['info', '{message}'],
+  admitted: ['info', 'admitted by its peers'],
+  stopped: ['info', 'stopped'],
+  failed: ['error', 'failed: {reason}'],
+  dataLossFound: ['error', 'data was lost: {reason}'],
+  campaignStarted: ['info', 'starts an election for term {term}: {reason}'],
+  transferStarted: ['info', 'transfers the leadership to {to}: {reason}'],
+  membershipChanged: ['info', 'the members changed at index {index}: {reason}'],
+  peerUp: ['info', 'connected to {peer}'],
+  peerDown: ['warn', 'lost the connection to {peer}: {reason}'],
+  connectionFailed: ['warn', '{message}'],
+  peerRefused: ['warn', 'refused {peer} ({refusal.code}): {refusal.reason}'],
+  refusedByPeer: ['warn', 'refused by {peer} ({refusal.code}): {refusal.reason}'],
+  connectionRejected: ['warn', 'rejected a connection from {remote} to the port for peers: {reason}'],
+  damaged: ['warn', 'received damaged data from {peer}: {reason}'],
+  listenerFailed: ['error', 'the port for peers failed: {reason}'],
+  certificateRenewed: ['info', 'the certificate of the {use} was renewed'],
+  diskSlow: ['warn', '{message}'],
+  diskFast: ['info', '{message}'],
+  diskFilling: ['warn', '{message}'],
+  tornTailCut: ['warn', 'removed {bytes} bytes of an unacknowledged write from {file}'],
+  snapshotSendStarted: ['info', 'sends a snapshot of {bytes} bytes to {peer}'],
+  snapshotInstalled: ['info', 'installed the snapshot at index {at.index} from {from}'],
+  commandSkipped: ['warn', 'skipped the command at index {at.index}'],
+  processStalled: ['warn', '{message}'],
+  clockStepped: ['warn', '{message}'],
+  writesWait: ['warn', '{message}'],
+  clientsRefused: ['warn', '{message}'],
+};
+
+/** Returns level and sentence of an event. Events without a sentence have the level `debug`. */
+export function logLineOf(event: Event): LogLine {
+  const { level, message } = describe(event);
+  return {
+    level,
+    message: typeof event.repeats === 'number' ? `${message} (${event.repeats} times)` : message,
+  };
+}
+
+/** Formats a line for people. Control characters, which texts from peers could contain, are replaced. */
+export function formatText({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
+  const time = new Date(timeMs).toISOString().slice(11);
+  return `${time} ${level.toUpperCase().padEnd(5)} ${node} ${event.type}  ${message.replaceAll(/\p{Cc}+/gu, ' ')}`;
+}
+
+/** Formats a line as JSON, with the fields of the event. */
+export function formatJson({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
+  const { type, ...fields } = event;
+  const head = { time: new Date(timeMs).toISOString(), level, node, event: type, message };
+  // The first copy sets the order, the second takes precedence over fields of the same name.
+  return JSON.stringify({ ...head, ...fields, ...head });
+}
+
+function describe(event: Event): LogLine {
+  const notice = noticeOf(event);
+  if (notice !== undefined)
+    return { level: notice.startsWith('warning') ? 'warn' : 'info', message: notice.replace(/^\w+ /, '') };
+  const sentence = sentenceOf(event);
+  if (sentence === undefined) return { level: 'debug', message: JSON.stringify(event) };
+  const valueAt = (_: string, path: string): string =>
+    String(path.split('.').reduce<unknown>(fieldOf, event));
+  return { level: sentence[0], message: sentence[1].replaceAll(/\{([\w.]+)\}/g, valueAt) };
+}
+
+function sentenceOf(event: Event): readonly [LogLevel, string] | undefined {
+  const { type } = event;
+  if (type === 'leaderChanged')
+    return [
+      'info',
+      event.leader === undefined ? 'the leader is unknown' : 'the leader is {leader} in term {term}',
+    ];
+  if (type === 'roleChanged' && event.to === 'leader') return ['info', 'elected for term {term}: {reason}'];
+  if (type === 'roleChanged' && event.from === 'leader') return ['warn', 'stepped down: {reason}'];
+  if (type === 'campaignStarted' && event.preVote === true) return ['info', 'asks for pre-votes: {reason}'];
+  if (type === 'failed' && 'error' in event) return ['error', 'the storage failed: {error}'];
+  return sentences[type];
+}

@@ -1,0 +1,69 @@
+/** Counts events that repeat while a fault lasts, so that they do not displace its cause from history and log. */
+import type { EventDocument } from '../rest/rest-documents.js';
+
+type Event = EventDocument['event'];
+
+/** Types that can repeat many times without any change of state. */
+const repeating: ReadonlySet<string> = new Set([
+  'appendRefused',
+  'campaignStarted',
+  'connectionFailed',
+  'connectionRejected',
+  'dropped',
+  'messageIgnored',
+  'payloadDropped',
+  'peerCertificateRefused',
+  'peerRefused',
+  'progressChanged',
+  'refusedByPeer',
+  'snapshotWanted',
+  'voteAnswered',
+  'voteReceived',
+  'writesWait',
+]);
+const identifyingFields = [
+  'type',
+  'peer',
+  'from',
+  'candidate',
+  'voter',
+  'term',
+  'preVote',
+  'granted',
+  'state',
+];
+const periodMs = 60_000;
+const runsMax = 256;
+
+/** Publishes the first of equal events at once, and then the latest once a minute, with their number in `repeats`. */
+export class RepeatedEvents {
+  readonly #publish: (event: Event) => void;
+  readonly #runs = new Map<string, { publishedAtMs: number; repeats: number }>();
+
+  constructor(publish: (event: Event) => void) {
+    this.#publish = publish;
+  }
+
+  /** Publishes or counts an event. No timer publishes a count, because the fault may have ended by then. */
+  add(event: Event, nowMs = performance.now()): void {
+    if (repeating.has(event.type)) this.#count(event, nowMs);
+    else this.#publish(event);
+  }
+
+  #count(event: Event, nowMs: number): void {
+    // Numbers in the text, such as ports and indexes, differ although the reason is the same.
+    const text = JSON.stringify(event.reason ?? event.refusal ?? event.message ?? '').replaceAll(
+      /\b\d+/g,
+      '',
+    );
+    const key = [...identifyingFields.map((name) => event[name]), text].join();
+    const run = this.#runs.get(key);
+    if (run !== undefined && nowMs - run.publishedAtMs < periodMs) {
+      run.repeats += 1;
+      return;
+    }
+    if (this.#runs.size >= runsMax) this.#runs.clear();
+    this.#runs.set(key, { publishedAtMs: nowMs, repeats: 0 });
+    this.#publish(run === undefined || run.repeats === 0 ? event : { ...event, repeats: run.repeats + 1 });
+  }
+}

@@ -1,0 +1,24 @@
+/** Parses the status that another process has sent. */
+import type { NodeStatusDocument } from './rest-documents.js';
+import { fieldOf, parseJson } from './rest-errors.js';
+
+/** Returns the status in a JSON text, if it is one. Validates only the identity, state and role of the node. */
+export function readNodeStatus(text: string): NodeStatusDocument | undefined {
+  const document = parseJson(text);
+  return isNodeStatus(document) ? document : undefined;
+}
+
+function isNodeStatus(document: unknown): document is NodeStatusDocument {
+  if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
+    return false;
+  const engine = fieldOf(document, 'engine');
+  if (engine === undefined) return true;
+  const leader = fieldOf(engine, 'leader');
+  const hasIdentity =
+    typeof fieldOf(engine, 'role') === 'string' && typeof fieldOf(engine, 'id') === 'string';
+  return (
+    hasIdentity &&
+    typeof fieldOf(engine, 'term') === 'number' &&
+    (leader === undefined || typeof leader === 'string')
+  );
+}

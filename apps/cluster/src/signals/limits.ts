@@ -1,0 +1,38 @@
+/** Limits from which a signal counts as a fault. The log and the findings use the same ones. */
+import type { DiskSignals, TrafficSignals } from '../rest/explain-documents.js';
+
+/** The limits. Times are in milliseconds. */
+export const limits = {
+  /** Two missed pings. */
+  silentMs: 2_500,
+  /** A fifth of the default election timeout. */
+  syncMs: 100,
+  /** Time without progress of a disk or of the commit index. */
+  blockedMs: 2_000,
+  roundTripMs: 150,
+  loss: 0.3,
+  clockMs: 250,
+  /** The default election timeout. */
+  stallMs: 500,
+  lagEntries: 5_000,
+  /** Time for which a stall or a refusal counts as current. */
+  recentMs: 10_000,
+} as const;
+
+/** Returns whether writes to a disk are slow or blocked. */
+export function isSlow({ syncMs = 0, blockedMs }: DiskSignals): boolean {
+  return syncMs > limits.syncMs || blockedMs > limits.blockedMs;
+}
+
+/** Returns whether less than 5 % and less than 1 GiB of a disk are free. */
+export function isFilling({ freeBytes = 0, totalBytes = 0 }: DiskSignals): boolean {
+  return freeBytes < Math.min(totalBytes / 20, 2 ** 30);
+}
+
+/** Returns the current refusals that are due to overload. */
+export function overloadOf({ refusals }: TrafficSignals): TrafficSignals['refusals'] {
+  return refusals.filter(
+    ({ code, ageMs }) =>
+      ageMs < limits.recentMs && (code === 'OVERLOADED' || code === 'CONNECTIONS_EXHAUSTED'),
+  );
+}

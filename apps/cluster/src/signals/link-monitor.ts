@@ -1,0 +1,131 @@
+/** Measures the link to one peer: round trip, loss and clock offset by pings, and why it cannot be used. */
+import { isSynodError, type NodeId, type PeerAddress } from '@synod/core';
+import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
+import type { PeerSignals, PortProbe } from '../rest/explain-documents.js';
+import { limits } from './limits.js';
+import { probePort } from './port-probe.js';
+import { median } from './quantities.js';
+
+const pingsKept = 10;
+const pingLateMs = 1_000;
+const pingTimeoutMs = 3_000;
+/** Silence after which the port is tested. The first result is then there when the link counts as broken. */
+const probeAfterMs = 1_500;
+const probeTimeoutMs = 1_500;
+
+/** Answers the pings of peers with the wall clock. `linkTo` returns the monitor of a peer. */
+export function answerPings(
+  transport: WebSocketTransport,
+  linkTo: (peer: NodeId) => LinkMonitor | undefined,
+): void {
+  transport.handle('ping', ({ from }) => {
+    linkTo(from)?.pinged();
+    return Buffer.from(String(Date.now()));
+  });
+}
+
+/** The measurements of one link. */
+export class LinkMonitor {
+  readonly #peer: PeerAddress;
+  #isConnected: boolean;
+  #answeredAtMs = performance.now();
+  #pingedAtMs: number | undefined;
+  /** Infinite for a ping without an answer. */
+  #roundTripsMs: number[] = [];
+  #clockOffsetMs: number | undefined;
+  #failure: string | undefined;
+  #refusal: { by: 'us' | 'peer'; code: string; reason: string } | undefined;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
+  #probe: PortProbe | undefined;
+  #isProbing = false;
+
+  constructor(peer: PeerAddress, isConnected: boolean) {
+    this.#peer = peer;
+    this.#isConnected = isConnected;
+  }
+
+  /** Records an event of the transport about this peer. */
+  observe(event: TransportEvent): void {
+    if (event.type === 'up') {
+      this.#isConnected = true;
+      this.#failure = this.#refusal = undefined;
+      this.#answered();
+    } else if (event.type === 'down' || event.type === 'retrying') {
+      this.#isConnected = false;
+      this.#failure = event.reason;
+      this.#roundTripsMs = [];
+      this.#clockOffsetMs = undefined;
+    } else if (event.type === 'refused' && !this.#isConnected) {
+      this.#refusal = { by: event.by, ...event.refusal };
+      this.#refusedAtMs = performance.now();
+      this.#probe = undefined;
+    }
+  }
+
+  /** Records a ping from the peer. */
+  pinged(): void {
+    this.#pingedAtMs = performance.now();
+  }
+
+  /** Records that this process was paused, so that this time does not count as silence of the peer. */
+  resumed(): void {
+    if (this.#isConnected) this.#answered();
+  }
+
+  /** Pings the peer, and returns the round trip in milliseconds; `undefined` without an answer. */
+  async ping(transport: WebSocketTransport): Promise<number | undefined> {
+    if (!this.#isConnected) return undefined;
+    const startMs = performance.now();
+    const roundTripsMs = this.#roundTripsMs;
+    const peerTimeMs = await transport
+      .call(this.#peer.id, 'ping', new Uint8Array(), { timeoutMs: pingTimeoutMs })
+      .then(
+        (answer) => Number(Buffer.from(answer).toString()),
+        // An older release answers with this error.
+        (error: unknown) => (isSynodError(error) && error.code === 'NO_SUCH_METHOD' ? Number.NaN : undefined),
+      );
+    const roundTripMs = peerTimeMs === undefined ? Number.POSITIVE_INFINITY : performance.now() - startMs;
+    if (roundTripsMs.push(roundTripMs) > pingsKept) roundTripsMs.shift();
+    if (peerTimeMs === undefined) return undefined;
+    this.#answered();
+    // The peer read its clock at some time during the round trip, so only what lies outside of it is an offset.
+    const aheadMs = peerTimeMs - Date.now();
+    if (Number.isFinite(aheadMs))
+      this.#clockOffsetMs = Math.round(Math.max(aheadMs, Math.min(0, aheadMs + roundTripMs)));
+    return roundTripMs;
+  }
+
+  /** Tests the port of the peer if it is silent and no refusal explains that. */
+  async probe(): Promise<void> {
+    const lastSignMs = (): number => Math.max(this.#answeredAtMs, this.#refusedAtMs + limits.silentMs);
+    const startMs = performance.now();
+    if (this.#isProbing || startMs - lastSignMs() < probeAfterMs) return;
+    this.#isProbing = true;
+    const probe = await probePort(this.#peer.address, probeTimeoutMs);
+    this.#isProbing = false;
+    if (lastSignMs() < startMs) this.#probe = probe;
+  }
+
+  /** Returns the measurements. */
+  document(): PeerSignals {
+    const ageOf = (atMs: number): number => Math.round(performance.now() - atMs);
+    return {
+      peer: this.#peer.id,
+      address: this.#peer.address,
+      connected: this.#isConnected,
+      silentMs: ageOf(this.#answeredAtMs),
+      pingAgeMs: this.#pingedAtMs && ageOf(this.#pingedAtMs),
+      roundTripMs: median(this.#roundTripsMs.filter(Number.isFinite)),
+      loss: this.#roundTripsMs.filter((ms) => ms > pingLateMs).length / pingsKept,
+      clockOffsetMs: this.#clockOffsetMs,
+      failure: this.#failure,
+      refusal: this.#refusal && { ageMs: ageOf(this.#refusedAtMs), ...this.#refusal },
+      probe: this.#probe,
+    };
+  }
+
+  #answered(): void {
+    this.#answeredAtMs = performance.now();
+    this.#probe = undefined;
+  }
+}

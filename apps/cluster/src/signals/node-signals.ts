@@ -1,0 +1,193 @@
+/** Collects the signals of a node, and publishes an event when one of them passes its limit. */
+import type { NodeId, PeerAddress } from '@synod/core';
+import type { ReplicaStatus } from '@synod/replica';
+import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
+import type { RecentTraffic } from '../http/recent-traffic.js';
+import type { Condition, SignalsDocument } from '../rest/explain-documents.js';
+import type { EventDocument } from '../rest/rest-documents.js';
+import { DiskMonitor } from './disk-monitor.js';
+import { isFilling, isSlow, limits, overloadOf } from './limits.js';
+import { answerPings, LinkMonitor } from './link-monitor.js';
+import { readHalfOpenPorts } from './port-probe.js';
+import { describeSpace, describeStep, describeSync, formatDuration } from './quantities.js';
+
+/** The components that are measured. */
+export interface SignalSources {
+  readonly directory: string;
+  readonly traffic: RecentTraffic;
+  /** Returns the other nodes. */
+  peers(): readonly PeerAddress[];
+  replica(): ReplicaStatus | undefined;
+  isDiskFull(): boolean;
+  publish(event: EventDocument['event']): void;
+}
+
+const tickMs = 250;
+const ticksPerSample = 4;
+
+/** The signals of a node. */
+export class NodeSignals {
+  /** Called with each measured round trip. */
+  onRoundTrip: ((peer: NodeId, ms: number) => void) | undefined;
+  readonly disk: DiskMonitor;
+  readonly #sources: SignalSources;
+  readonly #links = new Map<NodeId, LinkMonitor>();
+  readonly #beganAtMs = new Map<Condition, number>();
+  #transport: WebSocketTransport | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #ticks = 0;
+  #tickedAtMs: number | undefined;
+  /** Wall clock minus monotonic clock. */
+  #clockBaseMs = Date.now() - performance.now();
+  #stalls = 0;
+  #stall: { readonly durationMs: number; readonly atMs: number } | undefined;
+  #step: { readonly stepMs: number; readonly atMs: number } | undefined;
+  #halfOpenPorts: readonly number[] = [];
+  #commitIndex = 0;
+
+  constructor(sources: SignalSources) {
+    this.#sources = sources;
+    this.disk = new DiskMonitor(sources.directory);
+  }
+
+  /** Starts measuring. Call it before the transport is started. */
+  start(transport: WebSocketTransport): void {
+    this.#transport = transport;
+    this.#updateLinks();
+    answerPings(transport, (peer) => this.#links.get(peer));
+    this.#timer = setInterval(() => {
+      this.#checkClocks();
+      if (this.#ticks++ % ticksPerSample !== 0) return;
+      this.#sampleLinks(transport);
+      this.#sampleDisk();
+      this.#sampleService();
+    }, tickMs).unref();
+  }
+
+  /** Records an event of the transport. */
+  observe(event: TransportEvent): void {
+    if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
+  }
+
+  /** Returns the signals. Without `withClients`, they contain no addresses of clients. */
+  document(withClients = true): SignalsDocument {
+    const ageOf = (atMs: number): number => Math.round(performance.now() - atMs);
+    const traffic = this.#sources.traffic.document();
+    return {
+      peers: [...this.#links.values()].map((link) => link.document()),
+      disk: this.disk.document(),
+      traffic: withClients ? traffic : { ...traffic, clients: [] },
+      stalls: this.#stalls,
+      lastStall: this.#stall && { durationMs: this.#stall.durationMs, ageMs: ageOf(this.#stall.atMs) },
+      lastClockStep: this.#step && { stepMs: this.#step.stepMs, ageMs: ageOf(this.#step.atMs) },
+      lastedMs: Object.fromEntries([...this.#beganAtMs].map(([condition, atMs]) => [condition, ageOf(atMs)])),
+      halfOpenPorts: this.#halfOpenPorts,
+    };
+  }
+
+  /** Stops measuring. */
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  #checkClocks(): void {
+    const atMs = performance.now();
+    const baseMs = Date.now() - atMs;
+    // A pause between the readings of the two clocks would look like a step.
+    if (performance.now() - atMs > 10) return;
+    const durationMs = Math.round(atMs - (this.#tickedAtMs ?? atMs) - tickMs);
+    const stepMs = Math.round(baseMs - this.#clockBaseMs);
+    this.#tickedAtMs = atMs;
+    this.#clockBaseMs = baseMs;
+    if (durationMs > limits.stallMs) {
+      this.#stalls += 1;
+      this.#stall = { durationMs, atMs };
+      for (const link of this.#links.values()) link.resumed();
+      // A write that was in flight has waited for the process, not for the disk.
+      void this.disk.sample(false);
+      this.#publish('processStalled', `the process was paused or busy for ${formatDuration(durationMs)}`, {
+        durationMs,
+      });
+    }
+    if (Math.abs(stepMs) > limits.clockMs) {
+      this.#step = { stepMs, atMs };
+      this.#publish('clockStepped', describeStep(stepMs), { stepMs });
+    }
+  }
+
+  #updateLinks(): void {
+    const peers = this.#sources.peers();
+    for (const [id, link] of this.#links)
+      if (peers.find((peer) => peer.id === id)?.address !== link.document().address) this.#links.delete(id);
+    for (const peer of peers.filter(({ id }) => !this.#links.has(id)))
+      this.#links.set(
+        peer.id,
+        new LinkMonitor(peer, this.#transport?.connected().includes(peer.id) === true),
+      );
+  }
+
+  #sampleLinks(transport: WebSocketTransport): void {
+    this.#updateLinks();
+    let losesPackets = false;
+    for (const [peer, link] of this.#links) {
+      void link.ping(transport).then((ms) => ms === undefined || this.onRoundTrip?.(peer, ms));
+      void link.probe();
+      const { silentMs, failure, refusal, probe } = link.document();
+      losesPackets ||= probe?.result === 'unreachable';
+      const reason =
+        refusal !== undefined && probe === undefined ? `${refusal.code}: ${refusal.reason}` : failure;
+      if (silentMs > limits.silentMs && reason !== undefined)
+        this.#publish('connectionFailed', `no connection to ${peer}: ${reason}`, { peer, reason });
+    }
+    if (!losesPackets) this.#halfOpenPorts = [];
+    else
+      void readHalfOpenPorts(transport.address?.port ?? 0).then((ports) => {
+        this.#halfOpenPorts = ports;
+      });
+  }
+
+  #sampleDisk(): void {
+    const isFull = this.#sources.isDiskFull();
+    void this.disk.sample(!isFull && (this.#sources.replica()?.savesInFlight ?? 0) > 0);
+    const disk = this.disk.document();
+    this.#set('diskFull', isFull);
+    if (this.#set('diskFilling', isFilling(disk)) === 'began')
+      this.#publish('diskFilling', `the disk is almost full: ${describeSpace(disk)}`);
+    const change = this.#set('diskSlow', isSlow(disk));
+    if (change === 'began')
+      this.#publish('diskSlow', `the disk is slow: ${describeSync(disk)}, the limit is ${limits.syncMs} ms`);
+    if (change === 'ended' && disk.syncMs !== undefined)
+      this.#publish('diskFast', `the disk is no longer slow: ${describeSync(disk)}`);
+  }
+
+  #sampleService(): void {
+    const { engine, diverged = false } = this.#sources.replica() ?? {};
+    const { commitIndex = 0, lastIndex = 0, role, leader } = engine ?? {};
+    this.#set('noLeader', leader === undefined);
+    this.#set('diverged', diverged);
+    this.#set(
+      'commitStuck',
+      role === 'leader' && lastIndex > commitIndex && commitIndex === this.#commitIndex,
+    );
+    this.#commitIndex = commitIndex;
+    const { lastedMs, traffic } = this.document();
+    if ((lastedMs.commitStuck ?? 0) > limits.blockedMs)
+      this.#publish('writesWait', `writes wait: no majority has stored entry ${commitIndex + 1}`);
+    if (this.#set('overloaded', overloadOf(traffic).length > 0) === 'began')
+      this.#publish(
+        'clientsRefused',
+        `clients are refused because of overload; the busiest is ${traffic.clients[0]?.address ?? 'unknown'}`,
+      );
+  }
+
+  #set(condition: Condition, holds: boolean): 'began' | 'ended' | undefined {
+    if (holds === this.#beganAtMs.has(condition)) return undefined;
+    if (holds) this.#beganAtMs.set(condition, performance.now());
+    else this.#beganAtMs.delete(condition);
+    return holds ? 'began' : 'ended';
+  }
+
+  #publish(type: string, message: string, fields: object = {}): void {
+    this.#sources.publish({ type, message, ...fields });
+  }
+}
