@@ -1,0 +1,48 @@
+/**
+ * `synod explain` must name the true cause of each incident and no other, and nothing before and after it. Runs with
+ * SYNOD_LONG. If SYNOD_INCIDENTS_DIR names a directory, the recordings, logs and output of each incident are saved there.
+ */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { runSynod } from './cluster-process.js';
+import { IncidentCluster } from './incident-cluster.js';
+import { type Incident, incidents } from './incidents.js';
+
+const patience = { timeout: 45_000, interval: 500 };
+const { SYNOD_LONG, SYNOD_INCIDENTS_DIR } = process.env;
+
+describe.skipIf(SYNOD_LONG === undefined).each(['raft', 'paxos'])('synod explain with %s', (engine) => {
+  for (const incident of incidents)
+    it.skipIf(incident.isSkipped)(`names the cause: ${incident.name}`, () => run(incident, engine), 240_000);
+});
+
+async function run({ name, code, cause, inject, mend }: Incident, engine: string): Promise<void> {
+  const saved =
+    SYNOD_INCIDENTS_DIR && path.join(SYNOD_INCIDENTS_DIR, `${engine}-${name.replaceAll(' ', '-')}`);
+  const cluster = await IncidentCluster.start({ engine, args: saved ? ['--record', saved] : [] });
+  onTestFinished(() => cluster.stop());
+  const findings = async (url?: string) => (await cluster.explain(url)).findings;
+  await expect.poll(findings, patience).toEqual([]);
+
+  const nodes = await inject(cluster);
+  const startMs = performance.now();
+  const bystander = cluster.urlOf(cluster.ids.find((id) => !nodes.includes(id)) ?? '');
+  try {
+    for (const url of [cluster.gatewayUrl, bystander])
+      await expect
+        .poll(() => findings(url), patience)
+        .toMatchObject([{ code, nodes, cause: expect.stringMatching(cause) }]);
+    const foundMs = Math.round(performance.now() - startMs);
+    const { stdout } = await runSynod(['explain', '--endpoint', bystander]);
+    expect(stdout).toMatch(cause);
+    if (saved) await fs.writeFile(`${saved}.txt`, `found after ${foundMs} ms\n${stdout}`);
+  } finally {
+    await mend(cluster, nodes);
+  }
+  await expect.poll(findings, patience).toEqual([]);
+
+  if (!saved) return;
+  await fs.writeFile(`${saved}.log`, cluster.ids.map((id) => cluster.programs.get(id)?.stdout).join(''));
+  await Promise.all(cluster.ids.map((id) => cluster.kill(id, 'SIGTERM')));
+}

@@ -1,0 +1,163 @@
+/** Ten incidents of production clusters. Each is caused from outside: no node is told what has happened. */
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs/promises';
+import * as http from 'node:http';
+import { type IncidentCluster, isIsolated } from './incident-cluster.js';
+
+/** A fault and its remedy. */
+export interface Incident {
+  readonly name: string;
+  /** Code of the finding that names its cause. */
+  readonly code: string;
+  /** What the sentence about the cause must contain. */
+  readonly cause: RegExp;
+  /** Whether it cannot be caused in this environment. */
+  readonly isSkipped?: boolean;
+  /** Causes the fault, and returns the nodes that have it. */
+  inject(cluster: IncidentCluster): Promise<readonly string[]>;
+  mend(cluster: IncidentCluster, nodes: readonly string[]): Promise<unknown>;
+}
+
+/** The open requests of the overloading client. */
+const uploads = new Set<http.ClientRequest>();
+const megabyte = Buffer.alloc(1_000_000);
+
+/** The incidents. */
+export const incidents: readonly Incident[] = [
+  {
+    name: 'full disk',
+    code: 'DISK_FULL',
+    cause: /is full/,
+    isSkipped: !isIsolated,
+    inject: on('leader', async (cluster, id) => {
+      await fs.writeFile(cluster.file(`${id}/filler`), Buffer.alloc(2 ** 26)).catch(() => {});
+      // Uses up the space that the log has allocated in advance.
+      for (let count = 0; count < 2; count++)
+        await fetch(`${cluster.gatewayUrl}/v1/kv/large`, { method: 'PUT', body: megabyte });
+    }),
+    mend: (cluster, [id]) => fs.rm(cluster.file(`${id}/filler`)),
+  },
+  {
+    name: 'slow disk',
+    code: 'DISK_SLOW',
+    cause: /a sync takes \d{3} ms/,
+    inject: on('leader', (cluster, id) => fs.writeFile(cluster.file(`${id}.slow`), '')),
+    mend: (cluster, [id]) => fs.rm(cluster.file(`${id}.slow`)),
+  },
+  {
+    name: 'one-way partition',
+    code: 'ONE_WAY_PARTITION',
+    cause: /the other direction works/,
+    isSkipped: !isIsolated,
+    async inject(cluster) {
+      const [from, to] = [await cluster.nodeWith('leader'), await cluster.nodeWith('follower')];
+      // The kernel drops the packets: they go to a queue without room.
+      tc('qdisc add dev lo root handle 1: htb');
+      tc('class add dev lo parent 1: classid 1:1 htb rate 1mbit');
+      tc('qdisc add dev lo parent 1:1 pfifo limit 0');
+      tc(
+        `filter add dev lo parent 1: protocol ip u32 match ip src ${cluster.hostOf(from)} match ip dst ${cluster.hostOf(to)} flowid 1:1`,
+      );
+      return [from, to];
+    },
+    mend: async () => tc('qdisc del dev lo root'),
+  },
+  {
+    name: 'wrong flags',
+    code: 'WRONG_CONFIGURATION',
+    cause: /has a cluster token and n\d has none/,
+    inject: on('follower', async (cluster, id) => {
+      await fs.writeFile(cluster.file('token'), 'the-token-of-another-environment', { mode: 0o600 });
+      await cluster.restart(id, '--peer-token-file', cluster.file('token'));
+    }),
+    mend: (cluster, [id = '']) => cluster.restart(id),
+  },
+  {
+    name: 'expired certificate',
+    code: 'CERTIFICATE_EXPIRED',
+    cause: /expired at/,
+    inject: on('follower', async (cluster, id) => {
+      await cluster.issue(id, 0);
+      await cluster.restart(id);
+    }),
+    mend: (cluster, [id = '']) => cluster.issue(id, 90),
+  },
+  {
+    name: 'clock step',
+    code: 'CLOCK_STEPPED',
+    cause: /1 h ahead/,
+    inject: on('leader', (cluster, id) => fs.writeFile(cluster.file(`${id}.clock`), '3600000')),
+    mend: (cluster, [id]) => fs.rm(cluster.file(`${id}.clock`)),
+  },
+  {
+    name: 'wiped node',
+    code: 'DATA_LOST',
+    cause: /empty or different data directory/,
+    inject: on('follower', async (cluster, id) => {
+      await cluster.kill(id);
+      await fs.rename(cluster.file(`${id}/data`), cluster.file(`${id}/original`));
+      await cluster.restart(id);
+    }),
+    async mend(cluster, [id = '']) {
+      await cluster.kill(id);
+      await fs.rm(cluster.file(`${id}/data`), { recursive: true });
+      await fs.rename(cluster.file(`${id}/original`), cluster.file(`${id}/data`));
+      await cluster.restart(id);
+    },
+  },
+  {
+    name: 'overloaded client',
+    code: 'OVERLOADED',
+    cause: /the client 127\.0\.0\.77 sends/,
+    isSkipped: process.platform !== 'linux',
+    inject: on('leader', (cluster, id) => {
+      for (let count = 0; count < 100; count++) upload(`${cluster.urlOf(id)}/v1/kv/large`);
+    }),
+    async mend() {
+      for (const request of uploads) request.destroy();
+      uploads.clear();
+    },
+  },
+  {
+    name: 'paused leader',
+    code: 'PROCESS_PAUSED',
+    cause: /is paused/,
+    inject: on('leader', (cluster, id) => cluster.programs.get(id)?.child.kill('SIGSTOP')),
+    mend: async (cluster, [id = '']) => cluster.programs.get(id)?.child.kill('SIGCONT'),
+  },
+  {
+    name: 'diverged replica',
+    code: 'STATE_DIVERGED',
+    cause: /differs/,
+    inject: on('follower', (cluster, id) => fs.writeFile(cluster.file(`${id}.diverge`), '')),
+    async mend(cluster, [id = '']) {
+      await fs.rm(cluster.file(`${id}.diverge`));
+      // No snapshot contains the wrong state, so a restart computes the right one from the log.
+      await cluster.restart(id);
+    },
+  },
+];
+
+function on(
+  role: 'leader' | 'follower',
+  fault: (cluster: IncidentCluster, id: string) => unknown,
+): Incident['inject'] {
+  return async (cluster) => {
+    const id = await cluster.nodeWith(role);
+    await fault(cluster, id);
+    return [id];
+  };
+}
+
+function tc(command: string): void {
+  execFileSync('tc', command.split(' '));
+}
+
+/** Sends a large value without completing it, as over a slow link, and starts again a second after a refusal. */
+function upload(url: string): void {
+  const request = http.request(url, { method: 'PUT', localAddress: '127.0.0.77', agent: false });
+  uploads.add(request);
+  request.on('error', () => {}).on('response', () => request.destroy());
+  request.on('close', () => setTimeout(() => uploads.delete(request) && upload(url), 1_000));
+  request.write(megabyte);
+}

@@ -1,0 +1,59 @@
+/** The log, `synod log-level`, `synod top` and `synod explain` on real processes. The incidents are a long test. */
+import { beforeAll, expect, it } from 'vitest';
+import { runSynod } from './cluster-process.js';
+import { IncidentCluster } from './incident-cluster.js';
+
+const patience = { timeout: 30_000, interval: 250 };
+let cluster: IncidentCluster;
+
+beforeAll(async () => {
+  cluster = await IncidentCluster.start();
+  return () => cluster.stop();
+});
+
+const onN1 = async (...args: string[]) =>
+  (await runSynod([...args, '--endpoint', cluster.urlOf('n1')])).stdout;
+const logOfN1 = (): unknown[] =>
+  (cluster.programs.get('n1')?.stdout ?? '')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+
+/** Warnings are left out, because a busy machine does have slow disks and stalls. */
+async function criticalFindings(): Promise<readonly string[]> {
+  const { findings } = await cluster.explain(cluster.urlOf('n1'));
+  return findings
+    .filter(({ severity }) => severity === 'critical')
+    .map(({ code, nodes }) => [code, ...nodes].join(' '));
+}
+
+it('top shows all nodes from one of them', async () => {
+  await expect
+    .poll(() => onN1('top', '--interval-ms', '100'), patience)
+    .toMatch(/entries\/s.*(\nn\d +(leader|follower) +\d+ +\d+ .* 2\/2 .*){3}/);
+  await expect.poll(criticalFindings, patience).toEqual([]);
+});
+
+it('a node logs JSON at the level info, which can be changed', async () => {
+  await expect
+    .poll(logOfN1, patience)
+    .toContainEqual(expect.objectContaining({ level: 'info', node: 'n1', event: 'leaderChanged' }));
+  expect(logOfN1()).not.toContainEqual(expect.objectContaining({ level: 'debug' }));
+  const invalid = await fetch(`${cluster.urlOf('n1')}/v1/log-level`, { method: 'PUT', body: '{"level":7}' });
+  expect(invalid.status).toBe(400);
+  expect(await onN1('log-level', 'debug')).toBe('debug\n');
+});
+
+it('the last node explains why there is no leader, without a gateway', async () => {
+  await Promise.all([cluster.kill('gateway'), cluster.kill('n2')]);
+  cluster.programs.get('n3')?.child.kill('SIGSTOP');
+  await expect.poll(criticalFindings, patience).toEqual(['NODE_DOWN n2', 'PROCESS_PAUSED n3', 'NO_LEADER']);
+  expect(await onN1('explain', 'leader')).toMatch(
+    /needs 2 of 3 voters.*\nn2 is not running[\s\S]*kill -CONT/,
+  );
+  expect((await cluster.explain(cluster.urlOf('n1'))).answers.refused.join()).toContain(
+    'n1 refused 1 request with INVALID_ARGUMENT',
+  );
+  for (const line of [{ level: 'warn', event: 'connectionFailed', peer: 'n2' }, { level: 'debug' }])
+    await expect.poll(logOfN1, patience).toContainEqual(expect.objectContaining(line));
+});
