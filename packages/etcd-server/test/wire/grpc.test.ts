@@ -236,8 +236,8 @@ describe('connections', () => {
     await eventually(() => expect(onIdle).toHaveBeenCalledOnce());
     expect(calls[0]?.signal.aborted).toBe(true);
     expect(onCall.mock.calls).toMatchObject([
-      [{ method: 'Range' }, status.ok],
-      [{ method: 'Put' }, status.canceled],
+      [{ method: 'Range' }, status.ok, undefined],
+      [{ method: 'Put' }, status.canceled, 'context canceled'],
     ]);
   });
 
