@@ -6,7 +6,7 @@ import { root, workspaces } from './pm.mjs';
 
 const ground = ['core', 'integrity', 'balancer', 'failure-detector', 'linearizability', 'testing'];
 /** Libraries that may import packages of the middle layer, as programs do. */
-const composing = ['etcd-server', 'simulator', 'synod'];
+const composing = ['etcd-server', 'simulator', 'synod', 'telemetry'];
 const libraries = workspaces().filter(({ directory }) => directory.startsWith('packages/'));
 const tests = ['[.]test[.]tsx?$', '^(packages|apps)/[^/]+/test/', '^docs/'];
 const entryPoints = libraries.flatMap(({ directory, manifest }) =>
@@ -18,6 +18,7 @@ const entryPoints = libraries.flatMap(({ directory, manifest }) =>
 /** Folders of `apps/cluster/src`, lowest first: a folder imports only from those before it. */
 const clusterFolders = [
   'rest',
+  'tracing',
   'security',
   'http',
   'members',

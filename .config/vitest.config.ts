@@ -20,7 +20,7 @@ const isLong = process.env.SYNOD_LONG !== undefined;
 const long = ['apps/cluster/test/overwrites.test.ts', 'apps/lab/test/attacks.test.ts'];
 const skipped = isLong ? never : [...never, ...long];
 const onBothEngines = isLong
-  ? 'cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery'
+  ? 'cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,telemetry'
   : 'faults,graceful-stop';
 /** Settings of all projects that start processes. */
 const processes = {

@@ -8,6 +8,7 @@ import { finishOutput, isReaderGone, watchOutput } from './commands/console-outp
 import { printError } from './commands/terminal.js';
 import { isFlagOfEtcd } from './etcd/flag-table.js';
 import { exitCodeOf, exitOk, exitUsage } from './exit-codes.js';
+import { startTracing, tracing } from './tracing/process-tracing.js';
 
 watchOutput();
 // Exits explicitly, because sockets that are still closing would delay the end of a completed command.
@@ -19,11 +20,14 @@ async function run(): Promise<number> {
   // The launchers of pnpm and Windows do not pass the name of the program, so a leading flag of etcd also selects it.
   const isEtcd = program.endsWith('etcd') || isFlagOfEtcd(args[0] ?? '');
   try {
+    await startTracing(isEtcd ? 'etcd' : args[0]);
     if (!isEtcd && args[0] !== 'etcd') return await (await import('./commands/program.js')).runProgram();
     await (await import('./commands/etcd.js')).runEtcd(isEtcd ? args : args.slice(1));
     return exitOk;
   } catch (error) {
     if (!isReaderGone(error)) printError(error);
     return isSynodError(error) && error.code === 'INVALID_ARGUMENT' ? exitUsage : exitCodeOf(error);
+  } finally {
+    await tracing?.close();
   }
 }

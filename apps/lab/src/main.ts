@@ -46,6 +46,10 @@ const experiments: Readonly<Record<string, Experiment>> = {
     summary: 'partition the network of real clusters, and compare the results with the simulator',
     load: () => import('./networks/command.js'),
   },
+  overhead: {
+    summary: 'compare the throughput of a cluster with metrics and recorder on and off',
+    load: () => import('./overhead/command.js'),
+  },
   queueing: {
     summary: 'compare load balancing strategies in simulated queues',
     load: () => import('./queueing/command.js'),

@@ -9,7 +9,7 @@ import { etcdError } from './errors.js';
 import { AutoCompactor } from './replication/auto-compactor.js';
 import type { PeerCalls } from './replication/batched-calls.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
-import { ReplicatedKv, type WriteOptions } from './replication/replicated-kv.js';
+import { type ProposalListener, ReplicatedKv, type WriteOptions } from './replication/replicated-kv.js';
 import { authService } from './services/auth-service.js';
 import { Backend, type EtcdMembers } from './services/backend.js';
 import { CallGate } from './services/call-gate.js';
@@ -34,6 +34,8 @@ export interface EtcdServerOptions {
   readonly members: EtcdMembers;
   /** Settings that differ from the defaults. */
   readonly settings?: Partial<EtcdSettings>;
+  /** Observes writes, for tracing. */
+  readonly onProposal?: ProposalListener | undefined;
 }
 
 const tickMs = 100;
@@ -61,9 +63,10 @@ export class EtcdServer {
    * @param options - The replica and the settings.
    * @throws InvalidArgumentError when a setting is unknown or out of range.
    */
-  constructor({ replica, machine, transport, members, settings: given }: EtcdServerOptions) {
+  constructor({ replica, machine, transport, members, settings: given, onProposal }: EtcdServerOptions) {
     const settings = resolveSettings(given);
     const kv = new ReplicatedKv(replica, machine, transport, 5000 + 2 * settings.electionTimeoutMs);
+    kv.onProposal = onProposal;
     const backend = new Backend(kv, members, settings);
     this.#backend = backend;
     this.#expiry = new LeaseExpiry(kv, transport, settings.electionTimeoutMs);

@@ -7,9 +7,9 @@
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
 export type { PeerCalls } from './replication/batched-calls.js';
-export type { WriteOptions } from './replication/replicated-kv.js';
+export type { ProposalListener, WriteOptions } from './replication/replicated-kv.js';
 export type { EtcdMember, EtcdMembers } from './services/backend.js';
-export { deferredServices } from './services/call-gate.js';
+export { type CallInterceptor, deferredServices } from './services/call-gate.js';
 export {
   type AutoCompaction,
   type EtcdSettings,

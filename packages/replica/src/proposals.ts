@@ -75,6 +75,9 @@ export class Proposals<Result> {
   #count = 0;
   /** Number of inputs in which they were passed to the engine. */
   #batches = 0;
+  /** Numbers of proposals that were not accepted, and that were applied. */
+  #refused = 0;
+  #applied = 0;
 
   constructor(settings: ReplicaSettings, tickMs: number, space?: StorageSpace) {
     this.#settings = settings;
@@ -93,7 +96,13 @@ export class Proposals<Result> {
   }
 
   get metrics() {
-    return { proposals: this.#count, proposalBatches: this.#batches, pendingProposals: this.pending };
+    const proposalsFailed = this.#refused + this.#count - this.#applied - this.pending;
+    return {
+      proposals: this.#count,
+      proposalsFailed,
+      proposalBatches: this.#batches,
+      pendingProposals: this.pending,
+    };
   }
 
   propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
@@ -102,7 +111,10 @@ export class Proposals<Result> {
       return Promise.reject(new InvalidArgumentError(`${problem}: it must be a Uint8Array`));
     }
     const refusal = this.#refusal(command.length, options?.freesSpace === true);
-    if (refusal !== undefined) return Promise.reject(refusal);
+    if (refusal !== undefined) {
+      this.#refused++;
+      return Promise.reject(refusal);
+    }
     return new Promise((resolve, reject) => {
       // The command is copied, because the caller may reuse its bytes: if they changed before every node has them, the
       // logs would differ. `slice()` cannot be used: for a `Buffer` it shares the memory.
@@ -148,6 +160,7 @@ export class Proposals<Result> {
     const call = this.#calls.take(proposal);
     if (call === undefined) return;
     invariant(call.type === 'command', `proposal ${proposal} is a command, like its entry`);
+    this.#applied++;
     call.resolve({ index, term, result });
   }
 
@@ -164,6 +177,7 @@ export class Proposals<Result> {
     const call = this.#calls.take(proposal);
     if (call === undefined) return;
     invariant(call.type === 'change', `proposal ${proposal} is a membership change, like its entry`);
+    this.#applied++;
     call.resolve({ index, term, result: undefined });
   }
 

@@ -178,6 +178,8 @@ export interface ReplicaStatus {
 export interface ReplicaMetrics {
   /** Accepted calls of `propose` and `changeMembership`. */
   readonly proposals: number;
+  /** Proposals that exceeded a limit, met a full disk, or were accepted and then ended with an error. */
+  readonly proposalsFailed: number;
   /**
    * Inputs in which proposals were passed to the engine. The average batch has `proposals / proposalBatches` proposals.
    */

@@ -8,6 +8,7 @@ import { createSecureContext } from 'node:tls';
 import { SynodError } from '@synod/core';
 import { httpLimits } from '../http/http-limits.js';
 import type { ClientSecurity } from '../security/security-options.js';
+import { tracing } from '../tracing/process-tracing.js';
 
 /** One request to a node. */
 export interface NodeRequest {
@@ -105,7 +106,14 @@ export class NodeClient {
    * @param request - The request.
    * @throws {@link NodeUnreachableError} when no complete response arrived in time.
    */
-  async send(request: NodeRequest): Promise<NodeResponse> {
+  send(request: NodeRequest): Promise<NodeResponse> {
+    if (tracing === undefined || !tracing.covers(request.target)) return this.#send(request);
+    return tracing.requestHttp(request.method, this.#host, this.#port, (added) =>
+      this.#send({ ...request, headers: { ...request.headers, ...added } }),
+    );
+  }
+
+  async #send(request: NodeRequest): Promise<NodeResponse> {
     return await new Promise<NodeResponse>((resolve, reject) => {
       let wasSent = false;
       const outgoing = this.open(request);

@@ -10,7 +10,6 @@ import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http
 import { metricsAnswer } from '../http/metrics-text.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
-import { gatewayMetrics } from '../node/node-metrics.js';
 import type { TrafficSignals } from '../rest/explain-documents.js';
 import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
@@ -18,6 +17,7 @@ import type { CertificatesInUse } from '../security/certificates-in-use.js';
 import type { DashboardFiles } from './dashboard-files.js';
 import { forwardBackup } from './forward-backup.js';
 import type { ForwardedRequest, ForwardedResponse, Forwarder } from './forwarder.js';
+import type { GatewayMetrics } from './gateway-metrics.js';
 import type { GatewayOptions } from './gateway-options.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 import type { ReadBalancer } from './read-balancer.js';
@@ -33,6 +33,8 @@ export interface GatewayParts extends GatewayOptions {
   readonly forwarder: Forwarder;
   /** Events of all nodes. */
   readonly events: EventFeed;
+  /** Metrics of the gateway. */
+  readonly metrics: GatewayMetrics;
   /** The dashboard's files. */
   readonly dashboard: DashboardFiles;
   /** Time at which the gateway was started, by `performance.now()`. */
@@ -100,7 +102,11 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
       },
     },
     { method: 'POST', path: '/v1/balancer', handler: (request) => setStrategy(parts, request) },
-    { method: 'GET', path: '/metrics', handler: () => metricsAnswer(gatewayMetrics(clusterDocument(parts))) },
+    {
+      method: 'GET',
+      path: '/metrics',
+      handler: () => metricsAnswer(parts.metrics.values(clusterDocument(parts))),
+    },
     { method: 'POST', path: '/v1/faults/*', handler: (request) => fault(parts, request) },
     ...[...parts.dashboard.keys()].map((path): HttpRoute => ({ method: 'GET', path, handler: page })),
   ];

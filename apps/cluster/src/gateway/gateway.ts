@@ -13,6 +13,7 @@ import { NodeEventsFollower } from './cluster-events.js';
 import { readDashboard } from './dashboard-files.js';
 import { Forwarder } from './forwarder.js';
 import { gatewayRoutes } from './gateway-api.js';
+import { GatewayMetrics } from './gateway-metrics.js';
 import type { GatewayOptions } from './gateway-options.js';
 import { type KnownNode, NodeDirectory } from './node-directory.js';
 import { ReadBalancer } from './read-balancer.js';
@@ -48,9 +49,12 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const certificates = new CertificatesInUse(publish);
   const connections = gatewayConnections(options.nodes.length);
   const ids = options.nodes.map(({ id }) => id);
+  const metrics = new GatewayMetrics();
   const balancer = new ReadBalancer(ids, options.strategy, (event) => {
-    if (event.type === 'ejected')
+    if (event.type === 'ejected') {
+      metrics.countEjection(event.id);
       publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
+    }
     if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
   });
   const followers = new Map<NodeId, NodeEventsFollower>();
@@ -87,6 +91,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       events,
       dashboard: await readDashboard(options.dashboardDirectory),
       startedMs,
+      metrics,
       refusals: () => server.refusals,
       traffic: () => server.traffic.document(),
       isStopping: () => server.isDraining,
@@ -109,6 +114,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     drain: () => server.drain(),
     close: async () => {
       certificates.close();
+      metrics.close();
       for (const follower of followers.values()) follower.close();
       await server.close();
       directory.close();

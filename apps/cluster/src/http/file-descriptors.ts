@@ -84,7 +84,7 @@ function checkRemaining(left: number, limit: number, reserved: number, what: str
 }
 
 /** Returns the maximum number of descriptors of this process. Node.js has raised the soft limit to the hard limit. */
-function descriptorLimit(): number {
+export function descriptorLimit(): number {
   if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
   try {
     const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];

@@ -1,7 +1,6 @@
 import * as net from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { HttpServer } from './http-server.js';
-import { byLabel, metricsAnswer } from './metrics-text.js';
 
 const servers: HttpServer[] = [];
 afterEach(async () => {
@@ -82,33 +81,5 @@ describe('connections above connectionsMax', () => {
     expect(server.refusals.CONNECTIONS_EXHAUSTED).toBe(1);
     controller.abort();
     await Promise.all(hanging);
-  });
-});
-
-describe('metrics', () => {
-  it('are written as Prometheus reads them', async () => {
-    const { body } = await metricsAnswer([
-      byLabel({ name: 'synod_x_total', type: 'counter', help: 'Of\nx.' }, 'why', { 'a"b\\c\n': 1, d: 0 }),
-      { name: 'synod_y', type: 'gauge', help: 'Of y.', samples: [{ value: 2.5 }] },
-      { name: 'synod_zero', type: 'gauge', help: 'Zero.', samples: [{ value: 0 }] },
-      { name: 'synod_z', type: 'gauge', help: 'Of nothing.', samples: [] },
-    ]);
-    expect(body).toBe(
-      [
-        '# HELP synod_x_total Of\\nx.',
-        '# TYPE synod_x_total counter',
-        'synod_x_total{why="a\\"b\\\\c\\n"} 1',
-        'synod_x_total{why="d"} 0',
-        '',
-        '# HELP synod_y Of y.',
-        '# TYPE synod_y gauge',
-        'synod_y 2.5',
-        '',
-        '# HELP synod_zero Zero.',
-        '# TYPE synod_zero gauge',
-        'synod_zero 0',
-        '',
-      ].join('\n'),
-    );
   });
 });

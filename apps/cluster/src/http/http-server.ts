@@ -12,6 +12,7 @@ import type { ListenAddress } from '../addresses.js';
 import { errorDocument, RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { TlsPolicy } from '../security/security-options.js';
+import { tracing } from '../tracing/process-tracing.js';
 import { ClientAccess } from './client-access.js';
 import { checkListedHost } from './client-origin.js';
 import { ClientRefusals } from './client-refusals.js';
@@ -96,7 +97,7 @@ export class HttpServer {
    * @param security - TLS and token settings. Default: no authentication, no TLS.
    */
   constructor(routes: readonly HttpRoute[], limits: Partial<HttpLimits> = {}, security: HttpSecurity = {}) {
-    this.#routes = routes;
+    this.#routes = routes.map(traced);
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security.tokens);
@@ -361,6 +362,16 @@ export function json(
     status,
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(document),
+  };
+}
+
+function traced(route: HttpRoute): HttpRoute {
+  const active = tracing;
+  if (active === undefined || !active.covers(route.path)) return route;
+  return {
+    ...route,
+    handler: (request, outgoing) =>
+      active.serveHttp(route, request.headers, () => route.handler(request, outgoing)),
   };
 }
 

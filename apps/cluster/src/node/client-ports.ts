@@ -8,6 +8,7 @@ import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-serve
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
+import { tracing } from '../tracing/process-tracing.js';
 import type { EtcdMember } from './etcd-member.js';
 import type { NodeOptions } from './node-options.js';
 
@@ -64,7 +65,10 @@ export class ClientPorts {
     const access = new ClientAccess(rules.tokens);
     const streamsMax = options.etcd?.streamsMax;
     this.#protocols = new ClientProtocols({
-      services: deferredServices(() => etcd.server),
+      services: deferredServices(
+        () => etcd.server,
+        tracing?.traceCalls(etcd.metrics.intercept) ?? etcd.metrics.intercept,
+      ),
       isServing: () => etcd.server !== undefined,
       messageBytesMax: sizeLimits(options.etcd?.settings.requestBytesMax).messageBytesMax,
       ...(streamsMax === undefined ? {} : { streamsMax }),
@@ -85,6 +89,11 @@ export class ClientPorts {
       },
     });
     for (const server of this.server.servers) this.#protocols.attach(server);
+  }
+
+  /** Total sizes of the requests and responses of the etcd API. */
+  get etcdTraffic(): ClientProtocols['traffic'] {
+    return this.#protocols.traffic;
   }
 
   /**

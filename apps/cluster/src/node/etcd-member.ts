@@ -1,11 +1,10 @@
 /** A node in the role of an etcd member: its services, its entry in the member list, and its removal. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
-import { EtcdServer, RpcError, status } from '@synod/etcd-server';
+import { EtcdServer, type ProposalListener, RpcError, status } from '@synod/etcd-server';
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
-import type { Metric } from '../http/metrics-text.js';
 import { type ClusterDescription, descriptionPath } from '../members/cluster-description.js';
 import { ClusterMembers } from '../members/etcd-members.js';
 import type { MemberService } from '../members/member-service.js';
@@ -19,6 +18,7 @@ interface OpenNode {
   readonly replica: Replica<KvResult>;
   readonly transport: WebSocketTransport;
   readonly service: MemberService;
+  readonly onProposal: ProposalListener | undefined;
   urlsOf(id: NodeId): NodeUrls;
 }
 
@@ -56,7 +56,7 @@ export class EtcdMember {
   }
 
   /** Starts the services. */
-  open({ replica, transport, service, urlsOf }: OpenNode): void {
+  open({ replica, transport, service, urlsOf, onProposal }: OpenNode): void {
     const { cluster, etcd } = this.#options;
     const machine = this.#machine;
     const members: ClusterMembers = new ClusterMembers({
@@ -75,6 +75,7 @@ export class EtcdMember {
       machine,
       transport,
       members,
+      onProposal,
       settings: etcd?.settings ?? plainSettings,
     });
     this.#open = { replica, server, members };
@@ -151,13 +152,6 @@ export class EtcdMember {
   /** Returns an HTTP URL that a member has published for clients. */
   clientUrlOf(id: NodeId): string | undefined {
     return this.#open?.members.clientUrlsOf(id).find((url) => url.startsWith('http'));
-  }
-
-  /** Returns the metrics that have etcd's names. */
-  currentMetrics(): readonly Metric[] {
-    return this.#open === undefined
-      ? []
-      : this.metrics.of(this.#open.replica, this.#open.server.settings.quotaBytes);
   }
 
   /** Answers a joining member on the port for peers. */

@@ -1,8 +1,13 @@
-/** Metrics under etcd's names, for existing dashboards and alerts. */
-import { etcdVersion, type MethodName } from '@synod/etcd-server';
+/** Metrics of the store and of calls of the etcd API. */
+import {
+  type CallInterceptor,
+  type ClientProtocols,
+  type EtcdServer,
+  etcdVersion,
+  type MethodName,
+} from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
-import type { Replica } from '@synod/replica';
-import type { Metric, MetricSample } from '../http/metrics-text.js';
+import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 
 /** Names of gRPC's status codes, by number. */
 const codeNames = (
@@ -22,7 +27,8 @@ export class EtcdMetrics {
   /** Numbers of calls by method and status code. */
   readonly #calls = new Map<MethodName, number[]>();
   readonly #changes = { put: 0, delete: 0 };
-  #leaderChanges = 0;
+  readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
+  #isTiming = false;
 
   /** @param machine - The store. */
   constructor(machine: KvStateMachine) {
@@ -41,54 +47,54 @@ export class EtcdMetrics {
     counts[code] = (counts[code] ?? 0) + 1;
   }
 
-  /** Counts a new leader. */
-  countLeader(): void {
-    this.#leaderChanges++;
-  }
+  /** Counts a started call, and measures its duration if it is unary. */
+  readonly intercept: CallInterceptor = (method, _call, handle) => {
+    const started = this.#started.get(method) ?? {
+      count: 0,
+      durations: method.kind === 'unary' ? new Histogram() : undefined,
+    };
+    if (started.count++ === 0) this.#started.set(method, started);
+    if (!this.#isTiming) return handle();
+    const startMs = performance.now();
+    const result = handle();
+    const observe = () => started.durations?.observe(performance.now() - startMs);
+    if (result instanceof Promise) result.then(observe, observe);
+    return result;
+  };
 
-  /** Returns the metrics. */
-  of(replica: Replica<unknown>, quotaBytes: number): readonly Metric[] {
+  /** Returns the current values; none until the server exists. The first call starts the measurement of durations. */
+  values(server: EtcdServer | undefined, traffic: ClientProtocols['traffic']): MetricValues {
+    this.#isTiming = true;
+    if (server === undefined) return {};
     const { keys, totalBytes, revision } = this.#machine.stats();
-    const { engine, appliedIndex, pendingProposals } = replica.status();
-    const calls = [...this.#calls].flatMap(([{ service, method, kind }, counts]) =>
-      counts.flatMap((value, code) => ({
-        labels: {
-          grpc_code: codeNames[code] ?? '',
-          grpc_method: method,
-          grpc_service: service,
-          grpc_type: typeNames[kind],
-        },
-        value,
-      })),
+    const started = [...this.#started];
+    const handled = [...this.#calls].flatMap(([method, counts]) =>
+      codeNames.map((name, code): Sample => [[name, ...labelsOf(method)], counts[code]]),
     );
-    return [
-      gauge('etcd_server_version', 'Version of the API.', 1, { server_version: etcdVersion }),
-      gauge('etcd_cluster_version', 'Version of the API.', 1, {
-        cluster_version: etcdVersion.replace(/\.\d+$/, ''),
-      }),
-      gauge('etcd_server_has_leader', 'Whether a leader is known.', Number(replica.leader !== undefined)),
-      gauge('etcd_server_is_leader', 'Whether this member leads.', Number(replica.isLeader)),
-      gauge('etcd_server_proposals_committed_total', 'Commit index.', engine.commitIndex),
-      gauge('etcd_server_proposals_applied_total', 'Applied index.', appliedIndex),
-      gauge('etcd_server_proposals_pending', 'Proposals without an outcome.', pendingProposals),
-      gauge('etcd_server_quota_backend_bytes', 'Maximum size of the store.', quotaBytes),
-      gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store with its history.', totalBytes),
-      gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', keys),
-      gauge('etcd_debugging_mvcc_current_revision', 'Current revision.', revision),
-      gauge('etcd_debugging_mvcc_compact_revision', 'Compacted revision.', this.#machine.compactRevision),
-      gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss()),
-      counter('etcd_server_leader_changes_seen_total', 'New leaders.', [{ value: this.#leaderChanges }]),
-      counter('etcd_mvcc_put_total', 'Keys written.', [{ value: this.#changes.put }]),
-      counter('etcd_mvcc_delete_total', 'Keys deleted.', [{ value: this.#changes.delete }]),
-      counter('grpc_server_handled_total', 'Completed calls.', calls),
-    ];
+    return {
+      synod_kv_keys: keys,
+      synod_kv_size_bytes: totalBytes,
+      synod_kv_quota_bytes: server.settings.quotaBytes,
+      synod_kv_revision: revision,
+      synod_kv_compact_revision: this.#machine.compactRevision,
+      synod_client_watches: server.watches,
+      grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
+      grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
+      // Dashboards subtract handled from started calls to show open streams, so each started method needs a series.
+      grpc_server_handled_total: [
+        ...handled,
+        ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),
+      ],
+      etcd_server_version: [[etcdVersion, 1]],
+      etcd_cluster_version: [[etcdVersion.replace(/\.\d+$/, ''), 1]],
+      etcd_mvcc_put_total: this.#changes.put,
+      etcd_mvcc_delete_total: this.#changes.delete,
+      etcd_network_client_grpc_received_bytes_total: traffic.receivedBytes,
+      etcd_network_client_grpc_sent_bytes_total: traffic.sentBytes,
+    };
   }
 }
 
-function gauge(name: string, help: string, value: number, labels: Record<string, string> = {}): Metric {
-  return { name, type: 'gauge', help, samples: [{ labels, value }] };
-}
-
-function counter(name: string, help: string, samples: readonly MetricSample[]): Metric {
-  return { name, type: 'counter', help, samples };
+function labelsOf({ method, service, kind }: MethodName): readonly string[] {
+  return [method, service, typeNames[kind]];
 }

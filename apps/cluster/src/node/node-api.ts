@@ -2,13 +2,13 @@
 
 import { parseInteger } from '@synod/core';
 import type { KvStateMachine, SessionSequence } from '@synod/kv';
-import type { TransportStats } from '@synod/transport-ws';
+import type { MetricValues } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
-import { type Metric, metricsAnswer } from '../http/metrics-text.js';
+import { metricsAnswer } from '../http/metrics-text.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
 import { type LogThreshold, logLevelRoutes } from '../log/log-level.js';
@@ -25,7 +25,6 @@ import type {
 import { fieldOf, parseJson, RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
-import { nodeMetrics } from './node-metrics.js';
 import type { Consistency, Expectation, ReplicatedStore, WriteOptions } from './replicated-store.js';
 import { keyValueDocument } from './replicated-store.js';
 import { changesOf, historyOf, leasesOf } from './store-browsing.js';
@@ -54,10 +53,10 @@ export interface NodeParts {
   members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument>;
   /** Streams backups. */
   readonly backups: LiveBackups;
-  /** Returns the transport's counters; `undefined` while the node is starting. */
-  transport(): TransportStats | undefined;
-  /** Returns the metrics that have etcd's names. */
-  etcdMetrics(): readonly Metric[];
+  /** Returns the current metrics. */
+  metrics(): MetricValues;
+  /** Whether metrics also have etcd's names by default. */
+  readonly etcdNames: boolean;
   /** Requests a snapshot from the leader that replaces the local state. */
   resync(): ResyncDocument;
   /** The newest committed entries. */
@@ -108,8 +107,10 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
     {
       method: 'GET',
       path: '/metrics',
-      handler: () =>
-        metricsAnswer([...nodeMetrics(parts.status(false), parts.transport()), ...parts.etcdMetrics()]),
+      handler: (request) =>
+        metricsAnswer(parts.metrics(), {
+          etcdNames: request.query.has('etcd') ? flag(request, 'etcd') : parts.etcdNames,
+        }),
     },
     { method: 'GET', path: '/v1/health', handler: () => health(parts) },
     explainRoute(() => parts.observe()),

@@ -5,7 +5,7 @@
 
 import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, Membership, NodeId } from '@synod/core';
 import { invariant, Random } from '@synod/core';
-import { sizeLimits } from '@synod/etcd-server';
+import { type ProposalListener, sizeLimits } from '@synod/etcd-server';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
   type HostEvent,
@@ -33,6 +33,7 @@ import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { transportTls } from '../security/peer-tls.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import { NodeSignals } from '../signals/node-signals.js';
+import { tracing } from '../tracing/process-tracing.js';
 import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
 import { campaignIfLeaderLost, leadIfAlone } from './early-elections.js';
@@ -42,6 +43,7 @@ import { transferLeadership } from './leadership-transfer.js';
 import { LiveBackups } from './live-backup.js';
 import { LogTail } from './log-tail.js';
 import { nodeRoutes } from './node-api.js';
+import { NodeMetrics } from './node-metrics.js';
 import type { NodeOptions } from './node-options.js';
 import { NodeRecording } from './node-recording.js';
 import { isNoteworthy } from './noteworthy-events.js';
@@ -109,6 +111,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
   readonly #storeFile: StoreFile | undefined;
   readonly #machine: KvStateMachine;
   readonly #log = new LogTail();
+  readonly #metrics = new NodeMetrics();
+  #traceProposal: ProposalListener | undefined;
   readonly #connections: NodeConnections;
   readonly #ports: ClientPorts;
   readonly etcd: EtcdMember;
@@ -160,9 +164,12 @@ class Node<Message extends EngineMessage> implements RunningNode {
         logThreshold,
         events: this.events,
         urlOf: (id) => this.etcd.clientUrlOf(id),
-        etcdMetrics: () => this.etcd.currentMetrics(),
+        metrics: () => ({
+          ...this.#metrics.values(this.#status(false), this.#transport?.stats(), this.#storage?.stats()),
+          ...this.etcd.metrics.values(this.etcd.server, this.#ports.etcdTraffic),
+        }),
+        etcdNames: options.etcd !== undefined,
         members: async (request, timeoutMs) => await this.#openMembers().execute(request, timeoutMs),
-        transport: () => this.#transport?.stats(),
       }),
       this.etcd,
       this.#connections.clients,
@@ -175,6 +182,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       isDiskFull: () => this.#storage?.space.isFull === true,
       publish: (event) => this.#publish(event),
     });
+    this.#signals.onRoundTrip = (peer, ms) => this.#metrics.observeRoundTrip(peer, ms);
   }
 
   get clientUrl(): string {
@@ -261,6 +269,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       onEvent: (event) => {
         this.#peerProblems.update(event);
         this.#signals.observe(event);
+        this.#metrics.countTransportEvent(event);
         this.#publish(event);
       },
     });
@@ -294,7 +303,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   #startReplica(host: ReplicaHost): void {
     const replica = host.openGroup({
-      createEngine: (start) => this.#log.watch(this.#makeEngine(start)),
+      createEngine: (start) => this.#traced(this.#log.watch(this.#makeEngine(start))),
       codec: this.#engine.codec,
       stateMachine: this.#machine,
       snapshotEveryEntries: this.#options.snapshots.snapshotEntries,
@@ -303,6 +312,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
     });
     this.#replica = replica;
     this.#store = new ReplicatedStore(replica, this.#machine, () => this.#storage?.space.isFull === true);
+    this.#store.onProposal = this.#traceProposal;
+    this.#metrics.follow(replica);
     const { membership, membershipIndex = 0 } = replica.status().engine;
     this.#followMembers(membership, membershipIndex);
     const [transport, service] = [this.#transport, this.#members];
@@ -311,7 +322,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       'transport and members are created before the replica',
     );
     const urlsOf = (id: NodeId) => (id === replica.id ? this.#ownUrls() : this.#addresses.of(id));
-    this.etcd.open({ replica, transport, service, urlsOf });
+    this.etcd.open({ replica, transport, service, urlsOf, onProposal: this.#traceProposal });
     host.admitted.then(
       () => leadIfAlone(replica),
       () => {},
@@ -345,6 +356,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     clearTimeout(this.#removalTimer);
     this.#certificates.close();
     this.etcd.close();
+    this.#metrics.close();
     // The replica is closed first: this settles the pending requests, and the server can then send their responses.
     const settled = this.#host?.close() ?? this.#storage?.close();
     try {
@@ -378,6 +390,13 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const founders = this.#host?.status().founders ?? [];
     checkPeers(founders, engine.status().membership, this.#options);
     return this.#recording?.watch(engine, start, limits) ?? engine;
+  }
+
+  #traced(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
+    if (tracing === undefined || this.#transport === undefined) return engine;
+    const tracer = tracing.traceWrites(engine, this.#transport);
+    this.#traceProposal = (proposal) => tracer.follow(proposal);
+    return tracer.engine;
   }
 
   #followHost(host: ReplicaHost): void {
@@ -518,7 +537,6 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #publishHostEvent({ event }: HostEvent): void {
     if (event.type === 'saved') this.#signals.disk.saved(event.durationMs);
     if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
-    if (event.type === 'leaderChanged' && event.leader !== undefined) this.etcd.metrics.countLeader();
     if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
     this.#publish(event);
   }

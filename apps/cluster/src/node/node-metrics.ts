@@ -1,133 +1,96 @@
-/** Prometheus metrics of nodes and gateways. */
-import type { TransportStats } from '@synod/transport-ws';
-import { byLabel, type Metric, type MetricSample } from '../http/metrics-text.js';
-import type { CertificateDocument, ClusterDocument, NodeStatusDocument } from '../rest/rest-documents.js';
+/** Metrics of a node. They are defined in `@synod/telemetry`. */
+import type { NodeId } from '@synod/core';
+import type { Replica } from '@synod/replica';
+import type { WalStats } from '@synod/storage-wal';
+import { Histogram, type MetricValues, ProcessMeter, ReplicaMeter } from '@synod/telemetry';
+import type { TransportEvent, TransportStats } from '@synod/transport-ws';
+import { serverMetrics } from '../http/metrics-text.js';
+import type { NodeStatusDocument } from '../rest/rest-documents.js';
 
-/**
- * Returns the metrics of a node.
- *
- * @param status - Status of the node.
- * @param transport - Counters of its transport; `undefined` while the node is starting.
- */
-export function nodeMetrics(
-  { engine, clients, state, reason, storage, certificates }: NodeStatusDocument,
-  transport: TransportStats | undefined,
-): readonly Metric[] {
-  const metrics: Metric[] = [
-    gauge('synod_node_running', 'Whether the node takes part: 1 or 0.', state === 'running' ? 1 : 0),
-    gauge(
-      'synod_node_waiting',
-      'Whether the node waits for peers or is at odds with one: 1 or 0. /v1/status says why.',
-      reason === undefined ? 0 : 1,
-    ),
-    gauge(
-      'synod_storage_full',
-      'Whether the disk is full, so that writes are refused: 1 or 0.',
-      storage?.full === true ? 1 : 0,
-    ),
-    certificateExpiries(certificates),
-    clientRefusals(clients.refusals),
-    gauge('synod_client_connections', 'Connections of clients open now.', clients.connections),
-  ];
-  if (engine !== undefined) {
-    metrics.push(
-      gauge(
-        'synod_server_has_leader',
-        'Whether a leader is known: 1 or 0.',
-        engine.leader === undefined ? 0 : 1,
-      ),
-      gauge('synod_server_is_leader', 'Whether this node leads: 1 or 0.', engine.role === 'leader' ? 1 : 0),
-      gauge('synod_server_term', 'Term, or ballot.', engine.term),
-      gauge('synod_server_commit_index', 'Index up to which entries are committed.', engine.commitIndex),
-      gauge('synod_server_applied_index', 'Index up to which entries are applied.', engine.appliedIndex),
-    );
+interface Link {
+  failures: number;
+  readonly roundTrips: Histogram;
+}
+
+/** Collects the metrics of a node, except those of its store and the etcd API. */
+export class NodeMetrics {
+  readonly #process = new ProcessMeter();
+  readonly #links = new Map<NodeId, Link>();
+  #replica: ReplicaMeter | undefined;
+
+  /** Starts to measure the replica. */
+  follow(replica: Replica<unknown>): void {
+    this.#replica = new ReplicaMeter(replica);
   }
-  return transport === undefined ? metrics : [...metrics, ...transportMetrics(transport)];
-}
 
-/**
- * Returns the metrics of a gateway.
- *
- * @param cluster - State of the cluster and of the gateway.
- */
-export function gatewayMetrics({ gateway, nodes }: ClusterDocument): readonly Metric[] {
-  const { refusals, requests } = gateway;
-  const healthy = nodes.map(({ id, healthy }) => ({ labels: { node: id }, value: healthy ? 1 : 0 }));
-  return [
-    clientRefusals(refusals),
-    certificateExpiries(gateway.certificates),
-    byLabel(counter('synod_gateway_requests_total', 'Requests of clients and what became of them.'), 'kind', {
-      ...requests,
-    }),
-    {
-      ...gaugeOf('synod_gateway_node_healthy', 'Whether reads are sent to a node: 1 or 0.'),
-      samples: healthy,
-    },
-  ];
-}
+  /** Counts failed connections. */
+  countTransportEvent(event: TransportEvent): void {
+    if (event.type === 'retrying') this.#linkTo(event.peer).failures++;
+  }
 
-function transportMetrics(stats: TransportStats): readonly Metric[] {
-  const peers = (value: (peer: TransportStats['peers'][number]) => number): readonly MetricSample[] =>
-    stats.peers.map((peer) => ({ labels: { peer: peer.peer }, value: value(peer) }));
-  const plain = (name: string, help: string, value: number): Metric => ({
-    ...counter(`synod_transport_${name}_total`, help),
-    samples: [{ value }],
-  });
-  return [
-    byLabel(
-      counter('synod_transport_refusals_total', 'Connections of other nodes that were refused.'),
-      'reason',
-      stats.refusals,
-    ),
-    plain('refused_by_peers', 'Times that a peer refused this node.', stats.refusedByPeers),
-    plain(
-      'frames_damaged',
-      'Messages of peers that were no whole frame; each cost its connection.',
-      stats.framesDamaged,
-    ),
-    plain('frames_sent', 'Batches handed to sockets.', stats.framesSent),
-    plain('frames_received', 'Whole batches that came from peers.', stats.framesReceived),
-    plain('bytes_sent', 'Bytes of the batches sent.', stats.bytesSent),
-    plain('bytes_received', 'Bytes of the batches received.', stats.bytesReceived),
-    gauge(
-      'synod_transport_strangers',
-      'Connections that have not completed the handshake.',
-      stats.pendingHandshakes,
-    ),
-    {
-      ...gaugeOf('synod_transport_peer_connected', 'Whether a connection to a peer is up: 1 or 0.'),
-      samples: peers(({ connected }) => (connected ? 1 : 0)),
-    },
-    {
-      ...gaugeOf('synod_transport_peer_socket_bytes', 'Bytes that the system has not taken.'),
-      samples: peers(({ socketBytes }) => socketBytes),
-    },
-  ];
-}
+  /** Adds a measured round trip. */
+  observeRoundTrip(peer: NodeId, durationMs: number): void {
+    this.#linkTo(peer).roundTrips.observe(durationMs);
+  }
 
-function certificateExpiries(certificates: readonly CertificateDocument[]): Metric {
-  return {
-    ...gaugeOf(
-      'synod_certificate_expiry_timestamp_seconds',
-      'When a certificate expires, in seconds since 1970.',
-    ),
-    samples: certificates.map(({ use, expiresAtMs }) => ({ labels: { use }, value: expiresAtMs / 1000 })),
-  };
-}
+  /** Returns the current values. Transport and log have no statistics while the node is starting. */
+  values(
+    { state, reason, storage, clients, certificates, signals }: NodeStatusDocument,
+    transport: TransportStats | undefined,
+    log: WalStats | undefined,
+  ): MetricValues {
+    const connected = transport?.peers.filter((peer) => peer.connected).map(({ peer }) => peer);
+    return {
+      ...this.#process.values(),
+      ...this.#replica?.values(connected),
+      ...serverMetrics(clients.refusals, certificates),
+      ...(transport && this.#transportValues(transport)),
+      synod_node_running: state === 'running',
+      synod_node_waiting: reason !== undefined,
+      synod_client_connections: clients.connections,
+      synod_storage_full: storage?.full === true,
+      synod_storage_free_bytes: signals?.disk.freeBytes,
+      synod_storage_log_bytes: log?.logBytes,
+      synod_process_stalls_total: signals?.stalls,
+      synod_clock_offset_seconds: signals?.peers.map(({ peer, clockOffsetMs }) => [
+        peer,
+        clockOffsetMs && clockOffsetMs / 1000,
+      ]),
+    };
+  }
 
-function clientRefusals(refusals: Readonly<Record<string, number>>): Metric {
-  const help = 'Connections and requests of clients that were refused.';
-  return byLabel(counter('synod_client_refusals_total', help), 'reason', refusals);
-}
+  /** Stops measuring. */
+  close(): void {
+    this.#process.close();
+  }
 
-function counter(name: string, help: string): Omit<Metric, 'samples'> {
-  return { name, type: 'counter', help };
-}
+  #transportValues({ peers, ...stats }: TransportStats): MetricValues {
+    return {
+      synod_transport_peer_connected: peers.map(({ peer, connected }) => [peer, connected]),
+      synod_transport_peer_round_trip_seconds: peers.map(({ peer }) => [peer, this.#linkTo(peer).roundTrips]),
+      synod_transport_peer_queued_bytes: peers.map(({ peer, queuedBytes }) => [
+        peer,
+        queuedBytes.protocol + queuedBytes.snapshot,
+      ]),
+      synod_transport_peer_socket_bytes: peers.map(({ peer, socketBytes }) => [peer, socketBytes]),
+      synod_transport_connect_failures_total: peers.map(({ peer }) => [peer, this.#linkTo(peer).failures]),
+      synod_transport_payloads_dropped_total: Object.values(stats.dropped).flatMap((lane) =>
+        Object.entries(lane),
+      ),
+      synod_transport_refusals_total: Object.entries(stats.refusals),
+      synod_transport_refused_by_peers_total: stats.refusedByPeers,
+      synod_transport_handshakes_pending: stats.pendingHandshakes,
+      synod_transport_frames_damaged_total: stats.framesDamaged,
+      synod_transport_frames_sent_total: stats.framesSent,
+      synod_transport_frames_received_total: stats.framesReceived,
+      synod_transport_bytes_sent_total: stats.bytesSent,
+      synod_transport_bytes_received_total: stats.bytesReceived,
+    };
+  }
 
-function gaugeOf(name: string, help: string): Omit<Metric, 'samples'> {
-  return { name, type: 'gauge', help };
-}
-
-function gauge(name: string, help: string, value: number): Metric {
-  return { ...gaugeOf(name, help), samples: [{ value }] };
+  #linkTo(peer: NodeId): Link {
+    const link = this.#links.get(peer) ?? { failures: 0, roundTrips: new Histogram() };
+    this.#links.set(peer, link);
+    return link;
+  }
 }

@@ -4,6 +4,7 @@
  * have taken effect.
  */
 import type { SnapshotMeta } from '@synod/core';
+import type { ProposalListener } from '@synod/etcd-server';
 import {
   CommandRefusedError,
   defaultKvLimits,
@@ -81,6 +82,8 @@ const rangePage = 100;
 
 /** The key-value store on one node. */
 export class ReplicatedStore {
+  /** Observes writes, for tracing. */
+  onProposal: ProposalListener | undefined;
   readonly #replica: Replica<KvResult>;
   readonly #machine: KvStateMachine;
   readonly #isDiskFull: () => boolean;
@@ -216,7 +219,9 @@ export class ReplicatedStore {
   async #propose(command: Uint8Array, options: ProposeOptions): Promise<KvResult> {
     const refused = this.#machine.check(command, defaultKvLimits);
     if (refused !== undefined) throw new CommandRefusedError(refused.code, refused.reason);
-    return (await this.#replica.propose(command, options)).result;
+    const proposal = this.#replica.propose(command, options);
+    this.onProposal?.(proposal);
+    return (await proposal).result;
   }
 
   /**

@@ -77,7 +77,8 @@ export async function measureCluster(
   }
 }
 
-async function measureWrites(
+/** Measures writes to the leader for `durationMs`, after a warm-up of a quarter of this time. */
+export async function measureWrites(
   cluster: RunningCluster,
   clients: number,
   durationMs: number,

@@ -29,6 +29,9 @@ export interface WriteOptions {
   readonly freesSpace?: boolean;
 }
 
+/** Receives the log index or the error of each attempt to write. It is called in the asynchronous context of the request. */
+export type ProposalListener = (proposal: Promise<{ readonly index: number } | number>) => void;
+
 /** A command that was proposed or forwarded, and has not been applied here. */
 interface Pending {
   readonly metadataVersion: number;
@@ -62,6 +65,7 @@ const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
 export class ReplicatedKv {
   readonly replica: Replica<KvResult>;
   readonly machine: KvStateMachine;
+  onProposal: ProposalListener | undefined;
   readonly #timeoutMs: number;
   /** Identifies the commands of this server. Random, because commands from before a restart may still be applied. */
   readonly #origin = randomInt(2 ** 48 - 1);
@@ -193,6 +197,7 @@ export class ReplicatedKv {
       leader === this.replica.id
         ? this.replica.propose(tagged, { freesSpace })
         : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged);
+    this.onProposal?.(sent);
     sent.catch((error: unknown) => {
       // If the outcome is unknown, the command stays pending until the log shows it.
       if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);

@@ -2,7 +2,14 @@
 import { etcdError, toEtcdError } from '../errors.js';
 import type { EtcdServices } from '../wire/messages.js';
 import type { Call, RpcError, Sink, Streaming, Unary } from '../wire/rpc.js';
-import { type Method, methods } from '../wire/schema.js';
+import { type Method, type MethodName, methods } from '../wire/schema.js';
+
+/** Observes a call. It must return the result of `handle`, or for a unary call a promise of that result. */
+export type CallInterceptor = (
+  method: MethodName,
+  call: { metadata(name: string): string | undefined },
+  handle: () => unknown,
+) => unknown;
 
 /** Wraps the handlers of a server. */
 export class CallGate {
@@ -73,15 +80,20 @@ export class CallGate {
  * Returns handlers for a port that opens before its server exists. Until then, calls fail with `no leader`.
  *
  * @param server - Returns the server, once it exists.
+ * @param intercept - Observes each call.
  */
 export function deferredServices(
   server: () => { readonly services: EtcdServices } | undefined,
+  intercept: CallInterceptor = (_method, _call, handle) => handle(),
 ): EtcdServices {
-  return mapMethods((method) => (requestOrSink: unknown, call: Call) => {
-    const services = server()?.services;
-    if (services === undefined) throw etcdError('noLeader');
-    return handlerOf<Unary<unknown, unknown>>(services, method)(requestOrSink, call);
-  });
+  return mapMethods(
+    (method) => (requestOrSink: unknown, call: Call) =>
+      intercept(method, call, () => {
+        const services = server()?.services;
+        if (services === undefined) throw etcdError('noLeader');
+        return handlerOf<Unary<unknown, unknown>>(services, method)(requestOrSink, call);
+      }),
+  );
 }
 
 function requiresLeader(call: Call): boolean {

@@ -31,6 +31,8 @@ const mebibyte = 1024 * 1024;
 
 /** Serves etcd's API on HTTP or HTTPS servers that also have other routes. */
 export class ClientProtocols {
+  /** Total sizes of the requests and responses so far, without headers. */
+  readonly traffic = { receivedBytes: 0, sentBytes: 0 };
   readonly #host: CallHost;
   readonly #http2: Http2Server;
   readonly #gateway: JsonGateway;
@@ -44,6 +46,7 @@ export class ClientProtocols {
       responses: new BufferBudget(options.responsesBytesMax ?? 512 * mebibyte),
       streams: new Set(),
       onCall: options.onCall,
+      traffic: this.traffic,
       isDraining: false,
     };
     const routes = routesOf(options.services, {

@@ -8,6 +8,9 @@ import { type CallHost, type Route, ServerCall } from './server-call.js';
 /** HTTP status by gRPC status code, as in etcd 3.4. */
 const httpStatuses = [200, 408, 500, 400, 504, 404, 409, 403, 429, 412, 409, 400, 501, 500, 503, 500, 401];
 
+/** Metadata whose headers have no prefix. */
+const plainHeaders = ['grpc-timeout', 'traceparent', 'tracestate'];
+
 /** One call with JSON messages. */
 export class JsonCall extends ServerCall {
   readonly commonName = undefined;
@@ -24,7 +27,7 @@ export class JsonCall extends ServerCall {
 
   metadata(name: string): string | undefined {
     const { headers } = this.#request;
-    if (name === 'grpc-timeout') return headers[name]?.toString();
+    if (plainHeaders.includes(name)) return headers[name]?.toString();
     const isToken = name === 'token' || name === 'authorization';
     return headers[`grpc-metadata-${name}`]?.toString() ?? (isToken ? headers.authorization : undefined);
   }

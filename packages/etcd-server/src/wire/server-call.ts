@@ -34,6 +34,7 @@ export interface CallHost {
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;
   readonly onCall: ((method: MethodName, code: number, message?: string) => void) | undefined;
+  readonly traffic: { receivedBytes: number; sentBytes: number };
   isDraining: boolean;
 }
 
@@ -116,6 +117,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   start(input: EventEmitter): void {
     input.on('data', (chunk: Buffer) => {
       if (this.#inputState !== 'open') return;
+      this.host.traffic.receivedBytes += chunk.length;
       this.#input.append(chunk);
       this.#process();
     });
@@ -136,6 +138,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       return false;
     }
     this.sendHeaders();
+    this.host.traffic.sentBytes += body.length;
     const onWritten = bytes <= freeBytes ? undefined : () => this.#updateUnread();
     if (!this.#output.write(body, onWritten)) this.#isFull = true;
     return !this.#isFull;
@@ -241,6 +244,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       if (this.#listener !== undefined) return this.#listener.onHalfClose?.();
       const body = this.encode(response as object);
       if (!this.host.responses.hold(this, body.length)) throw tooManyResponses;
+      this.host.traffic.sentBytes += body.length;
       this.end(undefined, body);
     } catch (error) {
       this.end(rpcErrorOf(error));

@@ -1,0 +1,40 @@
+/** Turns tracing on if the standard `OTEL_*` variables ask for it. Otherwise no tracing code is loaded. */
+import type { OtlpTracing } from './otlp-tracing.js';
+
+/** Default service names by command. All other commands are clients. */
+const serviceNames = new Map([
+  ['node', 'synod-node'],
+  ['etcd', 'synod-node'],
+  ['gateway', 'synod-gateway'],
+  ['up', 'synod-gateway'],
+  ['demo', 'synod-gateway'],
+]);
+
+/** The tracing of this process; `undefined` when it is off. Like OpenTelemetry's own state, it is global. */
+export let tracing: OtlpTracing | undefined;
+
+/**
+ * Starts tracing if it is configured. An unsupported setting only causes a warning, because these variables are often
+ * set for all programs of a machine.
+ *
+ * @param command - The command that this process runs.
+ */
+export async function startTracing(command = ''): Promise<void> {
+  const { env } = process;
+  const setting = (name: string) =>
+    env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`];
+  const exporter = env.OTEL_TRACES_EXPORTER || (setting('ENDPOINT') ? 'otlp' : 'none');
+  if (exporter === 'none' || env.OTEL_SDK_DISABLED?.toLowerCase() === 'true') return;
+  const protocol = setting('PROTOCOL') || 'http/protobuf';
+  if (exporter !== 'otlp')
+    return process.emitWarning(`tracing is off: OTEL_TRACES_EXPORTER is ${exporter}, but must be otlp`);
+  if (protocol !== 'http/protobuf' && protocol !== 'http/json')
+    return process.emitWarning(
+      `tracing is off: OTEL_EXPORTER_OTLP_PROTOCOL is ${protocol}, but must be http/protobuf or http/json`,
+    );
+  const { OTLPTraceExporter } = await (protocol === 'http/json'
+    ? import('@opentelemetry/exporter-trace-otlp-http')
+    : import('@opentelemetry/exporter-trace-otlp-proto'));
+  const { OtlpTracing } = await import('./otlp-tracing.js');
+  tracing = new OtlpTracing(serviceNames.get(command) ?? 'synod-client', new OTLPTraceExporter());
+}

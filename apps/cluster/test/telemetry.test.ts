@@ -1,0 +1,205 @@
+/** The metrics and traces of a real cluster. */
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import { connect } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { metricDefinitions } from '@synod/telemetry';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { ClusterProcess, Program, waitFor } from './cluster-process.js';
+
+interface Attributed {
+  readonly attributes: readonly { key: string; value: object }[];
+}
+
+interface Span extends Attributed {
+  readonly name: string;
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly parentSpanId?: string;
+  readonly startTimeUnixNano: string;
+  readonly endTimeUnixNano: string;
+}
+
+const spans: (Span & { pid: unknown })[] = [];
+let protobuf = '';
+const collector = createServer(async (request, response) => {
+  const body = await text(request);
+  response.end();
+  if (request.headers['content-type'] === 'application/x-protobuf') protobuf += body;
+  else
+    for (const { resource, scopeSpans } of JSON.parse(body).resourceSpans)
+      for (const span of scopeSpans[0].spans)
+        spans.push({ ...span, pid: attribute(resource, 'process.pid') });
+});
+const ids = ['n1', 'n2', 'n3'];
+const patience = { timeout: 20_000 };
+let cluster: ClusterProcess;
+let leader: string;
+let leaderUrl: string;
+let followerUrl: string;
+
+beforeAll(async () => {
+  await once(collector.listen(0, '127.0.0.1'), 'listening');
+  vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://127.0.0.1:${(collector.address() as AddressInfo).port}`);
+  vi.stubEnv('OTEL_EXPORTER_OTLP_PROTOCOL', 'http/json');
+  vi.stubEnv('OTEL_BSP_SCHEDULE_DELAY', '20');
+  // The tests need the same leader throughout, even on a busy machine.
+  cluster = await ClusterProcess.start({ args: ['--election-ticks', '40'] });
+  await cluster.put('not sampled', '');
+  leader = await cluster.leader();
+  leaderUrl = (await cluster.node(leader)).url;
+  followerUrl = (await cluster.node(leader === 'n1' ? 'n2' : 'n1')).url;
+  for (const url of [leaderUrl, followerUrl])
+    await waitFor('all links', async () => (await scrape(url)).match(/failures_tolerated 1/)?.[0]);
+  for (const id of ids) await cluster.caughtUp(id);
+});
+
+afterAll(async () => {
+  await cluster.stop();
+  collector.close();
+  vi.unstubAllEnvs();
+});
+
+it('traces a write from the client through the gateway to all nodes, and nothing that is not sampled', async () => {
+  expect(await put({})).toMatchObject({ code: 0, stderr: '' });
+  await expect.poll(() => stagesOf(spans), patience).toEqual(allStages());
+  await expect
+    .poll(() => pathTo(spans.find(({ name }) => name === 'synod.apply')), patience)
+    .toEqual(['PUT', 'PUT /v1/kv/*', 'PUT', 'PUT /v1/kv/*', 'synod.propose', 'synod.apply']);
+  expect(new Set(spans.map(({ traceId }) => traceId)).size).toBe(1);
+  expect(new Set(spans.map(({ pid }) => pid)).size).toBe(5);
+  expect(JSON.stringify(spans)).not.toContain('secret');
+  const [propose = 0, commit = 0] = ['synod.propose', 'synod.commit'].flatMap((name) =>
+    spans
+      .filter((span) => span.name === name && attribute(span, 'synod.node') === leader)
+      .map((span) => Number(span.endTimeUnixNano) - Number(span.startTimeUnixNano)),
+  );
+  expect(commit).toBeGreaterThan(0);
+  expect(commit).toBeLessThan(propose);
+});
+
+it.each(['gRPC', 'JSON'])('traces an etcd write over %s that a follower forwards', async (protocol) => {
+  const { headers, received } = newTrace();
+  if (protocol === 'JSON')
+    await fetch(`${followerUrl}/v3/kv/put`, { method: 'POST', headers, body: '{"key":"YQ=="}' });
+  else {
+    const session = connect(followerUrl);
+    onTestFinished(() => session.destroy());
+    const call = session.request({
+      ':method': 'POST',
+      ':path': '/etcdserverpb.KV/Put',
+      'content-type': 'application/grpc',
+      ...headers,
+    });
+    await text(call.end(Buffer.from('00000000030a0161', 'hex')));
+  }
+  await expect.poll(() => stagesOf(received()), patience).toEqual(allStages());
+  await expect
+    .poll(() => pathTo(received().find(({ name }) => name === 'synod.save')), patience)
+    .toEqual(['etcdserverpb.KV/Put', 'synod.propose', 'synod.save']);
+});
+
+it('marks and counts a refused proposal', async () => {
+  const { headers, received } = newTrace();
+  const before = await currentValue(followerUrl, 'synod_server_proposals_failed_total');
+  // Not `fetch`, which repeats a request after the status 421.
+  await once(
+    request(`${followerUrl}/v1/kv/a`, { method: 'PUT', headers }, (response) => response.resume()).end(),
+    'close',
+  );
+  const span = await waitFor('the span', () => received().find(({ name }) => name === 'synod.propose'));
+  expect(attribute(span, 'error.type')).toBe('NOT_LEADER');
+  expect(await currentValue(followerUrl, 'synod_server_proposals_failed_total')).toBe(before + 1);
+});
+
+it('exports protobuf by default, and only warns of an unsupported protocol', async () => {
+  await put({ OTEL_EXPORTER_OTLP_PROTOCOL: '', OTEL_SERVICE_NAME: 'orders' });
+  expect(protobuf).toContain('orders');
+  expect(await put({ OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' })).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('tracing is off'),
+  });
+});
+
+it('measures the commit and apply time of each write', async () => {
+  for (const name of [
+    'synod_server_commit_duration_seconds_count',
+    'synod_server_apply_duration_seconds_count',
+  ]) {
+    const before = await currentValue(leaderUrl, name);
+    await Promise.all(ids.map((key) => cluster.put(key, '')));
+    expect(await currentValue(leaderUrl, name)).toBe(before + ids.length);
+  }
+});
+
+it('serves every defined metric', async () => {
+  const missing = async () => {
+    const all = await Promise.all(
+      [cluster.gatewayUrl, leaderUrl, followerUrl].map((url) => scrape(url, '?etcd')),
+    );
+    return Object.entries(metricDefinitions)
+      .flatMap(([name, { etcd }]) => [name, ...etcd])
+      .filter((name) => !all.join().includes(`# TYPE ${name} `));
+  };
+  const linuxOnly = process.platform === 'linux' ? [] : ['process_open_fds'];
+  await expect.poll(missing, patience).toEqual(['synod_certificate_expiry_timestamp_seconds', ...linuxOnly]);
+});
+
+it.skipIf(spawnSync('promtool', ['--version']).error)('passes promtool check metrics', async () => {
+  for (const url of [cluster.gatewayUrl, leaderUrl, followerUrl]) {
+    const checked = spawnSync('promtool', ['check', 'metrics'], {
+      input: await scrape(url),
+      encoding: 'utf8',
+    });
+    expect(checked).toMatchObject({ status: 0, stderr: '' });
+  }
+});
+
+function put(env: NodeJS.ProcessEnv) {
+  const args = ['put', 'secret-key', 'secret-value', '--endpoint', cluster.gatewayUrl];
+  return new Program(args, undefined, { OTEL_TRACES_SAMPLER: 'always_on', ...env }).ended;
+}
+
+function newTrace() {
+  const id = randomBytes(16).toString('hex');
+  return {
+    headers: { traceparent: `00-${id}-0123456789abcdef-01` },
+    received: () => spans.filter(({ traceId }) => traceId === id),
+  };
+}
+
+function attribute({ attributes }: Attributed, name: string): unknown {
+  return Object.values(attributes.find(({ key }) => key === name)?.value ?? {})[0];
+}
+
+function pathTo(span: Span | undefined): string[] {
+  return span === undefined
+    ? []
+    : [...pathTo(spans.find(({ spanId }) => spanId === span.parentSpanId)), span.name];
+}
+
+function stagesOf(trace: readonly Span[]): string[] {
+  return trace
+    .filter((span) => pathTo(span).at(-2) === 'synod.propose')
+    .map((span) => `${span.name} ${attribute(span, 'synod.peer') ?? attribute(span, 'synod.node')}`)
+    .sort();
+}
+
+function allStages(): string[] {
+  return ['apply', 'commit', 'replicate', 'save']
+    .flatMap((stage) => ids.map((id) => `synod.${stage} ${id}`))
+    .filter((stage) => stage !== `synod.replicate ${leader}`);
+}
+
+async function scrape(url: string, query = ''): Promise<string> {
+  return await (await fetch(`${url}/metrics${query}`)).text();
+}
+
+async function currentValue(url: string, name: string): Promise<number> {
+  const value = new RegExp(`^${name} (.+)`, 'm').exec(await scrape(url))?.[1];
+  expect(value).toBeDefined();
+  return Number(value);
+}

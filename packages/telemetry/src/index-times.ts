@@ -1,0 +1,38 @@
+/** Remembers when a log index, such as the commit index, passed each entry. */
+import type { LogIndex } from '@synod/core';
+
+/** Number of advances that are remembered at least; at most twice as many are. */
+const advancesKept = 1024;
+
+/** The recent history of one index. */
+export class IndexTimes {
+  readonly #indexes: LogIndex[] = [];
+  readonly #timesMs: number[] = [];
+
+  /** The current value of the index. */
+  get index(): LogIndex {
+    return this.#indexes.at(-1) ?? 0;
+  }
+
+  /** Records the current value. The first value, and one that is lower than the last, start a new history. */
+  set(index: LogIndex, nowMs: number): void {
+    const { length } = this.#indexes;
+    if (length > 0 && index === this.index) return;
+    if (index < this.index) this.#forget(length);
+    else if (length >= 2 * advancesKept) this.#forget(advancesKept);
+    this.#indexes.push(index);
+    this.#timesMs.push(nowMs);
+  }
+
+  /** Returns when an entry was passed; `undefined` if it has not been, or before the history starts. */
+  timeOf(index: LogIndex): number | undefined {
+    let before = this.#indexes.length - 1;
+    while (before >= 0 && (this.#indexes[before] ?? 0) >= index) before--;
+    return before < 0 ? undefined : this.#timesMs[before + 1];
+  }
+
+  #forget(count: number): void {
+    this.#indexes.splice(0, count);
+    this.#timesMs.splice(0, count);
+  }
+}

@@ -1,0 +1,122 @@
+/** Metrics of a replica, derived from its status and its events. There is one event per batch, not per entry. */
+import type { EngineStatus, LogIndex, NodeId } from '@synod/core';
+import type { HostEvent, Replica } from '@synod/replica';
+import { IndexTimes } from '../index-times.js';
+import type { MetricValues } from './format.js';
+import { Histogram } from './histogram.js';
+
+/** Measures one replica for as long as it is open. */
+export class ReplicaMeter {
+  readonly #replica: Replica<unknown>;
+  readonly #appended = new IndexTimes();
+  readonly #committed = new IndexTimes();
+  readonly #sync = new Histogram();
+  readonly #commit = new Histogram();
+  readonly #apply = new Histogram();
+  /** Sizes of the snapshots that are being sent, by peer. */
+  readonly #sending = new Map<NodeId, number>();
+  readonly #snapshotBytes = { saved: 0, sent: 0, received: 0 };
+  #receivingBytes = 0;
+  #leaderChanges = 0;
+  #retransmissions = 0;
+  #isTiming = false;
+
+  /** @param replica - The replica. Its events are counted from now on. */
+  constructor(replica: Replica<unknown>) {
+    this.#replica = replica;
+    replica.onEvent((event) => {
+      this.#count(event);
+      if (this.#isTiming) this.#time(event);
+    });
+  }
+
+  /**
+   * Returns the current values. The first call starts the measurement of durations.
+   *
+   * @param connected - The result of the transport's `connected()`, for `synod_server_failures_tolerated`.
+   */
+  values(connected?: readonly NodeId[]): MetricValues {
+    this.#isTiming = true;
+    const { engine, ...status } = this.#replica.status();
+    const counts = this.#replica.metrics();
+    const voters = votersOf(engine);
+    const reachable = connected && voters.filter((id) => id === engine.id || connected.includes(id));
+    return {
+      synod_server_has_leader: engine.leader !== undefined,
+      synod_server_is_leader: engine.role === 'leader',
+      synod_server_term: engine.term,
+      synod_server_leader_changes_total: this.#leaderChanges,
+      synod_server_voters: voters.length,
+      synod_server_failures_tolerated: reachable && reachable.length - Math.floor(voters.length / 2) - 1,
+      synod_server_diverged: status.diverged,
+      synod_server_proposals_total: counts.proposals,
+      synod_server_proposals_failed_total: counts.proposalsFailed,
+      synod_server_proposals_pending: status.pendingProposals,
+      synod_server_reads_total: counts.reads,
+      synod_server_reads_pending: status.pendingReads,
+      synod_server_commit_index: engine.commitIndex,
+      synod_server_applied_index: status.appliedIndex,
+      synod_server_commit_duration_seconds: this.#commit,
+      synod_server_apply_duration_seconds: this.#apply,
+      synod_server_peer_lag_entries: engine.peers.map(({ id, matchIndex }) => [
+        id,
+        Math.max(0, engine.commitIndex - matchIndex),
+      ]),
+      synod_server_retransmissions_total: this.#retransmissions,
+      synod_storage_sync_duration_seconds: this.#sync,
+      synod_storage_saves_pending: status.savesInFlight,
+      synod_snapshot_failing: status.snapshotFailure !== undefined,
+      synod_snapshots_total: Object.entries({
+        saved: counts.snapshotsSaved,
+        sent: counts.snapshotsSent,
+        received: counts.snapshotsReceived,
+      }),
+      synod_snapshot_bytes_total: Object.entries(this.#snapshotBytes),
+    };
+  }
+
+  #count({ event }: HostEvent): void {
+    const { type } = event;
+    if (type === 'leaderChanged' && event.leader !== undefined) this.#leaderChanges++;
+    else if (type === 'progressChanged' && event.state === 'probe') this.#retransmissions++;
+    else if (type === 'snapshotSaved') this.#snapshotBytes.saved += event.bytes;
+    else if (type === 'snapshotReceiveStarted') this.#receivingBytes = event.bytes;
+    else if (type === 'snapshotReceiveEnded' && event.complete)
+      this.#snapshotBytes.received += this.#receivingBytes;
+    else if (type === 'snapshotSendStarted') this.#sending.set(event.peer, event.bytes);
+    else if (type === 'snapshotSendEnded') {
+      if (event.delivered) this.#snapshotBytes.sent += this.#sending.get(event.peer) ?? 0;
+      this.#sending.delete(event.peer);
+    }
+  }
+
+  #time({ event, atMs }: HostEvent): void {
+    if (event.type === 'saved') this.#sync.observe(event.durationMs);
+    else if (event.type === 'applied') observeBatch(this.#apply, this.#committed, event.from, event.to, atMs);
+    else if (event.type === 'entriesAppended') {
+      this.#appended.set(event.from - 1, atMs);
+      this.#appended.set(event.to, atMs);
+    } else if (event.type === 'commitAdvanced') {
+      this.#committed.set(event.from, atMs);
+      this.#committed.set(event.to, atMs);
+      // A follower learns of a commit only with a later message, which no client of the leader waits for.
+      if (this.#replica.isLeader) observeBatch(this.#commit, this.#appended, event.from + 1, event.to, atMs);
+    }
+  }
+}
+
+function votersOf({ membership }: EngineStatus): readonly NodeId[] {
+  return membership.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}
+
+/** Counts all entries of a batch with the duration of the oldest. */
+function observeBatch(
+  histogram: Histogram,
+  starts: IndexTimes,
+  first: LogIndex,
+  last: LogIndex,
+  nowMs: number,
+): void {
+  const startMs = starts.timeOf(first);
+  if (startMs !== undefined) histogram.observe(nowMs - startMs, last - first + 1);
+}

@@ -1,0 +1,7 @@
+/**
+ * OpenTelemetry spans for the path of a write through all replicas. The application registers the SDK.
+ *
+ * @packageDocumentation
+ */
+export { inSpan } from './tracing/spans.js';
+export { type TraceTransport, WriteTracer } from './tracing/write-tracer.js';

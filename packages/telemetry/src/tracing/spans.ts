@@ -1,0 +1,62 @@
+/** Creates spans. Their times come from one clock, because the SDK rounds the start of a span to milliseconds. */
+import {
+  type Context,
+  context,
+  type Span,
+  type SpanOptions,
+  SpanStatusCode,
+  trace,
+} from '@opentelemetry/api';
+
+/** Difference from the wall clock at which the times of spans are adjusted to it, in milliseconds. */
+const driftMsMax = 2;
+let originMs = performance.timeOrigin;
+
+/**
+ * Runs a function in a new active span, which ends when its result has settled.
+ *
+ * @param name - Name of the span.
+ * @param options - Its kind and attributes.
+ * @param run - The function. Of an error only the code is recorded, because its message may contain a key.
+ * @param parent - Context of the parent span. Default: the active one.
+ */
+export function inSpan<Value>(
+  name: string,
+  options: SpanOptions,
+  run: (span: Span) => Value | Promise<Value>,
+  parent: Context = context.active(),
+): Promise<Value> {
+  const startTime = wallTimeOf(performance.now());
+  return trace.getTracer('synod').startActiveSpan(name, { startTime, ...options }, parent, async (span) => {
+    try {
+      return await run(span);
+    } catch (error) {
+      const type = error instanceof Error && 'code' in error ? String(error.code) : '_OTHER';
+      span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR });
+      throw error;
+    } finally {
+      span.end(wallTimeOf(performance.now()));
+    }
+  });
+}
+
+/** Records a span between two past times of `performance.now()`. */
+export function recordSpan(
+  name: string,
+  options: SpanOptions,
+  startMs: number,
+  endMs: number,
+  parent: Context,
+): void {
+  const startTime = wallTimeOf(startMs);
+  trace
+    .getTracer('synod')
+    .startSpan(name, { startTime, ...options }, parent)
+    .end(wallTimeOf(Math.max(startMs, endMs)));
+}
+
+function wallTimeOf(monotonicMs: number): number {
+  const currentOriginMs = Date.now() - performance.now();
+  if (Math.abs(currentOriginMs - originMs) > driftMsMax) originMs = currentOriginMs;
+  return originMs + monotonicMs;
+}

@@ -1,0 +1,84 @@
+/** Runs every alert in `promtool` on series with a fault from minute 30 to minute 60. */
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { alertDefinitions } from '../src/monitoring.js';
+
+const rules = fileURLToPath(new URL('../generated/alerts.yml', import.meta.url));
+const promtool = (...args: string[]) => spawnSync('promtool', args, { encoding: 'utf8' });
+const day = 86_400;
+
+const gauge = (healthy: number, faulty = healthy) => `${healthy}+0x29 ${faulty}+0x29 ${healthy}+0x70`;
+/** Takes the increases per minute. */
+const counter = (healthy: number, faulty = healthy) =>
+  `0+${healthy}x29 ${30 * healthy}+${faulty}x29 ${30 * (healthy + faulty)}+${healthy}x70`;
+/** During the fault, 5 % of the durations exceed the threshold. */
+const slow = (name: string, threshold: number) => ({
+  [`${name}_bucket{le="${threshold}"}`]: counter(100, 95),
+  [`${name}_bucket{le="${2 * threshold}"}`]: counter(100),
+  [`${name}_bucket{le="+Inf"}`]: counter(100),
+});
+
+const faults: Record<string, Record<string, string>> = {
+  SynodNoLeader: {
+    'synod_server_has_leader{instance="a"}': gauge(1, 0),
+    'synod_server_has_leader{instance="b"}': gauge(0),
+  },
+  SynodNodeWithoutLeader: {
+    synod_server_has_leader: gauge(1, 0),
+    'synod_server_is_leader{instance="b"}': gauge(1),
+  },
+  SynodDown: { 'up{job="synod"}': gauge(1, 0), 'up{job="other"}': gauge(0) },
+  SynodNoFailureTolerated: {
+    synod_server_failures_tolerated: gauge(1, 0),
+    synod_server_voters: gauge(3),
+    'synod_server_failures_tolerated{job="single"}': gauge(0),
+    'synod_server_voters{job="single"}': gauge(1),
+  },
+  SynodFrequentElections: { synod_server_leader_changes_total: counter(0.2, 1) },
+  SynodWritesStalled: { synod_server_proposals_pending: gauge(5), synod_server_commit_index: counter(9, 0) },
+  SynodWritesSlow: slow('synod_server_commit_duration_seconds', 0.15),
+  SynodFollowerLags: { synod_server_peer_lag_entries: gauge(5000, 5001) },
+  SynodReplicaDiverged: { synod_server_diverged: gauge(0, 1) },
+  SynodDiskSlow: slow('synod_storage_sync_duration_seconds', 0.05),
+  SynodDiskVerySlow: slow('synod_storage_sync_duration_seconds', 0.25),
+  SynodDiskFull: { synod_storage_full: gauge(0, 1) },
+  SynodDiskFillingUp: { synod_storage_free_bytes: '1000+0x29 1000-20x29 400+0x70' },
+  SynodStoreNearQuota: { synod_kv_size_bytes: gauge(94, 96), synod_kv_quota_bytes: gauge(100) },
+  SynodSnapshotsFailing: { synod_snapshot_failing: gauge(0, 1) },
+  SynodPeerDisconnected: { synod_transport_peer_connected: gauge(1, 0) },
+  SynodNetworkSlow: slow('synod_transport_peer_round_trip_seconds', 0.15),
+  SynodFramesDamaged: { synod_transport_frames_damaged_total: counter(0, 1) },
+  SynodCertificateExpiresSoon: { synod_certificate_expiry_timestamp_seconds: gauge(15 * day, 13 * day) },
+  SynodCertificateExpires: { synod_certificate_expiry_timestamp_seconds: gauge(3 * day, day) },
+  SynodClocksDiffer: { synod_clock_offset_seconds: gauge(0.2, -0.3) },
+  SynodProcessStalled: { synod_process_stalls_total: counter(0, 1) },
+  SynodClientsRefused: {
+    'synod_client_refusals_total{reason="OVERLOADED"}': counter(0, 1),
+    'synod_client_refusals_total{reason="UNAUTHORIZED"}': counter(1),
+  },
+};
+
+it.skipIf(promtool('--version').error)(
+  'each alert fires during its fault, and not before or after it',
+  () => {
+    const tests = alertDefinitions.map(({ name }) => ({
+      interval: '1m',
+      input_series: Object.entries(faults[name] ?? {}).map(([series, values]) => ({ series, values })),
+      promql_expr_test: [29, 59, 120].map((minute) => ({
+        expr: `count(ALERTS{alertname="${name}", alertstate="firing"})`,
+        eval_time: `${minute}m`,
+        exp_samples: minute === 59 ? [{ labels: '{}', value: 1 }] : [],
+      })),
+    }));
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-rules-'));
+    onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+    const file = path.join(directory, 'tests.json');
+    fs.writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '5m', tests }));
+    expect(promtool('check', 'rules', rules)).toMatchObject({ status: 0, stderr: '' });
+    expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
+  },
+);

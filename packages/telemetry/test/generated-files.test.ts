@@ -1,0 +1,45 @@
+/** The generated files must match the definitions. To update them: `npm run tool -- vitest packages/telemetry -u`. */
+import { expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { metricDefinitions, metricSections } from '../src/metrics/definitions.js';
+import { alertDefinitions, grafanaDashboard, prometheusRules } from '../src/monitoring.js';
+
+const code = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(', ');
+
+it('alert rules', async () => {
+  await expect(stringify(prometheusRules(), { lineWidth: 0 })).toMatchFileSnapshot('../generated/alerts.yml');
+});
+
+it('Grafana dashboard', async () => {
+  await expect(`${JSON.stringify(grafanaDashboard(), null, 2)}\n`).toMatchFileSnapshot(
+    '../generated/grafana.json',
+  );
+});
+
+it('reference of the metrics', async () => {
+  const lines = Object.entries(metricSections).flatMap(([title, metrics]) => [
+    `### ${title}\n\n| name | type | labels | meaning |\n|---|---|---|---|`,
+    ...Object.entries(metrics).map(
+      ([name, { type, labels, help, etcd }]) =>
+        `| \`${name}\` | ${type} | ${code(labels)} | ${help}${etcd.length > 0 ? ` In etcd: ${code(etcd)}.` : ''} |`,
+    ),
+    '',
+  ]);
+  await expect(lines.join('\n')).toMatchFileSnapshot('../../../docs/generated/metrics.md');
+});
+
+it('alert guide', async () => {
+  const paragraphs = alertDefinitions.flatMap((alert) => [
+    `## ${alert.name}`,
+    `Severity: ${alert.severity}. Fires ${alert.for === '0s' ? 'as soon as this holds' : `when this has held for ${alert.for}`}:`,
+    `\`\`\`text\n${alert.expr}\n\`\`\``,
+    `**What it means.** ${alert.summary.replace(/\{\{ \$labels\.(\w+) \}\}/g, '`$1`')}. ${alert.meaning}`,
+    `**What to do.** ${alert.action}`,
+  ]);
+  await expect(`${paragraphs.join('\n\n')}\n`).toMatchFileSnapshot('../../../docs/generated/alerts.md');
+});
+
+it('alerts use only defined metrics', () => {
+  const names = alertDefinitions.flatMap(({ expr }) => expr.match(/\b(synod|grpc_server)_\w+/g) ?? []);
+  expect(names.filter((name) => !(name.replace(/_bucket$/, '') in metricDefinitions))).toEqual([]);
+});
