@@ -25,6 +25,8 @@ export interface DiskSpaceUser {
   transferLeadership(): Promise<NodeId>;
   /** Takes a snapshot, if there are new entries to cover. */
   shortenLog(): void;
+  /** Called when the disk is no longer full. */
+  spaceAvailable(): void;
 }
 
 /** Monitors the disk space of a node's storage. */
@@ -104,6 +106,7 @@ export class DiskSpaceWatch {
     this.#checks = 0;
     this.#nextTransfer = 0;
     this.#transferPause = transferPauseFirst;
+    for (const user of this.#users.values()) user.spaceAvailable();
     this.#emit({ type: 'storageHasSpace' });
   }
 }

@@ -388,6 +388,11 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (this.#state === 'running' && this.#diverged === undefined) this.#taker.takeNewest(this.#applyLoop);
   }
 
+  /** Forgets a failed snapshot that was only meant to free space, because no retry would clear the failure. */
+  spaceAvailable(): void {
+    if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
+  }
+
   /** Processes a payload from a peer. The bytes are valid only during the call. */
   receive(from: NodeId, payload: Uint8Array): void {
     // While quiescence is only offered, answers to earlier messages still arrive and must not cancel the offer.

@@ -158,10 +158,12 @@ describe('a full disk', () => {
     const story = () => events.filter(({ node }) => node === full.id).map(({ event }) => event.type);
     expect(story()).toContain('storageFull');
     expect(story()).not.toContain('failed');
+    await expect.poll(story, { timeout: 10_000 }).toContain('snapshotFailed');
 
     full.disk.isFull = false;
     await expect.poll(() => full.counter.total, { timeout: 10_000 }).toBe(total);
     await expect.poll(story).toContain('storageHasSpace');
+    expect(full.replica.status().snapshotFailure).toBeUndefined();
     expect(await open).toBe(total === 61 ? 'applied' : 'unknown');
     await (await leading(nodes)).replica.propose(add(1));
     await expect
