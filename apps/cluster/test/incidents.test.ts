@@ -4,6 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
@@ -34,6 +35,8 @@ async function run({ name, code, cause, inject, mend }: Incident, engine: string
         .poll(() => findings(url), patience)
         .toMatchObject([{ code, nodes, cause: expect.stringMatching(cause) }]);
     const foundMs = Math.round(performance.now() - startMs);
+    // The finding must stay while the fault lasts.
+    await sleep(3_000);
     const { stdout } = await runSynod(['explain', '--endpoint', bystander]);
     expect(stdout).toMatch(cause);
     if (saved) await fs.writeFile(`${saved}.txt`, `found after ${foundMs} ms\n${stdout}`);

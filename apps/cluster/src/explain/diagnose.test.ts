@@ -81,7 +81,7 @@ function statusOf(id: string, { links = {}, signals, engine, status }: Situation
 const cut = { connected: false, silentMs: 9_000, clockOffsetMs: undefined };
 const closed = { ...cut, probe: { result: 'closed' } } as const;
 const silent = { ...cut, probe: { result: 'silent' } } as const;
-const lost = { ...cut, probe: { result: 'unreachable', sourcePort: 40_000 } } as const;
+const lost = { ...cut, probe: { result: 'unreachable', sourcePorts: [40_002, 40_000] } } as const;
 const refused = (code: string) =>
   ({ ...cut, refusal: { by: 'us', code, reason: 'a reason', ageMs: 100 } }) as const;
 const n3Missing = (link: Partial<PeerSignals>): Situation => ({ missing: ['n3'], links: { n3: link } });

@@ -26,7 +26,8 @@ export function diagnose(observation: Observation): ExplainDocument {
   const outage = outageOf(view);
   const symptoms = outage === undefined ? faults : [...faults, outage];
   const [first] = symptoms;
-  const service = outage === undefined ? `${leader} leads.` : 'Writes cannot commit.';
+  const service =
+    outage === undefined ? `${leader} leads.` : `Writes through ${view.observer} cannot commit.`;
   return {
     timeMs,
     verdict: outage === undefined ? (first === undefined ? 'healthy' : 'degraded') : 'unavailable',

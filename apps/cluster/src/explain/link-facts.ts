@@ -14,7 +14,7 @@ const probeResults: Readonly<Record<PortProbe['result'], string>> = {
 export function linkFacts(links: readonly Link[]): Finding['evidence'] {
   return links.map(({ from, peer, address, silentMs, probe, refusal, failure }) => {
     const facts = [
-      `${peer} last answered at least ${formatDuration(silentMs)} ago`,
+      `${peer} has not answered for ${formatDuration(silentMs)}`,
       probe &&
         `${address} ${probeResults[probe.result]}${probe.error === undefined ? '' : ` (${probe.error})`}`,
       refusal === undefined

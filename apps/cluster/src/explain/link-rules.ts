@@ -98,10 +98,9 @@ function broken({ from, peer, address }: Link, ends: readonly Link[]): Symptom {
 function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Symptom | undefined {
   const { from, peer } = link;
   const heardLongerMs = (back.pingAgeMs ?? 0) - (link.pingAgeMs ?? Number.POSITIVE_INFINITY);
-  const port = back.probe?.sourcePort ?? 0;
-  const isHalfOpen = view.reports.some(
-    ({ id, signals }) => id === from && signals.halfOpenPorts.includes(port),
-  );
+  const halfOpen = view.reports.find(({ id }) => id === from)?.signals.halfOpenPorts ?? [];
+  const port = back.probe?.sourcePorts?.find((each) => halfOpen.includes(each));
+  const isHalfOpen = port !== undefined;
   if (!isHalfOpen && heardLongerMs < pingSkewMs) return undefined;
   const received = isHalfOpen
     ? `a TCP connection request (source port ${port})`

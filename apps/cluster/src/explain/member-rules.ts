@@ -64,7 +64,7 @@ function lostData({ id, links, process }: Member): Cause | undefined {
   return {
     code: 'DATA_LOST',
     cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it has lost its votes.`,
-    next: `Start ${id} with its old directory. If that is gone, start a node NEW with --join and run: synod member replace ${id} NEW`,
+    next: `Start ${id} with its old directory. If that is gone, start a node NEW with --join and run: synod member replace ${id} NEW (synod etcd: etcdctl member remove, then add)`,
   };
 }
 

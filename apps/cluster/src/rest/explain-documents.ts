@@ -16,7 +16,7 @@ export interface SignalsDocument {
   readonly lastClockStep?: { readonly stepMs: number; readonly ageMs: number } | undefined;
   /** How long each current condition has lasted, in milliseconds. */
   readonly lastedMs: Readonly<Partial<Record<Condition, number>>>;
-  /** Source ports of connections to the port for peers that were answered but never confirmed (`SYN_RECV`). Linux only. */
+  /** Source ports of recent connections to the port for peers that were answered but never confirmed (`SYN_RECV`). Linux only. */
   readonly halfOpenPorts: readonly number[];
 }
 
@@ -65,8 +65,8 @@ export interface PortProbe {
   readonly result: 'closed' | 'unreachable' | 'silent' | 'responds';
   /** Code of the system's error, such as `ENOTFOUND`. */
   readonly error?: string | undefined;
-  /** Source port of an attempt that timed out. */
-  readonly sourcePort?: number | undefined;
+  /** Source ports of the last attempts, if they timed out. */
+  readonly sourcePorts?: readonly number[] | undefined;
   /** Expiry time of the certificate on that port, in milliseconds since 1970. */
   readonly certificateExpiresAtMs?: number | undefined;
 }

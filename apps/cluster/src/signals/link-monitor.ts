@@ -9,9 +9,11 @@ import { median } from './quantities.js';
 const pingsKept = 10;
 const pingLateMs = 1_000;
 const pingTimeoutMs = 3_000;
-/** Silence after which the port is tested. The first result is then there when the link counts as broken. */
+/** Silence after which the port is tested. */
 const probeAfterMs = 1_500;
 const probeTimeoutMs = 1_500;
+/** Several, because the peer may miss a half-open connection. */
+const sourcePortsKept = 4;
 
 /** Answers the pings of peers with the wall clock. `linkTo` returns the monitor of a peer. */
 export function answerPings(
@@ -103,7 +105,8 @@ export class LinkMonitor {
     this.#isProbing = true;
     const probe = await probePort(this.#peer.address, probeTimeoutMs);
     this.#isProbing = false;
-    if (lastSignMs() < startMs) this.#probe = probe;
+    const sourcePorts = probe.sourcePorts?.concat(this.#probe?.sourcePorts ?? []).slice(0, sourcePortsKept);
+    if (lastSignMs() < startMs) this.#probe = { ...probe, sourcePorts };
   }
 
   /** Returns the measurements. */

@@ -24,6 +24,7 @@ export interface SignalSources {
 
 const tickMs = 250;
 const ticksPerSample = 4;
+const halfOpenPortsMax = 256;
 
 /** The signals of a node. */
 export class NodeSignals {
@@ -142,7 +143,8 @@ export class NodeSignals {
     if (!losesPackets) this.#halfOpenPorts = [];
     else
       void readHalfOpenPorts(transport.address?.port ?? 0).then((ports) => {
-        this.#halfOpenPorts = ports;
+        // Earlier ones are kept: if its own firewall drops the answer, Linux forgets the connection after a second.
+        this.#halfOpenPorts = [...new Set([...this.#halfOpenPorts, ...ports])].slice(-halfOpenPortsMax);
       });
   }
 

@@ -4,8 +4,6 @@ import * as net from 'node:net';
 import * as tls from 'node:tls';
 import type { PortProbe } from '../rest/explain-documents.js';
 
-const halfOpenPortsMax = 128;
-
 /**
  * Connects to a port and waits for any response. Sends no credentials, and never rejects.
  *
@@ -27,7 +25,12 @@ export function probePort(address: string, timeoutMs: number): Promise<PortProbe
       socket.destroy();
     };
     const timer = setTimeout(
-      () => end(isConnected ? { result: 'silent' } : { result: 'unreachable', sourcePort: socket.localPort }),
+      () =>
+        end(
+          isConnected
+            ? { result: 'silent' }
+            : { result: 'unreachable', sourcePorts: [socket.localPort ?? 0] },
+        ),
       timeoutMs,
     ).unref();
     socket.on('connect', () => {
@@ -58,6 +61,5 @@ export async function readHalfOpenPorts(localPort: number): Promise<readonly num
   );
   return [...tables.join('').matchAll(/:(\w{4}) \w+:(\w{4}) 03 /g)]
     .filter(([, local = '']) => Number.parseInt(local, 16) === localPort)
-    .slice(0, halfOpenPortsMax)
     .map(([, , remote = '']) => Number.parseInt(remote, 16));
 }
