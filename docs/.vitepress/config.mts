@@ -51,6 +51,7 @@ export default defineConfig({
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
           page('The command synod etcd', '/guide/etcd-command'),
+          page('Troubleshooting', '/guide/troubleshooting'),
           page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Migrating from and to etcd', '/guide/etcd-migration'),
