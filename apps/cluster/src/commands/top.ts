@@ -17,7 +17,7 @@ const screen = {
   leave: '\u001b[?25h\u001b[?1049l',
   clear: '\u001b[H\u001b[J',
 };
-const heading = ['node', 'role', 'commit', 'entries/s', 'lag', 'sync', 'rtt', 'links', 'free', 'conns'];
+const heading = ['node', 'role', 'commit', 'entries/s', 'lag', 'sync', 'rtt', 'links', 'free'];
 
 /** Adds the command to a program. */
 export function addTopCommand(program: Command): void {
@@ -45,7 +45,9 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
   let lines = linesOf(first, first);
   let isOpen = true;
   const draw = (): void => {
-    const wrap = new RegExp(`.{1,${process.stdout.columns || 80}}|^$`, 'g');
+    // Breaks lines at a space if possible.
+    const fitting = `.{1,${process.stdout.columns || 80}}`;
+    const wrap = new RegExp(`${fitting}(?= |$)|${fitting}|^$`, 'g');
     const visible = lines.flatMap((line) => line.match(wrap) ?? []).slice(0, (process.stdout.rows || 24) - 1);
     writeOutput(`${screen.clear}${visible.join('\n')}\nq quits`);
   };
@@ -100,7 +102,6 @@ function linesOf(
     cell(node.roundTripMs, formatDuration),
     cell(node.links, (links) => `${links}/${nodes.length - 1}`),
     cell(node.freeBytes, formatBytes),
-    cell(node.clients),
   ]);
   return [
     `${new Date(timeMs).toISOString().slice(11, 19)}Z  ${verdict}`,

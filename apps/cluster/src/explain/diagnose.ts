@@ -62,7 +62,7 @@ function faultsOf(view: ClusterView): readonly Symptom[] {
 }
 
 function summaryOf(node: ObservedNode, view: ClusterView): NodeSummary {
-  const { engine, signals, state, clients, uptimeMs } = node.status ?? {};
+  const { engine, signals, state, uptimeMs } = node.status ?? {};
   const links = signals?.peers.filter(works);
   const tripsMs = links?.flatMap(({ roundTripMs }) => roundTripMs ?? []) ?? [];
   return {
@@ -75,6 +75,5 @@ function summaryOf(node: ObservedNode, view: ClusterView): NodeSummary {
     freeBytes: signals?.disk.freeBytes,
     links: links?.length,
     roundTripMs: tripsMs.length === 0 ? undefined : Math.max(...tripsMs),
-    clients: clients?.connections,
   };
 }

@@ -120,8 +120,6 @@ export interface NodeSummary {
   /** Number of peers that answer its pings, and the round trip to the slowest of them. */
   readonly links?: number | undefined;
   readonly roundTripMs?: number | undefined;
-  /** Open connections of clients. */
-  readonly clients?: number | undefined;
 }
 
 /** Why is there no leader, why do writes wait, why is a node behind, why were requests refused? */
