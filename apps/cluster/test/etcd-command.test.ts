@@ -127,6 +127,8 @@ test('every listener enforces its rules, and REST needs root once authentication
     'backup',
     'members',
     'events',
+    'explain',
+    'log-level',
     'status?hash',
   ]) {
     const answers = tokens.map((authorization) =>
@@ -137,6 +139,8 @@ test('every listener enforces its rules, and REST needs root once authentication
       route,
     ).toEqual([401, 401, 200]);
   }
+  const publicStatus = await (await fetch(`${clientUrl(10)}/v1/status`)).json();
+  expect(publicStatus).toMatchObject({ signals: { traffic: { clients: [] } } });
 });
 
 test('a node can change to --store lmdb at a restart', async () => {
