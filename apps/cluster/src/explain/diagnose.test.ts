@@ -59,7 +59,10 @@ function statusOf(id: string, { links = {}, signals, engine, status }: Situation
       firstIndex: 1,
       lastIndex: 9_000,
       snapshot: { index: 0, term: 0 },
-      membership: { members: ids.map((each, ordinal) => ({ id: each, ordinal, role: 'voter' })) },
+      membership: {
+        outgoingVoters: [],
+        members: ids.map((each, ordinal) => ({ id: each, ordinal, role: 'voter' })),
+      },
       peers: [],
       pendingReads: 0,
       explanation: '',
