@@ -136,7 +136,10 @@ export class TlsIdentity {
 
   #accepts(certificate: X509Certificate, id: NodeId): boolean {
     try {
-      return (this.#tls.acceptsCertificate ?? certificateNames)(certificate, id) === true;
+      const answer: unknown = (this.#tls.acceptsCertificate ?? certificateNames)(certificate, id);
+      // A promise is not an answer, but its rejection must not end the process.
+      Promise.resolve(answer).catch(() => {});
+      return answer === true;
     } catch {
       return false;
     }

@@ -87,6 +87,31 @@ describe('nodes with certificates of one authority', () => {
   });
 });
 
+describe('certificates that do not name the nodes', () => {
+  const accepting = tlsOf('host', { acceptsCertificate: ({ subject }) => subject === 'CN=host' });
+  const throwing = tlsOf('host', {
+    acceptsCertificate: () => {
+      throw new Error('a mistake of the user');
+    },
+  });
+
+  it.each([
+    ['by a custom rule', accepting],
+    ['without verification', tlsOf('host', { insecureSkipVerify: true }, foreign)],
+  ])('are accepted %s', async (_, tls) => {
+    const b = await startNode('b', { peers, tls });
+    await expectTalk(await startNode('a', { peers: toB(b), tls }), b);
+  });
+
+  it.each(['a', 'b'])('are refused if the rule of %s throws', async (id) => {
+    const b = await startNode('b', { peers, tls: id === 'b' ? throwing : accepting });
+    const a = await startNode('a', { peers: toB(b), tls: id === 'a' ? throwing : accepting });
+    const { recorder, transport } = id === 'a' ? a : b;
+    await recorder.until(() => transport.stats().refusals.WRONG_CERTIFICATE > 0);
+    expect(b.recorder.all('admit')).toEqual([]);
+  });
+});
+
 describe('an invalid certificate is refused and counted:', () => {
   it('no certificate', async () => {
     const b = await startNode('b', { peers, tls: tlsOf('b') });

@@ -25,6 +25,8 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   onEvent: true,
   // Only for HTTP requests, which the scenario does not make.
   onRequest: false,
+  // Only with TLS: see tls.test.ts.
+  'tls.acceptsCertificate': false,
   'clock.now': true,
   'clock.after': true,
   'random.fork': true,
