@@ -112,9 +112,7 @@ test('every listener enforces its rules, and REST needs root once authentication
   expect(await (await fetch(`${clientUrl(11)}/metrics`)).text()).toContain('etcd_server_is_leader 1');
   expect((await fetch(`${clientUrl(11)}/v1/kv`)).status).toBe(404);
 
-  for (const name of ['root', 'guest']) await post(10, 'auth/user/add', { name, password: 'secret' });
-  await post(10, 'auth/user/grant', { user: 'root', role: 'root' });
-  await post(10, 'auth/enable', {});
+  await enableAuthentication(10);
   const login = async (name: string) =>
     (await post<{ token: string }>(10, 'auth/authenticate', { name, password: 'secret' })).token;
   const tokens = ['', await login('guest'), await login('root')];
@@ -153,6 +151,26 @@ test('a node can change to --store lmdb at a restart', async () => {
   expect((await fs.stat(file)).size).toBeGreaterThan(200_000);
   await stop(inFile);
   await expect(fs.stat(file)).rejects.toThrow('ENOENT');
+});
+
+test('a member that has missed the start of authentication does not serve REST requests', async () => {
+  const numbers = [30, 31, 32];
+  const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
+  const [late, ...others] = [startMember(30, flags), startMember(31, flags), startMember(32, flags)];
+  await Promise.all([late, ...others].map((member) => logged(member)));
+  await stop(late);
+  await enableAuthentication(31);
+  for (const { child } of others) child.kill('SIGSTOP');
+  await logged(startMember(30, flags), 'listening for peers');
+  const answers = ['GET kv', 'GET backup', 'PUT kv/a', 'DELETE members/a'].map((request) => {
+    const [method = '', route] = request.split(' ');
+    return waitFor(request, async () => {
+      const { status } = await fetch(`${clientUrl(30)}/v1/${route}`, { method });
+      return [421, 503, 504].includes(status) ? undefined : status;
+    });
+  });
+  for (const { child } of others) child.kill('SIGCONT');
+  expect(await Promise.all(answers)).toEqual([401, 401, 401, 401]);
 });
 
 test('the token of synod node also protects gRPC and JSON', async () => {
@@ -201,6 +219,12 @@ async function post<Document>(n: number, route: string, body: object, headers = 
   return await readJson(
     await fetch(`${clientUrl(n)}/v3/${route}`, { method: 'POST', body: JSON.stringify(body), headers }),
   );
+}
+
+async function enableAuthentication(n: number): Promise<void> {
+  for (const name of ['root', 'guest']) await post(n, 'auth/user/add', { name, password: 'secret' });
+  await post(n, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(n, 'auth/enable', {});
 }
 
 /** Reads a key, and returns the gRPC status; `undefined` if the connection is refused. */

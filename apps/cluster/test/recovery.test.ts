@@ -29,18 +29,20 @@ async function fill(running: ClusterProcess, from: number, to: number): Promise<
 
 /** Returns the digests of the store on all nodes when they have the same revision. */
 async function hashes(running: ClusterProcess): Promise<readonly (string | undefined)[]> {
-  return await waitFor('equal revisions on all nodes', async () => {
+  return await waitFor('equal applied indexes on all nodes', async () => {
     const { nodes } = await running.cluster();
     const states = await Promise.all(
       nodes.map(async ({ url }) => {
         // A node that was just started may not be listening yet.
         const response = await fetch(`${url}/v1/status?hash=true`).catch(() => undefined);
-        return response && (await readJson<NodeStatusDocument>(response)).keyValue;
+        return response && (await readJson<NodeStatusDocument>(response));
       }),
     );
     const [first] = states;
-    return states.every((state) => state !== undefined && state.revision === first?.revision)
-      ? states.map((state) => state?.hash)
+    return states.every(
+      (state) => state?.replica !== undefined && state.replica.appliedIndex === first?.replica?.appliedIndex,
+    )
+      ? states.map((state) => state?.keyValue?.hash)
       : undefined;
   });
 }

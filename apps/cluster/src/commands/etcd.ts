@@ -61,6 +61,7 @@ function logProgress(node: RunningNode, { id, cluster, etcd }: NodeOptions, log:
   };
   for (const event of node.events.since(0)) logEvent(event);
   node.events.subscribe(logEvent);
+  log('info', `listening for peers on ${new URL(node.peerUrl).host}`);
   node.onWaiting((text) => log('warn', text));
   const { name = id, clientURLs = [] } = etcd ?? {};
   const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;

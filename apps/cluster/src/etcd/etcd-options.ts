@@ -20,6 +20,9 @@ interface EtcdStart {
   readonly newRecord: MemberRecord | undefined;
 }
 
+/** Higher than that of other nodes, because each client of etcd keeps a connection open, and so does each JSON watch. */
+const connectionsMax = 16_384;
+
 /**
  * Returns the data directory.
  *
@@ -75,6 +78,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
       clientURLs,
       initialMembers: members,
       settings,
+      connectionsMax,
       isStrict: flags.has('strict-reconfig-check'),
       servesJson: flags.has('enable-grpc-gateway'),
       ...(flags.has('max-concurrent-streams')

@@ -48,14 +48,19 @@ export interface GatewayConnections {
  *
  * @param peers - Number of other nodes.
  * @param limit - Maximum number of descriptors of the process.
+ * @param clientsMax - Maximum number of client connections if there are enough descriptors.
  * @throws {@link InvalidArgumentError} when the limit is too low for a node.
  */
-export function nodeConnections(peers: number, limit = descriptorLimit()): NodeConnections {
+export function nodeConnections(
+  peers: number,
+  limit = descriptorLimit(),
+  clientsMax = httpLimits.connectionsMax,
+): NodeConnections {
   const reserved = platformDescriptors + logDescriptors + peers * descriptorsPerPeer;
   const left = limit - reserved;
   checkRemaining(left, limit, reserved, 'a node');
   const unauthenticated = Math.min(unauthenticatedMax, Math.floor(left * unauthenticatedShare));
-  return { clients: Math.min(httpLimits.connectionsMax, left - unauthenticated), unauthenticated };
+  return { clients: Math.min(clientsMax, left - unauthenticated), unauthenticated };
 }
 
 /**

@@ -335,7 +335,7 @@ export class HttpServer {
   #discardRest(incoming: http.IncomingMessage): void {
     if (incoming.complete || incoming.destroyed) return;
     incoming.resume();
-    const timer = setTimeout(() => incoming.complete || incoming.destroy(), this.#limits.discardMs);
+    const timer = setTimeout(() => incoming.destroy(), this.#limits.discardMs);
     timer.unref();
     incoming.once('close', () => clearTimeout(timer));
   }

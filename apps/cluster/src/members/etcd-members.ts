@@ -133,7 +133,6 @@ export class ClusterMembers implements EtcdMembers {
   async publish(name: string, urls: readonly string[]): Promise<void> {
     const { id } = this.#parts.replica;
     const clientURLs = urls.join(' ');
-    await this.#parts.replica.read(() => {});
     if (this.#read(id, 'name') !== name || this.#read(id, 'clientURLs') !== clientURLs)
       await this.#write(id, { name, clientURLs });
   }

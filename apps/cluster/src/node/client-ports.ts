@@ -13,17 +13,9 @@ import type { NodeOptions } from './node-options.js';
 
 /** REST paths that need no etcd user, because etcd also shows its status to everyone. */
 const publicPaths: readonly string[] = ['/metrics', '/v1/health', '/v1/status'];
-/** REST routes that must also work on a node that has had no leader since its start. */
-const localRoutes: readonly string[] = [
-  'GET /v1/kv',
-  'GET /v1/kv/*',
-  'GET /v1/events',
-  'GET /v1/members',
-  'POST /v1/resync',
-];
 /** Paths that the ports for metrics serve. */
 const monitoringPaths: readonly string[] = ['/metrics', '/health'];
-const monitoringConnectionsMax = 16;
+const monitoringConnectionsMax = 8;
 
 /** The servers for clients and for metrics. */
 export class ClientPorts {
@@ -52,7 +44,8 @@ export class ClientPorts {
     const { tls, ...rules } = options.clientSecurity;
     const security = tls === undefined ? rules : { ...rules, tls: tls.material };
     const routes = [...this.#etcdRoutes(), ...restRoutes.map((route) => this.#forRootOnly(route))];
-    this.server = new HttpServer(routes, { connectionsMax }, security);
+    const reserved = options.additional?.metrics.length ? monitoringConnectionsMax : 0;
+    this.server = new HttpServer(routes, { connectionsMax: connectionsMax - reserved }, security);
     this.#monitoring = new HttpServer(
       routes.filter(({ path }) => monitoringPaths.includes(path)),
       { connectionsMax: monitoringConnectionsMax },
@@ -125,7 +118,7 @@ export class ClientPorts {
 
   #etcdRoutes(): readonly HttpRoute[] {
     const gateway = delegate((incoming, outgoing) => this.#protocols.handleHttp(incoming, outgoing));
-    const probe = delegate((incoming, outgoing) => this.#etcd.openServer().handleHttp(incoming, outgoing));
+    const probe = delegate((incoming, outgoing) => this.#etcd.opened().server.handleHttp(incoming, outgoing));
     return [
       ...(this.#options.etcd?.servesJson === false
         ? []
@@ -138,18 +131,20 @@ export class ClientPorts {
   /** REST knows no permissions, so it needs the role root while etcd's authentication is enabled. */
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
-    const isRead = route.method === 'GET';
-    const needsLeader = !isPublic && !localRoutes.includes(`${route.method} ${route.path}`);
+    // These must work without a leader, so they are checked again before their response is sent.
+    const isLocal = route.method === 'GET' ? route.path !== '/v1/backup' : route.path === '/v1/resync';
+    // Other requests fail immediately without a leader, so that the client can try another node.
+    const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);
     const handler: HttpHandler = async (request, outgoing) => {
       if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
       const token = request.header('grpc-metadata-token') ?? request.header('authorization');
-      if (needsLeader) await this.#etcd.caughtUp(readTimeoutMs(request));
+      if (!isLocal) await this.#etcd.caughtUp(readTimeoutMs(request), waitsForLeader);
       await this.#etcd.authorizeRoot(token);
       try {
         return await route.handler(request, outgoing);
       } finally {
         // A read may have waited for the entries that enable authentication.
-        if (isRead) await this.#etcd.authorizeRoot(token);
+        if (isLocal) await this.#etcd.authorizeRoot(token);
       }
     };
     return { ...route, handler };

@@ -22,6 +22,12 @@ interface OpenNode {
   urlsOf(id: NodeId): NodeUrls;
 }
 
+interface OpenMember {
+  readonly replica: Replica<KvResult>;
+  readonly server: EtcdServer;
+  readonly members: ClusterMembers;
+}
+
 /** Settings of `synod node`: history has a size limit, and a diverged node stops only itself. */
 const plainSettings = { keepsHistory: false, corruptAlarm: false };
 /** Time between checks for new voters and for the removal of this member, in milliseconds. */
@@ -34,9 +40,7 @@ export class EtcdMember {
   readonly metrics: EtcdMetrics;
   readonly #options: NodeOptions;
   readonly #machine: KvStateMachine;
-  #open:
-    | { readonly replica: Replica<KvResult>; readonly server: EtcdServer; readonly members: ClusterMembers }
-    | undefined;
+  #open: OpenMember | undefined;
   #hasCaughtUp = false;
   #isClosed = false;
 
@@ -78,22 +82,16 @@ export class EtcdMember {
       settings: etcd?.settings ?? plainSettings,
     });
     this.#open = { replica, server, members };
-    server.ready().then(
-      () => {
-        this.#hasCaughtUp = true;
-      },
-      () => {},
-    );
     void this.#repeatUntil(() => members.promoteNewVoters().then(() => false), maintenanceMs);
   }
 
   /**
-   * Returns the services.
+   * Returns the replica and the services.
    *
    * @throws RestError `STARTING` until the replica is open.
    */
-  openServer(): EtcdServer {
-    if (this.#open !== undefined) return this.#open.server;
+  opened(): OpenMember {
+    if (this.#open !== undefined) return this.#open;
     throw new RestError({
       code: 'STARTING',
       message: `node ${this.#options.id} is starting`,
@@ -101,11 +99,23 @@ export class EtcdMember {
     });
   }
 
-  /** Waits until the log has been applied once. Before that, a restarted node does not know whether authentication is enabled. */
-  async caughtUp(timeoutMs: number): Promise<void> {
+  /** Records that another leader, or none, is known. */
+  leaderChanged(leader: NodeId | undefined): void {
+    this.#hasCaughtUp = false;
+    if (leader !== undefined) this.metrics.countLeader();
+  }
+
+  /** Catches up once with each leader: after a restart or a partition, this node may not know that authentication is enabled. */
+  async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasCaughtUp) return;
-    this.openServer();
-    await this.#open?.replica.read(() => {}, { timeoutMs });
+    const { replica } = this.opened();
+    if (waitsForLeader) await replica.waitForLeader({ timeoutMs });
+    await replica.read(
+      () => {
+        this.#hasCaughtUp = true;
+      },
+      { timeoutMs },
+    );
   }
 
   /**
@@ -128,8 +138,9 @@ export class EtcdMember {
   /** Publishes this member. Resolves when it serves clients and has the role with which it was added. */
   async publish(name: string, clientURLs: readonly string[]): Promise<void> {
     await this.#repeatUntil(async () => {
-      if (this.#open === undefined || !this.#hasCaughtUp) return false;
-      const { members } = this.#open;
+      if (this.#open === undefined) return false;
+      const { server, members } = this.#open;
+      await server.ready();
       await members.publish(name, clientURLs);
       return !members.awaitsVote(this.#options.id);
     }, retryMs);

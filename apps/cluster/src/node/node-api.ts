@@ -264,7 +264,12 @@ function health(parts: NodeParts): HttpAnswer {
 
 function log(parts: NodeParts, request: HttpRequest): HttpAnswer {
   const last = parseInteger(Number(request.query.get('last') ?? 50), 'last', 1, 1_000);
-  const document: LogDocument = { node: parts.id, entries: parts.log.last(last) };
+  // Later entries may follow one that enables authentication.
+  const applied = Number(parts.status(false).replica?.appliedIndex ?? 0);
+  const document: LogDocument = {
+    node: parts.id,
+    entries: parts.log.last(last).filter(({ index }) => index <= applied),
+  };
   return respond(parts, document);
 }
 

@@ -141,7 +141,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
     this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
-    this.#connections = nodeConnections(Math.max(this.#addresses.peers(options.id).length, peersMin));
+    this.#connections = nodeConnections(
+      Math.max(this.#addresses.peers(options.id).length, peersMin),
+      undefined,
+      options.etcd?.connectionsMax,
+    );
     this.#ports = new ClientPorts(
       options,
       nodeRoutes({
@@ -493,7 +497,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   #publishHostEvent({ node, event }: HostEvent): void {
     if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
-    if (event.type === 'leaderChanged' && event.leader !== undefined) this.etcd.metrics.countLeader();
+    if (event.type === 'leaderChanged') this.etcd.leaderChanged(event.leader);
     if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
     this.#publish(event, node);
   }

@@ -63,6 +63,8 @@ interface EtcdMemberOptions {
   readonly isStrict: boolean;
   /** Whether the JSON gateway is served. */
   readonly servesJson: boolean;
+  /** Maximum number of client connections. */
+  readonly connectionsMax: number;
   /** Maximum number of open calls on one connection. */
   readonly streamsMax?: number;
 }
