@@ -6,6 +6,7 @@
 import * as fs from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
+import { compileFunction } from 'node:vm';
 import type { Plugin } from 'esbuild';
 import type { MakePaxosEngine } from '../paxos-subject.js';
 import type { MakeRaftEngine, RaftSubject } from '../raft-subject.js';
@@ -112,7 +113,7 @@ export async function loadChanged<Module>(
     entryPoints: [source],
     bundle: true,
     write: false,
-    format: 'esm',
+    format: 'cjs',
     platform: 'node',
     target: 'node20',
     conditions: ['@synod/source'],
@@ -121,16 +122,18 @@ export async function loadChanged<Module>(
   });
   const missed = changes.find((change) => !applied.has(change));
   if (missed !== undefined) throw new Error(`${missed.file} is not part of the build of ${packageName}`);
-  // Without a name, each frame of a stack trace would contain the whole code as its URL.
-  const code = `${outputFiles[0]?.text ?? ''}\n//# sourceURL=planted-bug.js`;
-  return import(/* @vite-ignore */ `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`);
+  const code = `'use strict'; ${outputFiles[0]?.text ?? ''}\nreturn module.exports;`;
+  const evaluate = compileFunction(code, ['module', 'require'], { filename: 'planted-bug.js' });
+  return evaluate({}, createRequire(packageFile));
 }
 
 function changing(changes: readonly SourceChange[], applied: Set<SourceChange>): Plugin {
   return {
     name: 'planted-bug',
     setup: ({ onLoad }) => {
-      onLoad({ filter: /\.ts$/ }, async ({ path: file }) => {
+      // esbuild reads all other files itself, which is much faster.
+      const filter = new RegExp(`(${changes.map(({ file }) => path.basename(file)).join('|')})$`);
+      onLoad({ filter }, async ({ path: file }) => {
         let contents = await fs.readFile(file, 'utf8');
         const place = file
           .split(path.sep)
