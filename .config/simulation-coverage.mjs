@@ -24,6 +24,7 @@ const code = await pnpm(
     '--project=unit',
     '--coverage.enabled',
     '--coverage.include=packages/raft/src/**/*.ts',
+    '--coverage.include=packages/core/src/engine-parts/*.ts',
     '--coverage.reporter=json',
     `--coverage.reportsDirectory=${coverageDirectory}`,
     'apps/lab/src/simulate/engine-coverage.test.ts',
@@ -45,7 +46,7 @@ say(
 );
 
 function readCoverage({ path: place, branchMap, b, fnMap, f }) {
-  const file = path.relative(path.join(root, 'packages/raft/src'), place);
+  const file = place.split(`${path.sep}src${path.sep}`).at(-1);
   const lines = fs.readFileSync(place, 'utf8').split('\n');
   const missed = new Map();
   const miss = (kind, line) => {

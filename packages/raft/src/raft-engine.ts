@@ -19,7 +19,12 @@ import {
   sameMembership,
   unreachable,
 } from '@synod/core';
-import { resetElectionClock, withTiming } from '@synod/core/engine-parts';
+import {
+  receiveReadAnswer,
+  resetElectionClock,
+  tickForwardedReads,
+  withTiming,
+} from '@synod/core/engine-parts';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
   adoptTermOf,
@@ -53,14 +58,7 @@ import {
 import type { RaftMessage } from './messages.js';
 import type { RaftOptions } from './options.js';
 import type { Progress } from './progress.js';
-import {
-  forwardReads,
-  receiveReadAnswer,
-  receiveReadRequest,
-  requestRead,
-  startReadRound,
-  tickForwardedReads,
-} from './reads.js';
+import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
 import {
   answerFollower,

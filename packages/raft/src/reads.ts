@@ -3,9 +3,9 @@
  * a read.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
-import { leaderCode, leaderHint, leaseTicksLeft, refuseRead } from '@synod/core/engine-parts';
-import type { ReadAnswer, ReadRequest } from './messages.js';
-import { answerFollower, ignore, type RaftState, report } from './state.js';
+import { leaseTicksLeft, readByLeader, refuseExcessRead } from '@synod/core/engine-parts';
+import type { ReadRequest } from './messages.js';
+import { answerFollower, type RaftState, report } from './state.js';
 
 /** Handles a read request of a local caller. */
 export function requestRead(state: RaftState, context: ReadContext, mode: ReadMode): void {
@@ -13,24 +13,9 @@ export function requestRead(state: RaftState, context: ReadContext, mode: ReadMo
     report(state, { type: 'readConfirmed', index: state.commitIndex, reads: 1 });
     state.outbox.answer({ context, index: state.commitIndex });
   } else if (state.reads.pending >= state.settings.pendingReadsMax) {
-    state.outbox.refuse({
-      subject: { type: 'read', context },
-      code: 'OVERLOADED',
-      effect: 'none',
-      reason: `${state.reads.pending} reads are waiting for a barrier: at most ${state.settings.pendingReadsMax} are allowed`,
-    });
-  } else if (state.role === 'leader') {
-    state.reads.waiting.push({ type: 'local', context });
-  } else if (state.leader === undefined) {
-    state.outbox.refuse({
-      subject: { type: 'read', context },
-      code: leaderCode(state),
-      effect: 'none',
-      ...leaderHint(state),
-      reason: 'no leader is known that could confirm that the read is up to date',
-    });
+    refuseExcessRead(state, context, state.reads.pending);
   } else {
-    state.reads.unforwarded.push(context);
+    readByLeader(state, context);
   }
 }
 
@@ -99,31 +84,4 @@ export function receiveReadRequest(state: RaftState, message: ReadRequest): void
   const possible = state.role === 'leader' && state.reads.pending < state.settings.pendingReadsMax;
   if (possible) state.reads.waiting.push(reader);
   else answerFollower(state, reader, undefined);
-}
-
-/**
- * Handles the leader's answer to forwarded reads. It is valid in any term, because the leader confirmed its leadership
- * after the reads were requested.
- */
-export function receiveReadAnswer(state: RaftState, message: ReadAnswer): void {
-  if (message.startNumber !== state.startNumber) {
-    ignore(
-      state,
-      message,
-      `it answers a request of process start ${message.startNumber}, but this is process start ${state.startNumber}`,
-    );
-    return;
-  }
-  for (const context of state.reads.answered(message.request)) {
-    if (message.index === undefined)
-      refuseRead(state, context, `${message.from} cannot confirm that it is the leader`);
-    else state.outbox.answer({ context, index: message.index });
-  }
-}
-
-/** Handles one tick for forwarded reads and refuses those that the leader did not answer in time. */
-export function tickForwardedReads(state: RaftState): void {
-  for (const context of state.reads.expireForwarded(state.settings.electionTicks)) {
-    refuseRead(state, context, `the leader did not answer within ${state.settings.electionTicks} ticks`);
-  }
 }

@@ -19,6 +19,7 @@ import {
   type Term,
 } from '@synod/core';
 import {
+  endTransfer,
   type FollowerReader,
   type Lease,
   Memberships,
@@ -26,6 +27,7 @@ import {
   ReadBarriers,
   refuseRead,
   resetElectionClock,
+  type Transfer,
 } from '@synod/core/engine-parts';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
 import { RaftLog } from './log.js';
@@ -39,15 +41,6 @@ import { Followers, Progress } from './progress.js';
 export interface DroppedProposal {
   readonly term: Term;
   readonly proposal: ProposalId;
-}
-
-/** A leadership transfer in progress. */
-export interface Transfer {
-  readonly to: NodeId;
-  /** Ticks since the transfer started. */
-  ticks: number;
-  /** Whether the target was asked to campaign. */
-  timeoutNowSent: boolean;
 }
 
 /** The complete state of a Raft node. */
@@ -353,14 +346,6 @@ export function changeRole(state: RaftState, role: Role, reason: string): void {
   // A higher term alone does not reset a follower's election timer. Only a message from the leader or a granted vote
   // does (figure 2).
   if (isOther) resetElectionClock(state);
-}
-
-/** Ends the current leadership transfer, if there is one. */
-export function endTransfer(state: RaftState, stillLeads: boolean, reason: string): void {
-  const { transfer } = state;
-  if (transfer === undefined) return;
-  state.transfer = undefined;
-  report(state, { type: 'transferEnded', to: transfer.to, stillLeads, reason });
 }
 
 /**

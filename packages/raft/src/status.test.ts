@@ -92,7 +92,7 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
     state.lease = new Lease();
   },
   transfer: (state) => {
-    state.transfer = { to: 'n2', ticks: 0, timeoutNowSent: false };
+    state.transfer = { to: 'n2', ticks: 0, targetAsked: false };
   },
   changeProposal: (state) => {
     state.changeProposal = 0;
@@ -438,16 +438,16 @@ describe('fingerprint', () => {
         state.lease.confirmed(1);
       },
       'a transfer': (state) => {
-        state.transfer = { to: 'n2', ticks: 0, timeoutNowSent: false };
+        state.transfer = { to: 'n2', ticks: 0, targetAsked: false };
       },
       'to another node': (state) => {
-        state.transfer = { to: 'n3', ticks: 0, timeoutNowSent: false };
+        state.transfer = { to: 'n3', ticks: 0, targetAsked: false };
       },
       'an older transfer': (state) => {
-        state.transfer = { to: 'n2', ticks: 1, timeoutNowSent: false };
+        state.transfer = { to: 'n2', ticks: 1, targetAsked: false };
       },
       'a transfer after TimeoutNow was sent': (state) => {
-        state.transfer = { to: 'n2', ticks: 0, timeoutNowSent: true };
+        state.transfer = { to: 'n2', ticks: 0, targetAsked: true };
       },
     };
     const all = digests(

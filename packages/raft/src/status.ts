@@ -136,7 +136,7 @@ function addLeadership(digest: FingerprintBuilder, state: RaftState, view: Finge
   if (transfer === undefined) return;
   digest
     .text(view.rename === undefined ? transfer.to : view.rename(transfer.to))
-    .boolean(transfer.timeoutNowSent);
+    .boolean(transfer.targetAsked);
   if (view.untimed !== true) digest.number(transfer.ticks);
 }
 

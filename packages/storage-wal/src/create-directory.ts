@@ -1,5 +1,6 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { hasCode } from './errors.js';
 
 /**
  * Creates a directory and its missing parents, unless it exists. `fs.mkdir` with `recursive` does the same, but never
@@ -14,8 +15,7 @@ export async function createDirectory(directory: string): Promise<void> {
   } catch (error) {
     if (await isDirectory(directory)) return;
     const parent = dirname(directory);
-    const isParentMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    if (!isParentMissing || parent === directory) throw error;
+    if (!hasCode(error, 'ENOENT') || parent === directory) throw error;
     await createDirectory(parent);
     // Another process may be creating the same directories.
     await mkdir(directory).catch(async (cause: unknown) => {

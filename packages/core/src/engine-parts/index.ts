@@ -1,6 +1,6 @@
 /**
- * Parts for authors of consensus engines that do not depend on a protocol: untaken effects, reads that wait for a read
- * barrier, leader leases, the memberships of a log, and the options that all engines have.
+ * Building blocks for consensus engines of any protocol: a buffer for effects, read barriers, leader leases, leadership
+ * transfer, the memberships of a log, and the options that all engines have.
  *
  * @packageDocumentation
  */
@@ -37,4 +37,19 @@ export {
 } from './options.js';
 export { Outbox } from './outbox.js';
 export { type FollowerReader, ReadBarriers, type ReadBatch, type Reader } from './read-barriers.js';
-export { type LeaderView, leaderCode, leaderHint, reasonNotLeader, refuseRead } from './refusals.js';
+export {
+  readByLeader,
+  receiveReadAnswer,
+  refuseExcessRead,
+  refuseRead,
+  tickForwardedReads,
+} from './reads.js';
+export { type EngineView, type LeaderView, leaderCode, leaderHint, reasonNotLeader } from './refusals.js';
+export {
+  abortTransfer,
+  endTransfer,
+  mostAdvancedVoter,
+  startTransfer,
+  type Transfer,
+  type TransferView,
+} from './transfer.js';

@@ -1,7 +1,9 @@
 /** Refusals of requests that only a leader can handle. */
-import type { ReadContext, Refusal } from '../engine.js';
+import type { Refusal } from '../engine.js';
 import type { Role } from '../events.js';
 import type { NodeId } from '../ids.js';
+import type { Outbox } from './outbox.js';
+import type { ReadBarriers } from './read-barriers.js';
 
 /** What a node knows of the leadership of its group. */
 export interface LeaderView {
@@ -9,6 +11,13 @@ export interface LeaderView {
   readonly role: Role;
   /** The known leader; `undefined` if there is none. */
   readonly leader: NodeId | undefined;
+}
+
+/** The part of an engine's state that is needed to answer or refuse requests. */
+export interface EngineView extends LeaderView {
+  readonly outbox: Pick<Outbox<never>, 'answer' | 'refuse' | 'report'>;
+  readonly reads: ReadBarriers;
+  readonly settings: { readonly electionTicks: number; readonly pendingReadsMax: number };
 }
 
 /** Returns `NOT_LEADER` if another node is known to lead, otherwise `NO_LEADER`. */
@@ -25,19 +34,4 @@ export function leaderHint({ id, leader }: LeaderView): { readonly leader?: Node
 export function reasonNotLeader(state: LeaderView): Pick<Refusal, 'code' | 'reason'> {
   const hint = state.leader === undefined ? 'no leader is known' : `${state.leader} leads`;
   return { code: leaderCode(state), reason: `this node is a ${state.role}: ${hint}` };
-}
-
-/** Refuses a read, with the known leader as a hint. */
-export function refuseRead(
-  state: LeaderView & { readonly outbox: { refuse(refusal: Refusal): void } },
-  context: ReadContext,
-  reason: string,
-): void {
-  state.outbox.refuse({
-    subject: { type: 'read', context },
-    code: leaderCode(state),
-    effect: 'none',
-    ...leaderHint(state),
-    reason,
-  });
 }

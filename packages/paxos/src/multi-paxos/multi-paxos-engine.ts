@@ -16,7 +16,7 @@ import {
   type SaveReceipt,
   unreachable,
 } from '@synod/core';
-import { resetElectionClock, withTiming } from '@synod/core/engine-parts';
+import { receiveReadAnswer, resetElectionClock, withTiming } from '@synod/core/engine-parts';
 import { isBallot, roundMax, roundOf } from '../ballot.js';
 import { acknowledge, receiveAccept, receiveHeartbeat, receivePrepare } from './acceptor.js';
 import { receiveLearn, receiveLearned } from './catch-up.js';
@@ -52,7 +52,6 @@ import {
 import {
   confirmReads,
   forwardReads,
-  receiveReadAnswer,
   receiveReadRequest,
   requestRead,
   startReadRound,

@@ -5,10 +5,10 @@
  * of a later ballot intersects it.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
-import { leaderCode, leaderHint, leaseTicksLeft, refuseRead } from '@synod/core/engine-parts';
-import type { ReadAnswer, ReadRequest } from './messages.js';
+import { leaseTicksLeft, readByLeader, refuseExcessRead, tickForwardedReads } from '@synod/core/engine-parts';
+import type { ReadRequest } from './messages.js';
 import { expireQuorumReads } from './quorum-reads.js';
-import { answerFollower, ignore, report } from './roles.js';
+import { answerFollower, report } from './roles.js';
 import type { PaxosState } from './state.js';
 
 /** Handles a read request of a local caller. */
@@ -17,12 +17,7 @@ export function requestRead(state: PaxosState, context: ReadContext, mode: ReadM
     report(state, { type: 'readConfirmed', index: state.commitIndex, reads: 1 });
     state.outbox.answer({ context, index: state.commitIndex });
   } else if (pendingReads(state) >= state.settings.pendingReadsMax) {
-    state.outbox.refuse({
-      subject: { type: 'read', context },
-      code: 'OVERLOADED',
-      effect: 'none',
-      reason: `${pendingReads(state)} reads are waiting for a barrier: at most ${state.settings.pendingReadsMax} are allowed`,
-    });
+    refuseExcessRead(state, context, pendingReads(state));
   } else if (mode === 'quorum') {
     state.quorumReads.waiting.push(context);
   } else {
@@ -33,22 +28,6 @@ export function requestRead(state: PaxosState, context: ReadContext, mode: ReadM
 /** Returns the number of reads that wait for a read barrier, from the leader or from a quorum. */
 export function pendingReads({ reads, quorumReads }: PaxosState): number {
   return reads.pending + quorumReads.pending;
-}
-
-function readByLeader(state: PaxosState, context: ReadContext): void {
-  if (state.role === 'leader') {
-    state.reads.waiting.push({ type: 'local', context });
-  } else if (state.leader === undefined) {
-    state.outbox.refuse({
-      subject: { type: 'read', context },
-      code: leaderCode(state),
-      effect: 'none',
-      ...leaderHint(state),
-      reason: 'no leader is known that could confirm that the read is up to date',
-    });
-  } else {
-    state.reads.unforwarded.push(context);
-  }
 }
 
 /** Whether this leader knows all earlier decisions: everything that its phase 1 found is decided. */
@@ -118,29 +97,10 @@ export function receiveReadRequest(state: PaxosState, message: ReadRequest): voi
 }
 
 /**
- * Handles the leader's answer to forwarded reads. It is valid in any ballot, because the leader confirmed its
- * leadership after the reads were requested.
- */
-export function receiveReadAnswer(state: PaxosState, message: ReadAnswer): void {
-  if (message.startNumber !== state.startNumber)
-    return ignore(
-      state,
-      message,
-      `it answers a request of process start ${message.startNumber}, but this is process start ${state.startNumber}`,
-    );
-  for (const context of state.reads.answered(message.request)) {
-    if (message.index === undefined)
-      refuseRead(state, context, `${message.from} cannot confirm that it is the leader`);
-    else state.outbox.answer({ context, index: message.index });
-  }
-}
-
-/**
  * Handles one tick for reads that wait for answers of other nodes. Expired quorum reads are retried through the leader;
  * expired forwarded reads are refused.
  */
 export function tickWaitingReads(state: PaxosState): void {
   for (const context of expireQuorumReads(state)) readByLeader(state, context);
-  for (const context of state.reads.expireForwarded(state.settings.electionTicks))
-    refuseRead(state, context, `the leader did not answer within ${state.settings.electionTicks} ticks`);
+  tickForwardedReads(state);
 }

@@ -10,7 +10,7 @@ import {
   type Term,
   votersOf,
 } from '@synod/core';
-import { type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
+import { endTransfer, type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage } from './messages.js';
 import type { PaxosState, Proposer } from './state.js';
@@ -170,14 +170,6 @@ export function answerFollower(state: PaxosState, reader: FollowerReader, index:
     request,
     index,
   });
-}
-
-/** Ends the current leadership transfer, if there is one. */
-export function endTransfer(state: PaxosState, stillLeads: boolean, reason: string): void {
-  const { transfer } = state;
-  if (transfer === undefined) return;
-  state.transfer = undefined;
-  report(state, { type: 'transferEnded', to: transfer.to, stillLeads, reason });
 }
 
 /** Sets the known leader. Reads that were forwarded to another leader are refused. */

@@ -11,7 +11,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '@synod/core';
-import type { Lease, Memberships, Outbox, ReadBarriers } from '@synod/core/engine-parts';
+import type { Lease, Memberships, Outbox, ReadBarriers, Transfer } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
 import type { MultiPaxosSettings } from './options.js';
@@ -24,15 +24,6 @@ import type { Slots } from './slots.js';
 export interface ReplacedProposal {
   readonly term: Term;
   readonly proposal: ProposalId;
-}
-
-/** A leadership transfer in progress. */
-export interface Transfer {
-  readonly to: NodeId;
-  /** Ticks since the transfer started. */
-  ticks: number;
-  /** Whether the target was asked to campaign. */
-  nominateSent: boolean;
 }
 
 /** A voter's answer to a probe. */

@@ -158,7 +158,7 @@ function addLeadership(digest: FingerprintBuilder, state: PaxosState, view: Fing
   if (transfer === undefined) return;
   digest
     .text(view.rename === undefined ? transfer.to : view.rename(transfer.to))
-    .boolean(transfer.nominateSent);
+    .boolean(transfer.targetAsked);
   if (view.untimed !== true) digest.number(transfer.ticks);
 }
 

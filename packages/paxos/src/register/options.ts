@@ -1,34 +1,21 @@
 /** Options of a register node. */
-import { type Membership, type NodeId, parseInteger, parseNodeId } from '@synod/core';
+import { type Membership, type NodeId, parseInteger } from '@synod/core';
 import type { QuorumRule } from '../quorum-system.js';
+import { resolveOptions as resolveSynodOptions, type SynodLimits } from '../synod/options.js';
 import type { RecoveredRegisters } from './effects.js';
 
 /** Limits of a register node. All have defaults. */
-export interface RegisterLimits {
-  /** Ticks after which an unanswered request is retransmitted, at least 1. Default 4. */
-  readonly resendTicks?: number;
-  /**
-   * Maximum backoff in ticks after a higher ballot preempted a proposer for the first time, at least 1. It doubles with
-   * each further preemption. Default 2.
-   */
-  readonly backOffTicks?: number;
-  /** Upper limit of the backoff in ticks, at least `backOffTicks`. Default 64. */
-  readonly backOffTicksMax?: number;
+export interface RegisterLimits extends SynodLimits {
   /** Maximum length of a key in UTF-16 code units, at least 1. Default 512. */
   readonly keyLengthMax?: number;
-  /**
-   * Maximum size of a value in bytes. Larger values are refused, and this node does not vote for them when others
-   * propose them. Default 1 MiB.
-   */
-  readonly valueBytesMax?: number;
   /**
    * Maximum number of registers on this node, at least 1. Requests that would create another one are not answered.
    * Default 1 000 000.
    */
   readonly registersMax?: number;
   /**
-   * Maximum number of pending changes on this node, at least 1; further ones are refused with `OVERLOADED`. Default 100
-   * 000.
+   * Maximum number of pending changes on this node, at least 1; further ones are refused with `OVERLOADED`.
+   * Default 100 000.
    */
   readonly pendingMax?: number;
   /** Maximum number of changes of one key that are applied in one round, at least 1. Default 1000. */
@@ -65,19 +52,9 @@ export type RegisterSettings = Required<RegisterLimits>;
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: RegisterOptions): RegisterSettings {
-  parseNodeId(options.id, 'id');
-  const backOffTicks = parseInteger(options.backOffTicks ?? 2, 'backOffTicks', 1, 100_000);
   return {
-    resendTicks: parseInteger(options.resendTicks ?? 4, 'resendTicks', 1, 100_000),
-    backOffTicks,
-    backOffTicksMax: parseInteger(
-      options.backOffTicksMax ?? Math.max(64, backOffTicks),
-      'backOffTicksMax',
-      backOffTicks,
-      100_000,
-    ),
+    ...resolveSynodOptions(options),
     keyLengthMax: parseInteger(options.keyLengthMax ?? 512, 'keyLengthMax', 1, 65_536),
-    valueBytesMax: parseInteger(options.valueBytesMax ?? 1024 * 1024, 'valueBytesMax', 0, 1024 ** 3),
     registersMax: parseInteger(options.registersMax ?? 1_000_000, 'registersMax', 1),
     pendingMax: parseInteger(options.pendingMax ?? 100_000, 'pendingMax', 1),
     batchMax: parseInteger(options.batchMax ?? 1000, 'batchMax', 1, 1_000_000),

@@ -42,7 +42,7 @@ export type SynodSettings = Required<SynodLimits>;
  *
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
-export function resolveOptions(options: SynodOptions): SynodSettings {
+export function resolveOptions(options: Omit<SynodOptions, 'recovered'>): SynodSettings {
   parseNodeId(options.id, 'id');
   const backOffTicks = parseInteger(options.backOffTicks ?? 2, 'backOffTicks', 1, 100_000);
   return {

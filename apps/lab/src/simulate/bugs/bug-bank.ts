@@ -272,8 +272,9 @@ export const bugBank: readonly PlantedRaftBug[] = [
     'followers answer reads from their own state without a quorum (Consul, etcd serializable reads)',
     {
       file: 'raft/reads.ts',
-      from: 'state.reads.unforwarded.push(context);',
-      to: 'state.outbox.answer({ context, index: state.commitIndex });',
+      from: 'readByLeader(state, context);',
+      to: `if (state.role === 'leader' || state.leader === undefined) readByLeader(state, context);
+    else state.outbox.answer({ context, index: state.commitIndex });`,
     },
   ),
   inMachine(
