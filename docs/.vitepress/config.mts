@@ -56,7 +56,7 @@ export default defineConfig({
           page('Migrating from and to etcd', '/guide/etcd-migration'),
           page('Upgrade', '/guide/upgrade'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
-          page('Attacks and limits against them', '/guide/attacks'),
+          page('Denial-of-service protection', '/guide/attacks'),
         ],
       },
       {

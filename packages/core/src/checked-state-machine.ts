@@ -56,7 +56,9 @@ export class StateMachineError extends SynodError {
 /** Minimum size in bytes of the chunks in which a captured state is kept, except for the last one. */
 const capturedBytes = 64 * 1024;
 
-/** Fingerprint of the first snapshot of each state machine, to detect one that is used again with its old state. */
+/**
+ * Fingerprint of the first snapshot of each state machine, to detect a state machine that is reused with its old state.
+ */
 const initialStates = new WeakMap<object, string>();
 
 /** Wraps a state machine and checks every call. */

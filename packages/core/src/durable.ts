@@ -21,8 +21,8 @@ export interface SaveReceipt {
 }
 
 /**
- * Records which engine wrote a group's log, and the settings that it depends on. Written with the first save of a
- * group, and again when it changes, so that a later start can compare it with its configuration.
+ * Records which engine wrote a group's log, and with which settings. The record is written with the group's first save
+ * and whenever it changes. A restarted node compares the record with its configuration.
  */
 export interface GroupIdentity {
   /** Protocol that wrote the log. Never changes. */
@@ -147,8 +147,8 @@ export interface GroupStorage {
 
 /**
  * Identifies the node that owns a storage, and the cluster it was founded with. Written once, when the node is first
- * admitted. Later starts are compared with it: a node that took part under another id or with other founders would
- * break the quorums that its log depends on.
+ * admitted. Every later start must match this record, because the log is valid only for this node id and these founding
+ * members.
  */
 export interface NodeIdentity {
   /** The node's id. */
@@ -191,7 +191,8 @@ export interface IncarnationRegister {
    */
   record(peer: NodeId, incarnation: Incarnation): Promise<void>;
   /**
-   * Records, in one atomic change, that this node was admitted to vote and its identity; resolves when that is durable.
+   * Records, in one atomic change, this node's identity and its admission as a voter. Resolves when the change is
+   * durable.
    *
    * @param identity - Identity of the node. Replaces the recorded one, so compare them first.
    */
@@ -200,8 +201,8 @@ export interface IncarnationRegister {
 
 /**
  * Free space of a storage that keeps working when its disk is full. A save that an engine has requested cannot be
- * withdrawn, so it waits for space. Requests that can still be refused, above all proposals, are refused by the caller
- * while {@link StorageSpace.isFull} is true.
+ * withdrawn, so it waits for space. The caller must refuse new requests, such as proposals, while
+ * {@link StorageSpace.isFull} is true.
  */
 export interface StorageSpace {
   /** Whether the disk is full. Saves may still succeed, from the space that the storage has reserved. */

@@ -25,8 +25,8 @@ export interface PendingSave<Message extends EngineMessage> {
 /** Functions that execute single effects. Lists are never empty. */
 export interface EffectHandlers<Message extends EngineMessage> {
   /**
-   * Passes the receipt of a durable save to the engine. The messages that wait for the save are sent after this call,
-   * so messages of effects that are executed during the call overtake them.
+   * Passes the receipt of a durable save to the engine. The messages that wait for the save are sent after this call.
+   * If the call executes further effects, the messages of those effects are sent first.
    *
    * @param input - An input of type `saved`.
    */

@@ -65,7 +65,7 @@ export interface MembershipChange {
   /**
    * Makes the change conditional: it is refused with `CONFLICT` unless the current membership is the entry at this
    * index (`membershipIndex` of the status; 0 for the founding members). This way two operators who change members at
-   * the same time cannot undo each other's change. Take the index from a status whose commit index has reached it.
+   * the same time cannot undo each other's change. Use a `membershipIndex` that is already committed.
    */
   readonly ifMembershipIndex?: LogIndex;
 }
@@ -87,15 +87,15 @@ export type EngineInput<Message extends EngineMessage> =
    */
   | { readonly type: 'tick'; readonly missed?: number }
   /**
-   * A message arrived. The caller has authenticated its sender as `message.from`, and it is addressed to this node. A
-   * message that offers a snapshot is stepped only after that snapshot is durable here.
+   * A message arrived. The caller has authenticated its sender as `message.from`, and it is addressed to this node. If
+   * the message offers a snapshot, the caller must first store that snapshot durably.
    */
   | { readonly type: 'receive'; readonly message: Message }
   /** Proposes commands for the log. */
   | { readonly type: 'propose'; readonly commands: readonly ProposedCommand[] }
   /**
-   * Requests a barrier for a linearizable read. Before a read of mode `lease`, the caller must step a `tick` for all
-   * the time that has passed by its clock: the engine can only tell that a lease has expired from its ticks.
+   * Requests a barrier for a linearizable read. Before a read of mode `lease`, the caller must report all elapsed time
+   * with a `tick`, because the engine measures leases only in ticks.
    */
   | { readonly type: 'read'; readonly context: ReadContext; readonly mode: ReadMode }
   /** A {@link DurableWrite} is on disk. Receipts come in the order of the writes. */
@@ -110,8 +110,8 @@ export type EngineInput<Message extends EngineMessage> =
   | { readonly type: 'changeMembership'; readonly change: MembershipChange; readonly proposal: ProposalId }
   /**
    * Transfers the leadership to another voter, by default to the one with the most advanced log. Commands are refused
-   * meanwhile. Success is reported as the event that another node leads; if the transfer has not succeeded within an
-   * election timeout, a refusal reports it.
+   * meanwhile. On success, an event names the new leader. If the transfer takes longer than an election timeout, the
+   * engine returns a refusal.
    */
   | { readonly type: 'transferLeadership'; readonly to?: NodeId }
   /** Starts an election now, without waiting for the election timeout. For operators and tests. */
@@ -125,10 +125,10 @@ export type EngineInput<Message extends EngineMessage> =
   | { readonly type: 'forgetLeader' }
   /**
    * The state machine of this node is damaged and must be replaced by a peer's snapshot, even though the log would be
-   * sufficient to catch up. The engine returns no more committed entries until a snapshot arrives that covers more than
-   * it has already returned; an `install` in the effects reports it. Log, votes and acknowledgements continue
-   * meanwhile. A leader ignores this input, and a node that becomes leader cancels the request and returns committed
-   * entries again: transfer the leadership first, then repeat the request. Engines without this feature ignore it.
+   * sufficient to catch up. The engine stops returning committed entries and waits for a snapshot beyond the last entry
+   * that it returned. It then returns an `install` effect. Log, votes and acknowledgements continue meanwhile. A leader
+   * ignores this input, and a node that becomes leader cancels the request and returns committed entries again:
+   * transfer the leadership first, then repeat the request. Engines without this feature ignore it.
    */
   | { readonly type: 'requestSnapshot' }
   /** The transport lost the connection to a peer, or dropped messages to it. */
@@ -189,9 +189,10 @@ export interface ReadReady {
 /** Snapshot work for the runtime. */
 export type SnapshotWork<Message extends EngineMessage> =
   /**
-   * Transfer the stored snapshot to a peer; when it is durable there, step `message` there as a `receive`. Then step
-   * `snapshotSent` here, whether the transfer succeeded or not. `meta` is the minimum that the snapshot must cover: a
-   * newer one may be sent instead, with a `message` adapted by {@link MessageCodec.withSnapshot}.
+   * Transfer the stored snapshot to a peer. Once the peer has stored it durably, pass `message` to the peer's engine as
+   * a `receive` input. Finally pass `snapshotSent` to this engine, whether the transfer succeeded or not. `meta` is the
+   * minimum that the snapshot must cover: a newer one may be sent instead, with a `message` adapted by
+   * {@link MessageCodec.withSnapshot}.
    */
   | { readonly type: 'send'; readonly to: NodeId; readonly meta: SnapshotMeta; readonly message: Message }
   /**
@@ -222,7 +223,7 @@ export interface Effects<Message extends EngineMessage> {
   /** What must become durable. */
   readonly save?: DurableWrite | undefined;
   /**
-   * Whether more must become durable than fits into one save. The next effects contain the next part and can be taken
+   * Whether the unsaved data is too large for one save. The next effects contain the next part and can be taken
    * immediately. Messages that wait for the save appear in `sendAfterSave` only with the last part.
    */
   readonly hasMore?: boolean | undefined;
@@ -243,8 +244,8 @@ export interface Effects<Message extends EngineMessage> {
 }
 
 /**
- * A consensus protocol as a pure, deterministic state machine. Several inputs may be stepped before effects are taken:
- * this batches them into one save and one message per peer.
+ * A consensus protocol as a pure, deterministic state machine. The caller may pass several inputs to `step` before it
+ * takes the effects. This batches the work into one save and one message per peer.
  */
 export interface ConsensusEngine<Message extends EngineMessage> {
   /** The protocol. */
@@ -308,7 +309,7 @@ export interface MessageCodec<Message extends EngineMessage> {
   withSnapshot(message: Message, meta: SnapshotMeta): Message;
   /**
    * Returns the snapshot that a message offers, or `undefined` when it offers none. The snapshot must be durable at the
-   * receiver before the message is stepped.
+   * receiver before the message is passed to the engine.
    *
    * @param message - Any message.
    */

@@ -1,7 +1,7 @@
 /**
  * Errors of all packages. Every error says what was wrong, what would be right, and whether the operation may have
- * taken effect. Clients depend on the last point: after a definite failure they may simply retry, after an unknown
- * outcome only with the same session and sequence number.
+ * taken effect. After a definite failure, a client may simply retry. After an unknown outcome, it may retry only with
+ * the same session and sequence number.
  */
 import { describeContent } from './describe-value.js';
 

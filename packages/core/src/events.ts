@@ -75,8 +75,9 @@ export type EngineEvent =
   /** A snapshot is offered to a peer that needs entries which this node has discarded. */
   | { readonly type: 'snapshotOffered'; readonly peer: NodeId; readonly index: LogIndex }
   /**
-   * A peer needs a snapshot that covers an index, and the stored one does not. The runtime should take a new snapshot
-   * once its state machine has applied that index. Repeated with every answer of the peer until such a snapshot exists.
+   * A peer needs a snapshot up to the given index, but the stored snapshot is older. The runtime should take a new
+   * snapshot once its state machine has applied that index. Repeated with every answer of the peer until such a
+   * snapshot exists.
    */
   | { readonly type: 'snapshotWanted'; readonly peer: NodeId; readonly index: LogIndex }
   /** A snapshot replaces this node's log, or only its state machine if that was requested. */

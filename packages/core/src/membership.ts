@@ -16,7 +16,7 @@ export interface Member {
   /** `voter` counts in quorums; `learner` receives the log but has no vote. */
   readonly role: 'voter' | 'learner';
   /**
-   * Where others reach it, in the form that the application chooses: at most {@link memberAddressLengthMax} characters.
+   * Address of the member, in the form that the application chooses: at most {@link memberAddressLengthMax} characters.
    * Engines store it with the member and do not read it. Absent when the application keeps addresses elsewhere.
    */
   readonly address?: string;

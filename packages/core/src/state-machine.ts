@@ -50,9 +50,9 @@ export interface StateMachine<Result> {
    */
   readonly readsCommandsInPlace?: boolean;
   /**
-   * Whether the chunks of a snapshot still describe the moment of the call to `snapshot` when commands are applied
-   * before they are read, as with copy-on-write data. They are then read and stored step by step. Default `false`: all
-   * chunks are read and copied during the call, which takes memory and time in proportion to the state.
+   * Whether a snapshot is unaffected by commands that are applied after the call to `snapshot`, as with copy-on-write
+   * data. If so, its chunks are read and stored gradually. Default `false`: all chunks are read and copied during the
+   * call, which takes memory and time in proportion to the state.
    */
   readonly hasLazySnapshots?: boolean;
   /**
@@ -78,7 +78,8 @@ export interface StateMachine<Result> {
    * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
    * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
    * group opens. A log with commands cannot be opened with other settings, because the commands would get other results
-   * than those that were acknowledged. Keep values that must change in the state, and change them with a command.
+   * than those that were acknowledged. If a value must be changeable, store it in the state and change it with a
+   * command.
    */
   readonly settings?: Readonly<Record<string, number | string>>;
   /**

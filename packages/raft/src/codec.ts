@@ -43,8 +43,8 @@ const typeNumbers = {
 const withFields = 0x80;
 
 /**
- * Wire numbers of the added fields. Never reused. A field is encoded as twice its number followed by a varint. Twice
- * its number plus 1 followed by a byte string is reserved for future fields.
+ * Wire numbers of the added fields. Never reused. Field n is encoded as the tag 2n, followed by a varint. The tag 2n +
+ * 1, followed by a byte string, is reserved for future fields.
  */
 const fieldNumbers = { session: 1, transfer: 2, snapshotWanted: 3, notMemberAt: 4 } as const;
 

@@ -53,8 +53,8 @@ export function emitCommitted(state: RaftState): void {
 }
 
 /**
- * Resolves a dropped proposal once its index is committed: either another node kept the entry and it is committed after
- * all, or another entry was committed in its place.
+ * Resolves a proposal whose entry was truncated, once its index is committed: either another node kept the entry and it
+ * is committed after all, or another entry was committed in its place.
  */
 function resolveDroppedProposal(state: RaftState, entry: Entry): Entry {
   const dropped = state.dropped.get(entry.index);

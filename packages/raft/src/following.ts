@@ -28,7 +28,10 @@ function followLeader(state: RaftState, message: AppendEntries | Heartbeat | Ins
   return true;
 }
 
-/** Appends a leader's entries if the logs match before them. Otherwise refuses with a hint where they may match. */
+/**
+ * Appends a leader's entries if the preceding entry matches. Otherwise refuses, with a hint at where the logs may
+ * match.
+ */
 export function receiveAppendEntries(state: RaftState, message: AppendEntries): void {
   const malformed = reasonMalformed(message, state.settings.dataBytesMax);
   if (malformed !== undefined) return ignore(state, message, malformed);
@@ -103,8 +106,8 @@ function appendMissing(state: RaftState, message: AppendEntries): LogIndex | und
 }
 
 /**
- * Removes unsent acknowledgements of entries that were truncated: once the save that they wait for is durable, these
- * entries are no longer on disk. To the leader this looks like lost messages.
+ * Removes unsent acknowledgements of truncated entries. By the time the acknowledgements were sent, the entries would
+ * no longer be on disk. To the leader this looks like lost messages.
  */
 function withdrawAcknowledgements({ outbox }: RaftState, from: LogIndex): void {
   outbox.removeUnsent((message) => message.type === 'appendAccepted' && message.matchIndex >= from);

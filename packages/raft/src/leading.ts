@@ -294,7 +294,7 @@ export function receiveHeartbeatAnswer(state: RaftState, progress: Progress, mes
   const behind = noProgress && progress.matchIndex < state.log.lastIndex;
   const nothingToSend = progress.state === 'replicate' || progress.nextIndex > state.log.lastIndex;
   if (!behind || !nothingToSend || progress.state === 'snapshot') return;
-  // The entries in flight may have been discarded here since. Then the follower needs a snapshot.
+  // This leader may have discarded the entries after sending them. Then the follower needs a snapshot.
   if (!sendEmptyAppend(state, progress)) progress.probeFrom(progress.matchIndex + 1);
 }
 

@@ -1,6 +1,6 @@
 /**
  * The complete state of one Raft node, and the changes that every role makes to it: adopting a term, changing role,
- * reporting events. The rest of this package consists of functions that operate on it.
+ * reporting events. The rest of this package consists of functions that operate on this state.
  */
 import {
   checkMembership,
@@ -260,9 +260,9 @@ function passiveRole(state: RaftState): Role {
 }
 
 /**
- * Whether this node may campaign: it is a voter, or the entry that removed it from the voters is not known to
- * be committed. Such a node may be the only one that has this entry and can get it committed (dissertation
- * §4.2.2). Its own vote does not count then.
+ * Whether this node may campaign. Voters may, and so may a removed voter until it knows that its removal is committed.
+ * It may be the only node that has the membership entry and can commit it (dissertation §4.2.2). Its own vote does not
+ * count then.
  */
 export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): boolean {
   if (quorum.isVoter(id)) return true;
@@ -271,8 +271,8 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 }
 
 /**
- * Returns whether a voter has reported a committed membership without this node. Such a node need not
- * campaign: if it lacks that entry, it cannot be elected, and if it has the entry, no quorum needs it.
+ * Returns whether a voter has reported a committed membership without this node. If so, this node need not campaign.
+ * Without that membership entry it cannot be elected, and with the entry it is not part of any quorum.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;

@@ -15,8 +15,8 @@
  *
  * When members change, nodes that remember an incarnation may leave, and nodes that have never met the others may join.
  * Therefore, before the voters change, a majority of the new voters must record the incarnations of all new voters
- * (`ReplicaHost.recordPeer`). Then at most N - m of the new N voters do not know a given member, which is less than
- * min(m, N - 1), so again no new incarnation of this member is admitted.
+ * (`ReplicaHost.recordPeer`). Then at most N - m of the N new voters do not know a given member. That is fewer than the
+ * min(m, N - 1) voters that a new incarnation of this member would need.
  */
 import {
   type HelloRefusal,

@@ -38,7 +38,8 @@ const entryOverheadBytes = 256;
 /** Functions of the replica that an apply loop calls. */
 export interface ApplyHooks {
   /**
-   * Restores the state machine from the stored snapshot, which is this one or a newer one, and returns its description.
+   * Restores the state machine from the stored snapshot, which may be newer than requested, and returns the snapshot's
+   * metadata.
    */
   readonly restore: (meta: SnapshotMeta) => Promise<SnapshotMeta>;
   /** Returns the size in bytes of the last snapshot that was taken or restored. */

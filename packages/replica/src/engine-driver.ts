@@ -1,6 +1,6 @@
 /**
- * Runs an engine. Inputs are stepped as they arrive. Once per turn of the event loop the effects are taken and executed.
- * This also batches: everything that arrived during one turn shares one save and one payload per peer.
+ * Runs an engine. Inputs are passed to the engine as they arrive. Once per turn of the event loop the effects are taken
+ * and executed. This also batches: everything that arrived during one turn shares one save and one payload per peer.
  *
  * Several saves can be in flight, up to a limit. The storage makes them durable in order, and waiting saves share
  * syncs. While the limit is reached, no effects are taken. A stalled disk therefore also stops the messages of this

@@ -64,8 +64,8 @@ export function identityOf(
 }
 
 /**
- * Returns the number of ticks for which a node must not take part after a start. An earlier process may have promised a
- * leader a longer lease than the current settings, and the engine itself waits only as long as these say.
+ * Returns the number of ticks for which a node must not take part after a start. Before the restart, the node may have
+ * granted a longer lease than its current settings allow. The engine itself waits only for the current lease duration.
  */
 export function ticksToWait(
   recorded: GroupIdentity | undefined,

@@ -59,7 +59,7 @@ export interface GroupParts<Message extends EngineMessage, Result> {
   readonly admissionGap: () => string;
   /** Called when the replica has stopped because of an error. A `storage` error affects the whole node. */
   readonly stopped: (what: 'storage' | 'replica', error: ReplicaFailedError) => void;
-  /** Wakes the replica if it is quiescent, or about to be; `causedBy` is the peer that caused it. */
+  /** Wakes the replica if it is quiescent or becoming quiescent. `causedBy` is the peer that caused the wake-up. */
   readonly wakeFor: (reason: string, causedBy?: NodeId) => void;
   /** Sends a message about the state to the replica on another node. */
   readonly sendState: (to: NodeId, message: StateMessage) => void;

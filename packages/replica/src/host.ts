@@ -28,7 +28,7 @@ export interface HostOptions {
   readonly membershipIds?: readonly NodeId[];
   /** Durable storage. The host closes it when it is closed. */
   readonly storage: NodeStorage;
-  /** Transport to the peers, not started yet. The host starts it, and closes it when it is closed. */
+  /** Transport to the peers, not started yet. The host starts and closes the transport. */
   readonly transport: Transport;
   /** Clock. Default: that of the runtime. */
   readonly clock?: Clock;
@@ -123,8 +123,8 @@ export interface ReplicaHost {
 
   /**
    * Durably records the incarnation of a peer before the two have connected. Before the voters change, a majority of the
-   * new voters must have recorded all of them. Otherwise nodes that have never met a voter could admit it after it has lost
-   * its disk.
+   * new voters must have recorded the incarnation of every new voter. Otherwise nodes that have never met a voter could
+   * admit it after it has lost its disk.
    *
    * @param peer - The peer and its incarnation, from a node that has recorded it.
    * @returns `undefined` when it is recorded, or `INCARNATION_LOST` when another incarnation of the peer is known here.

@@ -27,8 +27,8 @@ export interface PausableReplica {
 }
 
 /**
- * Returns the position of an engine for which every committed entry is durable and applied, on every member if it leads.
- * Returns `undefined` for any other engine.
+ * Returns the log position of an idle engine, otherwise `undefined`. An engine is idle if every committed entry is
+ * durable and applied. For a leader, this must hold on every member.
  *
  * @remarks A follower may have entries that the leader does not know, such as a vote that a failed Paxos leader got from no
  * other node. Nothing waits for them: the next leader decides on them.

@@ -1,7 +1,7 @@
 /**
- * Makes a planned change of members on the leader, safely: a majority of the new voters must be reachable, because the
- * change could otherwise not even be reverted, and must have recorded the incarnations of all new voters. Otherwise they
- * could admit a member whose disk was lost (see `admission.ts`).
+ * Executes a planned membership change on the leader, after two checks. A majority of the new voters must be reachable,
+ * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
+ * Otherwise they could admit a member whose disk was lost (see `admission.ts`).
  */
 import {
   type Clock,

@@ -11,8 +11,8 @@ export const pulseTicks = 2;
 const silentTicksMax = 10;
 
 /**
- * Number of consecutive pulses with a different summary after which the groups are compared one by one. Fewer
- * differences can be caused by messages in flight.
+ * After this many consecutive host heartbeats (pulses) with a mismatched summary, the groups are compared one by one. A
+ * shorter mismatch can be caused by messages in flight.
  */
 const differencesMax = 4;
 

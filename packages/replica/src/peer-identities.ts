@@ -2,8 +2,9 @@
  * Checks whether two hosts may work together. When they connect, each introduces itself: it sends the founding members
  * of its cluster and, for each open group, the settings that all replicas must share. Payloads of a group are dropped
  * until its settings on both sides are known to be equal. So nodes that were founded separately, run different engines
- * or measure leases differently never count each other's votes. Both sides compare, so no refusal needs to be sent,
- * with one exception: a process cannot see that another one runs under its own id.
+ * or measure leases differently never count each other's votes. Both sides make the same comparison, so neither needs
+ * to send a refusal. The exception is two processes with the same node id: only their peers can detect this, and must
+ * tell them.
  *
  * An introduction can be lost like any other payload. A host therefore asks again for missing ones.
  */
@@ -201,7 +202,7 @@ export class PeerIdentities {
     // Such a list does not fit into an entry either, so `openGroup` fails and reports the reason.
     if (!idsFit(own, payloadBytesMax)) return;
     const { ids, index } = currentVoters();
-    // Only a node that joins needs them, and it can learn them from another peer or from the log.
+    // Only a joining node needs the founding members, and it can learn them from another peer or from the log.
     const voters = idsFit(ids, payloadBytesMax) ? ids : [];
     this.#outbox.add(to, { type: 'node', version: hostVersion, process, founders: own, voters, index });
     const groupsOf = new Map<SharedSettings, GroupId[]>();

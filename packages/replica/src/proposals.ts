@@ -1,7 +1,7 @@
 /**
  * Proposals of a replica. They are queued until the next turn passes them to the engine in one input, and then pending
- * until their entry is applied here or the engine refuses them. If a queued proposal is ended early, the error is
- * definite; if a pending one is, the outcome is unknown.
+ * until their entry is applied here or the engine refuses them. A proposal that times out or is aborted while queued
+ * has no effect. Once it is pending, its outcome is unknown.
  */
 
 import {

@@ -91,7 +91,7 @@ export class Quiescence {
     this.#schedule();
   }
 
-  /** Wakes a replica, because something is about to reach it; `causedBy` is the peer that caused it. */
+  /** Wakes a replica, before it receives a call or message. `causedBy` is the peer that caused the wake-up. */
   wakeFor(group: GroupId, reason: string, causedBy?: NodeId): void {
     const pause = this.#paused.get(group);
     if (pause !== undefined) this.#wake(pause, reason, causedBy);
@@ -153,9 +153,8 @@ export class Quiescence {
   }
 
   /**
-   * Schedules the processing and sending of messages. This happens after the turns of the groups that were scheduled
-   * earlier, so that a message that is still on its way to or from an engine does not wake a group that has just become
-   * quiescent.
+   * Schedules the processing and sending of messages. Groups that are already scheduled run first. Otherwise an engine
+   * message that is still queued could wake a group that has just become quiescent.
    */
   #schedule(): void {
     if (this.#isScheduled) return;

@@ -154,10 +154,10 @@ export class Reads {
   /**
    * Makes reads of mode `lease` use the read index until such a read has succeeded.
    *
-   * A lease is measured in ticks, and this engine did not get ticks for the time that has just passed. By its own
-   * count, an old lease may still be valid although other nodes elected a new leader long ago. If a read index is
-   * requested after that time and succeeds, a quorum has followed this leader since then. The leases that this quorum
-   * renewed start at that time or later, and since then no tick is missing.
+   * A lease is measured in ticks, and this engine got no ticks while it was quiescent. By its own count, an old lease
+   * may still be valid although other nodes elected a new leader long ago. Once a new read index succeeds, a quorum has
+   * confirmed this leader and renewed its lease. The renewed lease is reliable, because no tick was missed since it
+   * began.
    */
   distrustLease(): void {
     this.#distrustedSince = this.#lastContext;

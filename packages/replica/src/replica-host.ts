@@ -425,7 +425,7 @@ class Host implements ReplicaHost, TransportHandler {
     else if (this.#quiesceAfterTicks > 0 && this.#admission.admitted) this.#quiescence.receive(from, message);
   }
 
-  /** If a storage was admitted before identities were recorded, the first node that starts on it records its own. */
+  /** A storage in an older format has no identity. It gets the identity of the first node that starts on it. */
   async #adoptStorage(): Promise<void> {
     const { incarnations } = this.#storage;
     const identity = this.#founding?.identity;

@@ -49,7 +49,7 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
    * Commands that are not passed to the state machine because its `apply` throws on them. Use the index and term from
    * the error. Give the same list to all nodes, and only if all of them stopped at the command: a node that has applied
    * it has a different state than one that skips it. Keep each command in the list until the stored snapshots of all
-   * nodes cover its index. If another entry is at this index, the replica stops before it applies it.
+   * nodes cover its index. If the log has a different entry at this index, the replica stops before that entry.
    */
   readonly skipCommands?: readonly LogPosition[];
 }
@@ -107,9 +107,9 @@ export interface ChangeOptions extends CallOptions {
    */
   readonly admitLagging?: boolean;
   /**
-   * Makes the change only if the current members are in the entry at this index. Take it from `membershipIndex` of the
-   * engine's status, together with the members that the caller saw, once `commitIndex` has reached it. If two operators
-   * change the members at the same time, the second then does not undo the change of the first.
+   * Makes the change only if the current members are in the entry at this index. Read `membershipIndex` and the members
+   * from the same engine status, and only when that index is committed. If two operators change the members at the same
+   * time, the second then does not undo the change of the first.
    */
   readonly ifMembershipIndex?: LogIndex;
 }
@@ -333,16 +333,17 @@ export interface Replica<Result> {
   /**
    * Makes this node forget its leader before it notices the missing heartbeats, so that it can vote for a candidate
    * immediately. The term does not change. For operators and failure detectors that know of the failure on a quorum of
-   * nodes. It has no effect on a leader, nor in a group with leases. If the leader is still alive, its next heartbeat
-   * restores it.
+   * nodes. It has no effect on a leader, nor in a group with leases. If the leader is still alive, this node follows it
+   * again after the next heartbeat.
    */
   forgetLeader(): void;
 
   /**
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. For a node whose
-   * state is damaged, for example because its hash differs from that of the other nodes. Until then nothing more is
-   * applied here, so calls wait; the node still votes, stores entries and acknowledges them. It has no effect on a
-   * leader: transfer the leadership first. The request ends when this node becomes leader or the replica is closed.
+   * state is damaged, for example because its hash differs from that of the other nodes. Until the snapshot arrives,
+   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. It has no
+   * effect on a leader: transfer the leadership first. The request ends when this node becomes leader or the replica is
+   * closed.
    */
   requestSnapshot(): void;
 

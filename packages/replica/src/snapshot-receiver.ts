@@ -1,6 +1,6 @@
 /**
  * Receives snapshots from peers, one at a time. The chunks are written directly to the storage and acknowledged one by
- * one. The engine message that offered the snapshot is stepped only when the snapshot is durable.
+ * one. The engine message that offered the snapshot is passed to the engine only when the snapshot is durable.
  *
  * When a transfer ends early, the received part is kept for a while. If the same snapshot is offered again, by the same
  * node or another, this node sends the checksum of its part. The sender compares it with its own bytes and continues
@@ -336,7 +336,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     const part = this.#kept;
     if (part === undefined) return;
     part.ticks++;
-    // Entries up to the snapshot's index have been applied here since, so no peer will offer it again.
+    // Entries up to the snapshot's index have been applied in the meantime, so no peer will offer this snapshot again.
     const isObsolete = Math.max(this.#store.newestIndex, this.#hooks.appliedIndex()) >= part.meta.index;
     if (!isObsolete && part.ticks < keptRetriesMax * this.#settings.snapshotRetryTicks) return;
     this.#dropKept().catch((cause: unknown) => this.#hooks.failed(cause));

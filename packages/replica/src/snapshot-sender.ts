@@ -1,11 +1,11 @@
 /**
  * Sends the stored snapshot to peers whose log is too far behind. The snapshot is sent in chunks, with a limited window
- * of unacknowledged chunks and within the node's rate limit. Chunks without an acknowledgement are sent again, and
- * finally the transfer is abandoned. Only one chunk per peer is in memory at a time.
+ * of unacknowledged chunks and within the node's rate limit. Chunks without an acknowledgement are sent again. If the
+ * peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
  *
- * A peer that has the first part from an earlier transfer, possibly from another node, sends its checksum. If the same
- * part here has this checksum, the transfer continues after it. The checksum of the whole snapshot is sent before the
- * last chunk.
+ * A peer that has the first part from an earlier transfer, possibly from another node, sends the checksum of that part.
+ * If the checksum matches the local snapshot, the transfer skips the part. The checksum of the whole snapshot is sent
+ * before the last chunk.
  */
 import {
   ByteWriter,
@@ -108,7 +108,7 @@ export class SnapshotSender<Message extends EngineMessage> {
     return this.#offers.size > 0;
   }
 
-  /** Starts a transfer. It replaces a transfer to the same peer that is in progress, without reporting its end. */
+  /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
   send(offer: SnapshotOffer<Message>): void {
     this.#drop(offer.to);
     this.#offers.set(offer.to, offer);

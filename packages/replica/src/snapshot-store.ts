@@ -44,7 +44,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Makes a written snapshot the stored one, unless the stored one is at least as new.
+   * Commits a completely written snapshot, unless the stored snapshot is at least as new.
    *
    * @returns Whether the snapshot was stored.
    */

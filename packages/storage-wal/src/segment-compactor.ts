@@ -1,9 +1,9 @@
 /**
  * Creates new segments and deletes old ones. An old segment is still needed if it contains live entries, or the newest
- * hard state, identity or discard position of some group. The latter are small and are simply written again. Entries
- * are moved only when the log has several segments and at least half of it is dead, so that an idle group
- * cannot prevent the deletion of old segments forever (like the cleaner of a log-structured file system,
- * Rosenblum & Ousterhout 1992, §3.4).
+ * hard state, identity or discard position of some group. These three records are small and are simply written again.
+ * Entries are moved only when the log has several segments and at least half of it is obsolete. Moving them ensures
+ * that an idle group cannot prevent the deletion of old segments forever (like the cleaner of a log-structured file
+ * system, Rosenblum & Ousterhout 1992, §3.4).
  */
 import { ByteWriter, type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
 import { beginBatch, decodeBatch } from './batch.js';

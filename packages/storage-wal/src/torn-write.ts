@@ -30,7 +30,7 @@ const leastBytes = 16;
 export function reasonNotTorn({ offset, bytes, lengthBytes, sectorBytes }: BrokenEnd): string | undefined {
   const known = lengthBytes ?? leastBytes;
   if (known > bytes.length) return undefined;
-  // The next batch is written only after this one is durable, so data after it proves that it was complete.
+  // The next batch is written only after this one is durable, so any later data proves that this batch was complete.
   if (lengthBytes !== undefined && !isZero(bytes, known, bytes.length)) return 'followed by a later write';
   for (let start = 0; start < known; ) {
     const end = Math.min(known, start + sectorBytes - ((offset + start) % sectorBytes));

@@ -47,7 +47,7 @@ export interface OpenOptions<State, Commands, Views = unknown> {
   readonly peers?: Readonly<Record<NodeId, string>>;
   /**
    * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks it for
-   * the other members, and is added as a learner. Later starts need no other node for that.
+   * the other members, and is added as a learner. Later starts use the stored addresses.
    */
   readonly join?: string;
   /** Address under which the other nodes reach this one. Required with `join`. Default: that in `peers`, or of the last start. */

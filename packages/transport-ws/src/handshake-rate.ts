@@ -63,8 +63,8 @@ export const defaultHandshakeRateLimits: HandshakeRateLimits = {
 };
 
 /**
- * Maximum number of stored addresses. Beyond it, the least recently used one is forgotten and starts with a full
- * bucket. The shared bucket still limits it.
+ * Maximum number of stored addresses. At the limit, the least recently used address is forgotten. If it returns, it
+ * gets a full bucket, but the shared bucket still applies.
  */
 const addressesMax = 4096;
 const trustedMax = 1024;

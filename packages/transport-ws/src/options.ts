@@ -44,8 +44,8 @@ export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
    */
   readonly socketBytesMax: number;
   /**
-   * Maximum number of connections that have not sent a valid hello yet. One more closes the oldest of them, so that
-   * idle unauthenticated clients cannot block peers. 1 to 65536. Default 64.
+   * Maximum number of connections that have not sent a valid hello yet. At the limit, a new connection replaces the
+   * oldest, so that idle unauthenticated clients cannot block peers. 1 to 65536. Default 64.
    */
   readonly pendingHandshakesMax: number;
   /**
@@ -122,7 +122,7 @@ export interface WebSocketTransportOptions {
   readonly peers: readonly PeerAddress[];
   /**
    * Nodes that connect to this one but do not listen, such as browser pages. Their ids must sort before this node's id
-   * as strings, because of two nodes the one with the smaller id connects. Default: none.
+   * as strings, because the node with the smaller id opens the connection. Default: none.
    */
   readonly clients?: readonly NodeId[];
   /**

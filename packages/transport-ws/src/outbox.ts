@@ -1,7 +1,7 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
- * loop, so that they are sent together, and longer while the socket buffers too much: data in the socket can no longer
- * be overtaken and does not count against a lane. The order is: protocol, calls, then snapshot payloads and streams in
+ * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
+ * limits no longer apply to data in the socket. The order is: protocol, calls, then snapshot payloads and streams in
  * turn.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers

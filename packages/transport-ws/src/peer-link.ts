@@ -1,6 +1,6 @@
 /**
- * Manages the connection to one peer: the one that is up, the one that may replace it and, if this node is the one that
- * connects, the connection attempts.
+ * Manages the established connection to one peer, and any new connection that may replace it. On the connecting side,
+ * it also schedules the connection attempts.
  */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';

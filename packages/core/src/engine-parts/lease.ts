@@ -1,7 +1,7 @@
 /**
  * Leader leases (Raft dissertation §6.4.1): voters that hear from a leader elect no other node for an election timeout.
  * So a leader that a quorum has just answered may answer reads alone for nearly as long. The lease starts when the
- * answered heartbeats were sent, not when the answers arrived. The same holds for ballots: every phase-1 quorum
+ * answered heartbeats were sent, not when the answers arrived. Leases work in Paxos too: every phase-1 quorum
  * intersects the phase-2 quorum that has just answered.
  *
  * Rules that make leases safe here, beyond the dissertation:

@@ -1,7 +1,6 @@
 /**
- * The memberships of a log, each in effect from its entry on. The engine decides when to add one. Raft adds
- * it when its entry is appended (§6), and removes it if the entry is truncated. Multi-Paxos adds it when its
- * slot is decided.
+ * The memberships of a log. Each applies from the index of its entry onwards. Raft adds a membership when the entry is
+ * appended (§6), and removes it if the entry is truncated. Multi-Paxos adds a membership when its slot is decided.
  */
 import { ByteReader, ByteWriter } from '../bytes.js';
 import type { Entry } from '../entry.js';

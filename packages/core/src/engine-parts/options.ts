@@ -9,7 +9,7 @@ export interface LeaseBound {
   /**
    * Ticks by which clocks may drift apart within an election timeout, 2 to `electionTicks` - 1: while any voter counts
    * `electionTicks` ticks, every leader must count at least `electionTicks - driftTicks`. Rounding to whole ticks on
-   * both sides already accounts for two of them.
+   * both sides already uses two of the `driftTicks`.
    */
   readonly driftTicks: number;
 }

@@ -2,7 +2,7 @@
  * Reads that wait for a read barrier (Raft §8; Raft dissertation §6.4). A leader gives every batch of reads a round number,
  * which its heartbeats carry. An answer to a round confirms this round and all earlier ones, but no later one. Round
  * numbers only grow, so a repeated or late answer cannot confirm a later read. A follower forwards its reads to the
- * leader as one numbered request that also carries the follower's start number.
+ * leader as one numbered request that also carries the follower's restart counter (`startNumber`).
  */
 import type { ReadContext } from '../engine.js';
 import { invariant } from '../errors.js';

@@ -1,7 +1,7 @@
 /**
  * The acceptor (Paxos Made Simple §2.2): promises a ballot, or votes in it, unless it has promised a higher one, and
- * answers only once this is durable. It also refuses new ballots while it hears a leader. Agreement does not depend on
- * this rule, only leases do; it prevents a partitioned node from deposing a healthy leader.
+ * answers only once this is durable. It also refuses new ballots while it hears a leader. This second rule prevents a
+ * partitioned node from deposing a healthy leader. Leases depend on the rule, but agreement does not.
  */
 import type { LogIndex, Term } from '@synod/core';
 import { holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
@@ -24,7 +24,8 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
   if (message.ballot === state.proposer.ballot)
     return ignore(state, message, `ballot ${message.ballot} is this node's own`);
   const refusal = reasonToRefuse(state, message);
-  // A proposer that requests more votes already has the promise, so no event is reported for these requests.
+  // A proposer that asks for the next part of the reported votes already has the promise, so no event is reported for
+  // these requests.
   if (message.ballot !== state.promised) {
     report(state, {
       type: 'voteAnswered',

@@ -75,8 +75,8 @@ export function learn(state: PaxosState, entries: readonly Entry[]): boolean {
     through = entry.index;
   }
   if (through === state.commitIndex) return true;
-  // The decided index must be saved together with these values: a decided value of a lower ballot may have replaced a
-  // vote in a higher one, and after a restart it must not be taken for an undecided vote.
+  // Save the decided index together with these values. A decided value may replace a vote that has a higher ballot.
+  // Without the index, a restarted node would mistake the value for an undecided vote in the lower ballot.
   state.hardStateChanged = true;
   decideThrough(state, through);
   return agrees;
@@ -117,8 +117,8 @@ export function emitCommitted(state: PaxosState): void {
 }
 
 /**
- * Whether the new members can continue without the old ones, which alone decided the change: a phase-2 quorum of the
- * new members has everything up to the membership entry.
+ * Whether the new members can continue without the old members, who decided the change. This requires that a phase-2
+ * quorum of the new members has everything up to the membership entry.
  */
 export function newMembersHaveChange({ memberships, quorums, progress, slots, id }: PaxosState): boolean {
   const { index } = memberships.latest;

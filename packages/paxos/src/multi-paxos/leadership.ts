@@ -1,10 +1,10 @@
 /**
  * Leader election. A node that no longer hears its leader first probes: it asks whether a phase-1 quorum would promise,
  * without changing anyone's state. Nodes that hear a leader answer no, so while a phase-2 quorum hears the leader, no
- * other node can replace it, whichever links fail. Any node that reaches enough nodes without a leader can be elected,
- * wherever the latest votes are, because the promises report them. This gives the same guarantees as the ballot leader
- * election of OmniPaxos (EuroSys 2023, §5), but exchanges messages only when a leader is missing. The most advanced
- * candidate is preferred: a less advanced one asks it to campaign first, but only once.
+ * other node can replace it, whichever links fail. Any node can be elected if it reaches enough nodes that have lost
+ * their leader. It does not need the latest votes, because the promises report them. This gives the same guarantees as
+ * the ballot leader election of OmniPaxos (EuroSys 2023, §5), but exchanges messages only when a leader is missing. The
+ * node with the most complete log is preferred: a candidate that is behind asks that node once to campaign instead.
  */
 import { invariant, type NodeId, type Term } from '@synod/core';
 import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';

@@ -58,8 +58,8 @@ export interface Prepare extends EngineMessage {
   readonly slot: LogIndex;
   /**
    * Ballot of the leader that transferred its leadership to the proposer, or 0. That leader has given up its lease, and
-   * leases of earlier ballots are over, so acceptors may promise although they heard it. A leader of a later ballot may
-   * still hold a lease.
+   * leases of earlier ballots are over, so acceptors may promise even if they heard from that leader recently. A leader
+   * of a later ballot may still hold a lease.
    */
   readonly transferBallot: Term;
 }

@@ -31,8 +31,8 @@ export type MultiPaxosSettings = SharedSettings &
   Required<Pick<MultiPaxosLimits, 'acceptBytesMax' | 'acceptsInFlightMax' | 'windowSlotsMax' | 'quorums'>>;
 
 /**
- * Number of slots after the decided ones in which an acceptor votes. It is larger than any proposer's window, so only a
- * node that is missing decisions can reach it.
+ * Number of slots after the decided ones in which an acceptor votes. This limit is larger than any proposer's window,
+ * so it affects only nodes that are missing decisions.
  */
 export const slotsAheadMax = 1_000_000;
 

@@ -1,8 +1,8 @@
 /**
- * The proposer (Paxos Made Simple §2.2, §3). It runs one phase 1 for all slots after the decided ones. Then it proposes
- * in each slot the value of the highest vote that was reported, or a no-op if the quorum reported none, and new values
- * after these slots. A membership entry is a stop-sign: nothing is proposed after it before it is decided, and a
- * phase-1 quorum of the new members must also have promised.
+ * The proposer (Paxos Made Simple §2.2, §3). It runs one phase 1 for all slots after the decided ones. In each slot it
+ * then proposes the reported value with the highest ballot, or a no-op if no vote was reported. New values go into the
+ * following slots. A membership entry is a stop-sign: the proposer pauses until the entry is decided and a phase-1
+ * quorum of the new members has promised.
  */
 import { type Entry, invariant, type LogIndex, type NodeId, type Term } from '@synod/core';
 import { holdsMembership, Lease } from '@synod/core/engine-parts';
@@ -123,8 +123,8 @@ function advancePromiser(state: PaxosState, message: PromiseGiven, promiser: Pro
   // intervals.
   if (message.first > Math.max(needed, message.slot)) return;
   if (message.next === undefined) {
-    // Decided slots that the acceptor did not report are before its first reported slot. Its report is complete once
-    // this node knows their decisions too.
+    // The acceptor may have omitted decided slots at the start of its report. The report counts as complete once this
+    // node knows the decisions for those slots.
     promiser.complete = state.commitIndex >= message.decided;
     if (!promiser.complete) promiser.position = needed;
     return;

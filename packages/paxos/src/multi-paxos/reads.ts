@@ -1,8 +1,8 @@
 /**
  * Linearizable reads: determines the slot up to which a node must have applied entries before it answers a read. A
- * leader knows all earlier decisions once it has decided everything that its phase 1 found. A phase-2 quorum that
- * answers a later heartbeat in this ballot confirms that no later ballot has decided more, because every phase-1 quorum
- * of a later ballot intersects it.
+ * leader knows all earlier decisions once it has decided everything that its phase 1 found. The leader then sends
+ * heartbeats. If a phase-2 quorum answers in this ballot, no later ballot has decided anything, because that ballot
+ * would have needed a promise from a member of this quorum.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
 import { leaseTicksLeft, readByLeader, refuseExcessRead, tickForwardedReads } from '@synod/core/engine-parts';

@@ -58,7 +58,7 @@ export class Slots {
   /** Slots whose entry is not part of any save yet. */
   #unsaved: LogIndex[] = [];
   #votedAgain = false;
-  /** Last slot with a vote in a later ballot than the one that first proposed its value. */
+  /** Last slot with a vote for an adopted value, that is, a value that an earlier ballot first proposed. */
   #votedAgainThrough: LogIndex = 0;
   #discardThrough: LogPosition | undefined;
   #savesUnderWay: number[] = [];

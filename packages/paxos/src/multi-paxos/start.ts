@@ -1,4 +1,4 @@
-/** Creates the state of a node from its options and recovered storage, and copies it. */
+/** Creates the state of a node from its options and recovered storage. Also clones states. */
 import { checkMembership, invariant, Random } from '@synod/core';
 import { Memberships, Outbox, ReadBarriers, resetElectionClock } from '@synod/core/engine-parts';
 import { blankHardState, decodeHardState } from './hard-state.js';
@@ -18,7 +18,8 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const slots = new Slots(recovered.discarded, recovered.entries, hardState.votesAgain);
   const covered = snapshot?.index ?? 0;
   invariant(covered >= slots.discarded.index, 'a snapshot covers the discarded slots');
-  // If only the snapshot shows that slots are decided, their votes may be for other values than the decided ones.
+  // The snapshot may be ahead of the saved decided index. Votes in the slots between may differ from the decided
+  // values.
   if (snapshot !== undefined && hardState.decided < covered) slots.coverThrough(snapshot);
   const commitIndex = Math.max(covered, hardState.decided);
   const memberships = new Memberships({

@@ -1,4 +1,7 @@
-/** The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on it. */
+/**
+ * The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on this
+ * state.
+ */
 import type {
   GroupId,
   LogIndex,

@@ -1,4 +1,4 @@
-/** Limits the size of inputs before they are sent, so that one that is too large affects no other call. */
+/** Limits the size of inputs before they are sent, so that an oversized input affects no other call. */
 import { SynodError } from '@synod/core';
 import { encode } from '../state/codec.js';
 import { plainSize } from '../state/plain-data.js';

@@ -1,5 +1,5 @@
 /**
- * Format of the commands in the log. The node that is called writes the request; the leader puts the time before it. All
+ * Format of the commands in the log. The node that is called writes the request; the leader prepends a timestamp. All
  * calls of one turn of the event loop are in one request, so they share one entry of the log.
  */
 import { ByteReader, ByteWriter, DecodeError, type NodeId } from '@synod/core';

@@ -232,7 +232,10 @@ export class MachineState {
     });
   }
 
-  /** Sets the initial state, at the first command of the log. It is part of the digest, because nodes can differ in it. */
+  /**
+   * Sets the initial state, at the first command of the log. The digest includes the initial state, because nodes with
+   * different code may disagree on it.
+   */
   #begin(version: number): void {
     this.#active = this.#versions.get(version);
     this.tree.set(this.#root, 'state', copyPlain(this.#active.machine.initial, 'initial'));

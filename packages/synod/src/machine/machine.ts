@@ -44,7 +44,7 @@ export interface HandlerContext {
 /** Context of a command. `Timers` maps the names of timers to their inputs. */
 export interface CommandContext<Timers> extends HandlerContext {
   /**
-   * Starts a timer, or moves it if one with the same name and input is waiting.
+   * Starts a timer. A waiting timer with the same name and input is restarted instead.
    *
    * @param ms - Delay in milliseconds, at least 1. The timer fires once, not earlier, but later by the time that the
    * cluster has no leader, and by up to two more seconds for each election.

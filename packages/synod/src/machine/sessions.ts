@@ -1,7 +1,7 @@
 /**
  * Sessions, which ensure that a command is executed once however often it is proposed (Raft dissertation §6.3). They are
- * part of the replicated state. A node has one session at a time. A session keeps the answers of all calls from the
- * lowest open one on, because many calls can be in flight.
+ * part of the replicated state. A node has one session at a time. A session keeps the answers of the oldest pending
+ * call and all later calls, because many calls can be in flight.
  */
 
 import type { NodeId } from '@synod/core';

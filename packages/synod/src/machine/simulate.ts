@@ -60,7 +60,7 @@ interface Request {
   readonly atMs: number;
 }
 
-/** Milliseconds by which the time of one command is at most later than that of the last one of its client. */
+/** Maximum time between two commands of one client, in milliseconds. */
 const stepMsMax = 2000;
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Joins a running cluster. The new node sends an HTTP request to the port on which any member listens for the others,
- * and is added as a learner. If the cluster has a token, the request contains a proof of it (HMAC-SHA-256, RFC 2104) for
- * a number that the member has chosen, so a recorded request cannot be repeated later.
+ * and is added as a learner. If the cluster has a token, the request contains an HMAC-SHA-256 (RFC 2104) of a challenge
+ * from the member, keyed with the token. This prevents replay attacks.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';

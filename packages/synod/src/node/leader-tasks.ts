@@ -1,4 +1,6 @@
-/** What the leader does besides consensus: it gives each request its time, lets timers fire, and upgrades the machine. */
+/**
+ * What the leader does besides consensus: it adds a timestamp to each request, fires timers, and upgrades the machine.
+ */
 import { type Clock, SynodError } from '@synod/core';
 import type { Replica } from '@synod/replica';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
@@ -17,7 +19,7 @@ export interface LeaderParts {
 
 /**
  * Maximum time between two ticks while a timer waits, in milliseconds. The next leader continues from the last time in
- * the log, so without them an election in an idle cluster would restart all timers.
+ * the log, so without these ticks an election in an idle cluster would restart all timers.
  */
 const tickEveryMs = 1000;
 /** Time between two checks whether all members have a newer version, in milliseconds. */
@@ -102,8 +104,9 @@ export class LeaderTasks {
   }
 
   /**
-   * Upgrades the machine if all members have a newer version. All nodes would stop at a migration that throws, so it is
-   * tried first, on exactly the state that it will get: other requests are refused meanwhile, and sent again.
+   * Upgrades the machine if all members have a newer version. A migration that throws would stop all nodes, so the
+   * leader tries it first. The state must not change between the trial and the upgrade, so other requests are refused
+   * meanwhile and retried by their senders.
    */
   async #upgrade(): Promise<void> {
     const { state } = this.#machine;

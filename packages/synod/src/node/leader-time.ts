@@ -2,7 +2,7 @@
  * Replicated time. The leader gives each command two times: the time of day, and the uptime, which is the time for which
  * the cluster has had a leader. Both follow the leader's monotonic clock, so a change of the system time has no effect.
  * Timers are measured by the uptime: they wait while there is no leader, and a little longer after an election, so that
- * clients can renew what they hold (as etcd extends leases when a leader is elected).
+ * clients can renew their locks (as etcd extends leases when a leader is elected).
  */
 import type { Clock } from '@synod/core';
 import type { MachineState, Stamp } from '../machine/machine-state.js';
@@ -47,8 +47,8 @@ export class LeaderTime {
   }
 
   /**
-   * Begins again if a command of an earlier leader has advanced the time. A node can be elected before it has applied
-   * its log, as after every restart of the whole cluster.
+   * Resynchronizes with the log if a command of an earlier leader has advanced the time. A node can be elected before
+   * it has applied its log, as after every restart of the whole cluster.
    *
    * @returns Whether it began again.
    */

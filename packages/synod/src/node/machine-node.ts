@@ -331,7 +331,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return await this.#calls.call({ name, input, key }, Math.ceil(endMs - clock.now()), signal);
   }
 
-  /** Runs a query. The result returns or throws what it did, so that its errors are not taken for those of the node. */
+  /**
+   * Runs a query. Returns a function that returns the query's value or throws its error, so that errors of the query
+   * are not mistaken for errors of the node.
+   */
   async #read<Value>(
     query: () => Value,
     staleMs: number,

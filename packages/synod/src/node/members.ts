@@ -47,7 +47,7 @@ export interface Members {
    */
   remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
   /**
-   * Replaces a node that was lost by a new one, which gets its role as soon as it has caught up.
+   * Replaces a node that was lost by a new one, which takes over the old node's role after catching up.
    *
    * @param lost - The node to remove.
    * @param id - The new node, opened with `join`.

@@ -56,7 +56,7 @@ interface Batch {
   open: number;
 }
 
-/** Maximum size of all open calls, and the size of one without its input, in bytes. */
+/** Maximum total size of the open calls, and the fixed overhead per call, in bytes. */
 const openBytesMax = 128 * 1024 * 1024;
 const callBytes = 512;
 /** Maximum number of calls in one request. */

@@ -1,5 +1,5 @@
 /**
- * Addresses of the other nodes. The log contains the address of each member since the first one was added, so a node
+ * Addresses of the other nodes. Once any node has joined, the log contains the addresses of all members, so a node
  * finds all others after a restart. The option `peers` has precedence, so that a node can be moved.
  */
 import type { Clock, LogIndex, Membership, NodeId, PeerAddress } from '@synod/core';

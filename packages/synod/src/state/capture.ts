@@ -1,7 +1,7 @@
 /**
- * The state at one moment, while it is written to a snapshot and commands change it. Before each change of a key, its
- * old value is kept. The keys of a container are copied only when one is deleted: until then, the container itself has
- * them in the right order, followed by those that were added.
+ * A point-in-time view of the state, so that commands can continue while a snapshot is written. Before each change of a
+ * key, its old value is kept. The keys of a container are copied only when one is deleted: until then, the container
+ * itself has them in the right order, followed by those that were added.
  */
 import { hasKey, type Key, type Keyed, valueAt } from './container.js';
 

@@ -11,8 +11,8 @@ const packr = new Packr({
 });
 
 /**
- * Put before a text that begins with a byte order mark, or with this prefix. Without its optional native module,
- * msgpackr drops the mark at the start of a long text, so nodes and pages would decode different values.
+ * Escape prefix for strings that begin with a byte order mark or with the prefix itself. Without its optional native
+ * module, msgpackr drops the mark at the start of a long text, so nodes and pages would decode different values.
  */
 const prefix = '_\uFEFF';
 

@@ -4,7 +4,10 @@ import type { KeyedChanges } from './keyed-changes.js';
 import { checkKey, checkName } from './plain-data.js';
 import { StateAccessError } from './state-access-error.js';
 
-/** Traps that refuse what plain data has no use for. Without them, a proxy would change the state directly. */
+/**
+ * Proxy traps that refuse operations that plain data does not need. Without them, a proxy would change the state
+ * directly.
+ */
 export class PlainTraps {
   defineProperty(): never {
     throw new StateAccessError('the state was changed by defineProperty: assign the value instead');

@@ -1,7 +1,7 @@
 /**
  * Copies plain data, which is what state, commands and results consist of. A copy is a tree: an object that occurs in
- * two places becomes two objects. Values that the encoding would change are normalized here, so a copy equals its own
- * encoding and decoding: `-0` becomes `0`, and halves of surrogate pairs become U+FFFD.
+ * two places becomes two objects. Values that the encoding would change are normalized here, so encoding and decoding a
+ * copy does not change it: `-0` becomes `0`, and halves of surrogate pairs become U+FFFD.
  */
 import { isBytes, SynodError } from '@synod/core';
 import type { Key } from './container.js';

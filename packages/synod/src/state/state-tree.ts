@@ -7,8 +7,8 @@ import { deleteKey, hasKey, type Key, type Keyed, setKey, valueAt } from './cont
 import { StateReader, writeState } from './snapshot-format.js';
 
 /**
- * Maximum number of snapshots that are written at the same time. One more ends the oldest, which was probably abandoned:
- * nothing reports when a snapshot is not read to its end.
+ * Maximum number of snapshots that are written at the same time. At the limit, a new snapshot cancels the oldest, which
+ * was probably abandoned: nothing reports when a snapshot is not read to its end.
  */
 const capturesMax = 4;
 

@@ -153,7 +153,7 @@ export class EngineCluster<Message extends EngineMessage> {
     this.step(message.to, { type: 'receive', message: decoded });
   }
 
-  /** The snapshot must be stored at the receiver before the message is stepped. */
+  /** The snapshot must be stored at the receiver before the message is passed to the engine. */
   #deliverSnapshot(message: Message, offered: SnapshotMeta): void {
     const { disk } = this.node(message.to);
     if (disk.snapshot === undefined || disk.snapshot.index < offered.index) disk.snapshot = offered;
