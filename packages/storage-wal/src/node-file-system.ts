@@ -1,8 +1,9 @@
 /** Implements {@link FileSystem} for a directory of the real disk, with `node:fs`. */
-import { mkdir, type FileHandle as NodeFile, open, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { type FileHandle as NodeFile, open, readdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { hasCode, lacksDescriptors } from './errors.js';
+import { createDirectory } from './create-directory.js';
+import { lacksDescriptors } from './errors.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
 const descriptorWaitMs = 30_000;
@@ -41,7 +42,7 @@ class DiskFileSystem implements FileSystem {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    await makeDirectories(this.#locate(path));
+    await createDirectory(this.#locate(path));
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -69,35 +70,6 @@ class DiskFileSystem implements FileSystem {
       );
     }
     return join(this.#root, path);
-  }
-}
-
-/**
- * Creates a directory and its parents.
- *
- * @remarks Does not use `mkdir` with `recursive`, because Node.js repeats the call forever where a file system answers
- * ENOENT although the parent exists, as /proc does.
- */
-async function makeDirectories(path: string): Promise<void> {
-  try {
-    await createOne(path);
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT') || dirname(path) === path) throw error;
-    await makeDirectories(dirname(path));
-    await createOne(path);
-  }
-}
-
-async function createOne(path: string): Promise<void> {
-  try {
-    await mkdir(path);
-  } catch (error) {
-    // Some systems report another code for a directory that exists, such as a root or one on a read-only disk.
-    const exists = await stat(path).then(
-      (found) => found.isDirectory(),
-      () => false,
-    );
-    if (!exists) throw error;
   }
 }
 
