@@ -30,7 +30,7 @@ export interface Rights {
 export type MetadataChange = readonly [name: string, value: string | undefined];
 
 /** The values of etcd's `Permission.Type`. */
-export const grantTypes = { read: 0, write: 1, readWrite: 2 } as const;
+const grantTypes = { read: 0, write: 1, readWrite: 2 } as const;
 /** Name of the role that may do everything, and of the user that must have it. */
 export const root = 'root';
 
