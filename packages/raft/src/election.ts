@@ -24,11 +24,19 @@ import {
 
 /** Handles one tick of a node that is not the leader. */
 export function tickElection(state: RaftState): void {
-  // Campaigns of a removed node would disrupt the group and prevent its quiescence.
-  if (wasRemoved(state)) return;
+  if (wasRemoved(state)) return tickRemoved(state);
   state.electionElapsed++;
   if (state.electionElapsed < state.electionTimeout) return;
   campaign(state, 'the election timeout passed without a leader');
+}
+
+/**
+ * A removed node does not campaign, because that would disrupt the group and prevent its quiescence. But it must forget
+ * a silent leader: the node may have been added again without knowing it, and then candidates need its vote.
+ */
+function tickRemoved(state: RaftState): void {
+  if (state.leader === undefined) return;
+  if (++state.electionElapsed >= state.electionTimeout) setLeader(state, undefined);
 }
 
 /** Starts a campaign with pre-votes, if this node may become leader. */

@@ -134,3 +134,22 @@ describe('a learner with a higher term than the cluster', () => {
     expect(cluster.node(leader).commands).toEqual(['x']);
   });
 });
+
+describe('a node that was told of its removal', () => {
+  it('forgets a silent leader without campaigning, and then grants votes', () => {
+    const cluster = new TestCluster();
+    cluster.elect('n1');
+    const head = { from: 'n2', to: 'n3', preVote: true } as const;
+    cluster.step('n3', {
+      type: 'receive',
+      message: { ...head, type: 'vote', term: 1, granted: false, notMemberAt: 5 },
+    });
+    cluster.network = [];
+    for (let tick = 0; tick < 100; tick++) cluster.step('n3', { type: 'tick' });
+    cluster.step('n3', {
+      type: 'receive',
+      message: { ...head, type: 'requestVote', term: 2, lastLogIndex: 9, lastLogTerm: 1 },
+    });
+    expect(cluster.network).toMatchObject([{ type: 'vote', granted: true }]);
+  });
+});

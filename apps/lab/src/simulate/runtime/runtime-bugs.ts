@@ -232,7 +232,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     ['members', 'kill', 'isolate'],
     inRaft('removed-voter-campaigns', 'lets a voter that was removed while it was down campaign forever', {
       file: 'raft/election.ts',
-      from: 'if (wasRemoved(state)) return;',
+      from: 'if (wasRemoved(state)) return tickRemoved(state);',
       to: '',
     }),
   ),
