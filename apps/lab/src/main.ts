@@ -34,6 +34,10 @@ const experiments: Readonly<Record<string, Experiment>> = {
     summary: 'repeat the election experiment of the Raft paper (figure 16)',
     load: () => import('./elections/command.js'),
   },
+  etcd: {
+    summary: 'compare the throughput, memory and failover of "synod etcd" with those of etcd',
+    load: () => import('./etcd/command.js'),
+  },
   goodput: {
     summary: 'measure reliable delivery over a lossy link, and compare it with theory',
     load: () => import('./goodput/command.js'),

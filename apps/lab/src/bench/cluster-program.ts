@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { HttpClient, programFile } from '../synod-program.js';
+import { waitFor } from "../wait-for.js";
 
 /** The fields of a node's status that are read here. */
 export interface NodeStatus {
@@ -26,7 +27,6 @@ export interface NodeView {
   readonly status?: NodeStatus;
 }
 
-const startTimeoutMs = 60_000;
 
 /** A running cluster of three nodes. */
 export class RunningCluster {
@@ -129,13 +129,3 @@ async function gatewayOf(up: ChildProcess): Promise<string> {
   });
 }
 
-async function waitFor<Value>(what: string, ask: () => Promise<Value | undefined>): Promise<Value> {
-  const deadline = performance.now() + startTimeoutMs;
-  for (;;) {
-    const value = await ask();
-    if (value !== undefined) return value;
-    if (performance.now() > deadline)
-      throw new Error(`timed out after ${startTimeoutMs} ms waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}

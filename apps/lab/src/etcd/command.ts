@@ -1,0 +1,55 @@
+/** `npm run lab -- etcd`: compares `synod etcd` with etcd, through etcd's own client. */
+import { writeFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
+import { describeThrown } from '@synod/core';
+import { Command } from 'commander';
+import { parseCount, someOf } from '../flags.js';
+import { runCommand } from '../networks/run-command.js';
+import { Comparison } from './comparison.js';
+import { serverKinds } from './etcd-cluster.js';
+import { buildLoadProgram } from './load-program.js';
+import { measureKeys, measureLeases } from './scale.js';
+import { measureSpeed, type SpeedOptions, speedParts } from './speed.js';
+
+interface Flags extends SpeedOptions {
+  readonly keys: number;
+  readonly out?: string;
+}
+
+const requirements = 'This needs Linux, etcd, Go and the Go client of etcd. On Debian 12: apt-get install etcd-server golang-go golang-etcd-server-dev';
+
+/** The subcommand `etcd`. */
+export const command: Command = new Command('etcd')
+  .description('Compares "synod etcd" with etcd: three nodes, durable writes, values of 256 bytes, default settings.')
+  .option('--only <list>', 'measurements; "keys" and "leases" also exist and take minutes', someOf([...speedParts, 'keys', 'leases']), speedParts)
+  .option('--servers <list>', 'servers to measure', someOf(serverKinds), serverKinds)
+  .option('--rounds <count>', 'number of rounds, of which the median is shown', parseCount, 3)
+  .option('--leader-only', 'sends requests only to the leader instead of to all nodes')
+  .option('--keys <count>', 'number of keys of the measurement "keys"', parseCount, 2_000_000)
+  .option('--out <file>', 'also writes the table to a file')
+  .addHelpText('after', `\n${requirements}\n\nExample:\n  $ npm run lab -- etcd --only put-64,get`)
+  .action(run);
+
+async function run(flags: Flags): Promise<void> {
+  const { servers, only, keys, out } = flags;
+  const [version] = await Promise.all([runCommand('etcd', '--version'), buildLoadProgram()]).catch((error: unknown) =>
+    command.error(`${describeThrown(error)}\n${requirements}`, { exitCode: 2 }));
+  const results = new Comparison(servers);
+  try {
+    if (speedParts.some((part) => only.includes(part))) await measureSpeed(flags, results);
+    if (only.includes('keys')) for (const kind of servers) await measureKeys(kind, keys, results);
+    if (only.includes('leases')) for (const kind of servers) await measureLeases(kind, results);
+  } finally {
+    process.stdout.write(`${results}\n`);
+  }
+  if (out !== undefined) await writeFile(out, `${describeRun(version)}\n\n${results}\n`);
+}
+
+function describeRun(etcdVersionOutput: string): string {
+  const day = new Date().toISOString().slice(0, 10);
+  const args = process.argv.slice(2).join(' ').replace(/ --out[ =]\S+/, '');
+  return (
+    `Measured on ${day} by \`npm run lab -- ${args}\`, with etcd ${/[\d.]+/.exec(etcdVersionOutput)} and Node ${process.versions.node}. ` +
+    `Servers and clients share ${availableParallelism()} cores.`
+  );
+}
