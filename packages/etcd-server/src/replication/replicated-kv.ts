@@ -19,6 +19,7 @@ import {
   type Replica,
   TimedOutError,
 } from '@synod/replica';
+import { BatchWindow } from './batch-window.js';
 import { BatchedCalls, type PeerCalls } from './batched-calls.js';
 
 /** Options of a write. */
@@ -66,6 +67,8 @@ export class ReplicatedKv {
   /** Identifies the commands of this server. Random, because commands from before a restart may still be applied. */
   readonly #origin = randomInt(2 ** 48 - 1);
   readonly #pending = new Map<number, Pending>();
+  readonly #writes = new BatchWindow();
+  readonly #reads = new BatchWindow();
   readonly #forward: BatchedCalls;
   readonly #forwardFreeing: BatchedCalls;
   readonly #unsubscribe: () => void;
@@ -84,7 +87,7 @@ export class ReplicatedKv {
         transport,
         method,
         timeoutMs,
-        async (command) => (await replica.propose(command, { freesSpace })).index,
+        async (command) => (await this.#writes.run(() => replica.propose(command, { freesSpace }))).index,
       );
     this.#forward = forward('etcd.propose', false);
     this.#forwardFreeing = forward('etcd.proposeFreeing', true);
@@ -119,7 +122,9 @@ export class ReplicatedKv {
   barrier(timeoutMs?: number): Promise<void> {
     return this.retry(
       (deadlineMs) =>
-        this.replica.read(ignore, { timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())) }),
+        this.#reads.run(() =>
+          this.replica.read(ignore, { timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())) }),
+        ),
       timeoutMs,
     );
   }
@@ -189,10 +194,11 @@ export class ReplicatedKv {
       request,
       ifMetadataVersion: metadataVersion,
     });
-    const sent =
+    const sent = this.#writes.run<unknown>(() =>
       leader === this.replica.id
         ? this.replica.propose(tagged, { freesSpace })
-        : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged);
+        : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged),
+    );
     sent.catch((error: unknown) => {
       // If the outcome is unknown, the command stays pending until the log shows it.
       if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);

@@ -1,0 +1,49 @@
+/**
+ * Makes concurrent requests share rounds of the consensus protocol, in the manner of Nagle's algorithm (RFC 896). A round
+ * costs several system calls on every node, whether it carries one request or a hundred.
+ */
+
+/** With fewer requests in flight, new ones start immediately. */
+const busyFrom = 4;
+/** Limits the added latency where rounds are slow, as between regions. */
+const delayMsMax = 4;
+
+/** Delays requests while earlier ones are in flight, and then starts them together, in order. */
+export class BatchWindow {
+  #inFlight = 0;
+  readonly #waiting: (() => void)[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  /** Whether a batch was started in this event-loop iteration, so that further requests can still join it. */
+  #isOpen = false;
+
+  /** Starts a request now or with the next batch. `start` must report errors by rejecting. */
+  run<Value>(start: () => Promise<Value>): Promise<Value> {
+    if (this.#isOpen || this.#inFlight < busyFrom) return this.#start(start);
+    this.#timer ??= setTimeout(() => this.#startWaiting(), delayMsMax);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() => void this.#start(start).then(resolve, reject));
+    });
+  }
+
+  #start<Value>(start: () => Promise<Value>): Promise<Value> {
+    if (++this.#inFlight >= busyFrom && !this.#isOpen) {
+      this.#isOpen = true;
+      setImmediate(() => {
+        this.#isOpen = false;
+      });
+    }
+    const request = start();
+    request.then(this.#onSettled, this.#onSettled);
+    return request;
+  }
+
+  readonly #onSettled = (): void => {
+    if (--this.#inFlight < busyFrom && this.#waiting.length > 0) this.#startWaiting();
+  };
+
+  #startWaiting(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    for (const start of this.#waiting.splice(0)) start();
+  }
+}
