@@ -8,6 +8,7 @@ import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
 import { writeMemberRecord } from '../etcd/member-record.js';
 import { withDataOption } from '../node/directory-owner.js';
+import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { noticeOf } from '../rest/operator-notices.js';
@@ -25,6 +26,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const flags = await readEtcdFlags(args, process.env);
   if (flags.has('help')) return printLine(helpText());
   if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
+  limitHeapGrowth();
   const requested = shutdownRequested();
   const log = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeReport } from '../local/node-process.js';
+import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type JoinFlags, joinCluster } from '../node/join-cluster.js';
 import { lostDiskError } from '../node/lost-disk.js';
 import { startNode } from '../node/node-host.js';
@@ -92,6 +93,7 @@ async function runNode(flags: Flags): Promise<void> {
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', code: 'INTERNAL', message: error.stack ?? String(error) }),
   );
+  limitHeapGrowth();
   const requested = shutdownRequested();
   let options: NodeOptions | undefined;
   try {

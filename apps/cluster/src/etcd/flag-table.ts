@@ -19,7 +19,7 @@ export const supportedFlags = {
   'strict-reconfig-check': [true, 'refuse to add a voter while another one is unreachable'],
   'heartbeat-interval': ['100', 'milliseconds between heartbeats of the leader'],
   'election-timeout': ['', 'minimum election timeout in milliseconds (default: 4 heartbeats, at least 400)'],
-  'snapshot-count': ['100000', 'number of log entries between snapshots'],
+  'snapshot-count': ['10000', 'number of log entries between snapshots'],
   'quota-backend-bytes': ['0', 'size of the store that raises the NOSPACE alarm; 0: default, negative: none'],
   'max-txn-ops': ['128', 'maximum number of operations in a transaction'],
   'max-request-bytes': ['1572864', 'maximum size of a request, up to 32 MiB'],

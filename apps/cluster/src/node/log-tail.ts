@@ -16,11 +16,15 @@ interface StoredEntry {
 }
 
 const commandBytesMax = 512;
+const blockBytes = 32 * 1024;
 
 /** Keeps the newest committed entries. */
 export class LogTail {
   readonly #entriesMax: number;
   readonly #entries: StoredEntry[] = [];
+  /** The copies of commands share blocks, because a buffer for each would be expensive to allocate and collect. */
+  #block = new Uint8Array(0);
+  #blockUsed = 0;
 
   /** @param entriesMax - Maximum number of entries. Default 1000. */
   constructor(entriesMax = 1000) {
@@ -74,15 +78,22 @@ export class LogTail {
     }
     for (let at = Math.max(0, committed.length - this.#entriesMax); at < committed.length; at++) {
       const entry = committed[at];
-      if (entry !== undefined) this.#entries.push(storedEntry(entry, timeMs));
+      if (entry !== undefined) this.#entries.push(this.#store(entry, timeMs));
     }
     if (this.#entries.length >= this.#entriesMax * 2)
       this.#entries.splice(0, this.#entries.length - this.#entriesMax);
   }
-}
 
-/** Copies short commands, because an entry's bytes may be a view of a much larger buffer. */
-function storedEntry({ index, term, kind, data }: Entry, timeMs: number): StoredEntry {
-  const command = data.length <= commandBytesMax ? data.slice() : summaryOf(kind, data);
-  return { index, term, kind, timeMs, command };
+  /** Copies short commands, because an entry's bytes may be a view of a much larger buffer. */
+  #store({ index, term, kind, data }: Entry, timeMs: number): StoredEntry {
+    if (data.length > commandBytesMax) return { index, term, kind, timeMs, command: summaryOf(kind, data) };
+    if (this.#blockUsed + data.length > this.#block.length) {
+      this.#block = new Uint8Array(blockBytes);
+      this.#blockUsed = 0;
+    }
+    const command = this.#block.subarray(this.#blockUsed, this.#blockUsed + data.length);
+    command.set(data);
+    this.#blockUsed += data.length;
+    return { index, term, kind, timeMs, command };
+  }
 }
