@@ -60,11 +60,30 @@ describe('a cluster of three processes', () => {
     }
   });
 
-  it('refuses a write on a follower with id and address of the leader', async () => {
+  it('accepts writes on every node, and applies a retry on another node only once', async () => {
+    const urls = (await cluster.cluster()).nodes.map(({ url }) => url);
+    for (const first of urls) {
+      const { session } = await readJson<{ session: number }>(
+        await fetch(`${first}/v1/sessions`, { method: 'POST' }),
+      );
+      const headers = { 'synod-session': String(session), 'synod-sequence': '1' };
+      const put = async (url: string) =>
+        await (await fetch(`${url}/v1/kv/anywhere`, { method: 'PUT', body: 'b', headers })).json();
+      const result = await put(first);
+      expect(result).toEqual({ revision: expect.any(Number) });
+      for (const url of urls) expect(await put(url)).toEqual(result);
+    }
+  });
+
+  it('refuses a leader-only write on a follower with id and address of the leader', async () => {
     const leader = await cluster.leader();
     const follower = ['n1', 'n2', 'n3'].find((id) => id !== leader) ?? '';
     const { url } = await cluster.node(follower);
-    const response = await fetch(`${url}/v1/kv/a`, { method: 'PUT', body: 'b' });
+    const response = await fetch(`${url}/v1/kv/a`, {
+      method: 'PUT',
+      body: 'b',
+      headers: { 'synod-leader-only': 'true' },
+    });
     expect(response.status).toBe(421);
     const hint = { id: leader, url: (await cluster.node(leader)).url };
     expect(await response.json()).toMatchObject({

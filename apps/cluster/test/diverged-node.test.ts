@@ -38,7 +38,12 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
         if (pattern.test(await (await fetch(`${clientUrl}${target}`, init)).text())) return clientUrl;
       return undefined;
     });
-  const put = (key: string) => urlWhere(`/v1/kv/${key}`, /"revision"/, { method: 'PUT', body: 'value' });
+  const put = (key: string) =>
+    urlWhere(`/v1/kv/${key}`, /"revision"/, {
+      method: 'PUT',
+      body: 'value',
+      headers: { 'synod-leader-only': 'true' },
+    });
   // The first node that applies the command loses it.
   const { apply } = KvStateMachine.prototype;
   vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(apply.bind(new KvStateMachine()));
@@ -52,6 +57,8 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
     );
   expect(await statuses()).toEqual([503, 503]);
   await put('meanwhile');
+  const forwarded = await fetch(`${url}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
+  expect(await forwarded.text()).toContain('corrupt cluster');
   expect(await runSynod(['resync', '--endpoint', url])).toMatchObject({ code: 0 });
   await put('next');
   await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);

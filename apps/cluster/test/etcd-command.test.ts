@@ -159,7 +159,22 @@ test('a member that has missed the start of authentication does not serve REST r
   const [late, ...others] = [startMember(30, flags), startMember(31, flags), startMember(32, flags)];
   await Promise.all([late, ...others].map((member) => logged(member)));
   await stop(late);
+  // A follower admits this request before authentication is enabled, and forwards it afterwards.
+  const follower = await waitFor('a follower', async () => {
+    for (const n of [31, 32]) {
+      const init = { method: 'PUT', headers: { 'synod-leader-only': 'true' } };
+      if ((await fetch(`${clientUrl(n)}/v1/kv/a`, init)).ok) return n === 31 ? 32 : 31;
+    }
+    return undefined;
+  });
+  const delayed = http.request(`${clientUrl(follower)}/v1/kv/a`, {
+    method: 'PUT',
+    headers: { expect: '100-continue' },
+  });
+  await once(delayed, 'continue');
   await enableAuthentication(31);
+  const [refusal] = await once(delayed.end('value'), 'response');
+  expect(refusal.resume().statusCode).toBe(401);
   for (const { child } of others) child.kill('SIGSTOP');
   await logged(startMember(30, flags), 'listening for peers');
   const answers = ['GET kv', 'GET backup', 'PUT kv/a', 'DELETE members/a'].map((request) => {

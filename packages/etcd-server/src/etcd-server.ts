@@ -165,6 +165,19 @@ export class EtcdServer {
       );
   }
 
+  /**
+   * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command is
+   * applied, so a node that has not yet learned that authentication is enabled cannot be used to bypass it.
+   */
+  proposeAsRoot(
+    token: string | undefined,
+    command: Uint8Array,
+    { timeoutMs, freesSpace }: WriteOptions = {},
+  ): Promise<KvResult> {
+    const call = { metadata: () => token, commonName: undefined, timeoutMs, requestBytes: 0 };
+    return this.#backend.write(call, rootOnly, () => command, freesSpace ? 'frees' : undefined);
+  }
+
   /** Ends all streams and pending writes. The replica and the transport stay open. */
   close(): void {
     clearInterval(this.#timer);
@@ -201,7 +214,10 @@ export class EtcdServer {
 
   #handleDivergence(differing: readonly NodeId[]): void {
     const { kv, members, settings } = this.#backend;
-    if (differing.includes(kv.replica.id)) this.#gate.endStreams(etcdError('corrupt'));
+    if (differing.includes(kv.replica.id)) {
+      this.#backend.hasDiverged = true;
+      this.#gate.endStreams(etcdError('corrupt'));
+    }
     if (!settings.corruptAlarm) return;
     // After a failure, the next comparison of the states raises the alarm.
     for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});

@@ -161,7 +161,8 @@ export class NodeClient {
     const options = {
       keepAlive: true,
       maxSockets: this.#connectionsMax,
-      maxFreeSockets: 64,
+      // Responses arrive in batches, so most connections are idle for a moment even under full load.
+      maxFreeSockets: this.#connectionsMax,
       noDelay: true,
       // The client closes idle connections before the server does. Otherwise a request could be sent on a connection
       // that the server is closing.

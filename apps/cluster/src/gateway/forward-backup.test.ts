@@ -29,7 +29,13 @@ function bigStore(): { readonly machine: KvStateMachine; readonly store: Replica
     read: (query) => Promise.resolve(query()),
     status: () => ({ applied }) as ReturnType<Replica<unknown>['status']>,
   };
-  return { machine, store: new ReplicatedStore(replica as Replica<never>, machine) };
+  return {
+    machine,
+    store: new ReplicatedStore(replica as Replica<never>, machine, {
+      isDiskFull: () => false,
+      forward: () => expect.unreachable(),
+    }),
+  };
 }
 
 async function serve(

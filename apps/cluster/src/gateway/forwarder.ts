@@ -165,7 +165,12 @@ export class Forwarder {
     load.picks += 1;
     load.inFlight += 1;
     try {
-      const headers = { ...request.headers, 'synod-timeout-ms': String(Math.max(1, Math.round(timeoutMs))) };
+      const headers = {
+        // A refusal tells the gateway who the new leader is.
+        'synod-leader-only': 'true',
+        ...request.headers,
+        'synod-timeout-ms': String(Math.max(1, Math.round(timeoutMs))),
+      };
       const response = await node.client.send({
         ...request,
         headers,

@@ -8,7 +8,7 @@ import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-serve
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
-import type { EtcdMember } from './etcd-member.js';
+import { credentialsOf, type EtcdMember } from './etcd-member.js';
 import type { NodeOptions } from './node-options.js';
 
 /** REST paths that need no etcd user, because etcd also shows its status to everyone. */
@@ -137,7 +137,7 @@ export class ClientPorts {
     const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);
     const handler: HttpHandler = async (request, outgoing) => {
       if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
-      const token = request.header('grpc-metadata-token') ?? request.header('authorization');
+      const token = credentialsOf(request);
       if (!isLocal) await this.#etcd.caughtUp(readTimeoutMs(request), waitsForLeader);
       await this.#etcd.authorizeRoot(token);
       try {

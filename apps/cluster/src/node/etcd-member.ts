@@ -5,6 +5,7 @@ import { EtcdServer, RpcError, status } from '@synod/etcd-server';
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
+import type { HttpRequest } from '../http/http-request.js';
 import type { Metric } from '../http/metrics-text.js';
 import { type ClusterDescription, descriptionPath } from '../members/cluster-description.js';
 import { ClusterMembers } from '../members/etcd-members.js';
@@ -13,6 +14,7 @@ import type { NodeUrls } from '../members/node-addresses.js';
 import { RestError } from '../rest/rest-errors.js';
 import { EtcdMetrics } from './etcd-metrics.js';
 import type { NodeOptions } from './node-options.js';
+import type { WriteOptions } from './replicated-store.js';
 
 /** The components of a node whose replica is open. */
 interface OpenNode {
@@ -124,15 +126,12 @@ export class EtcdMember {
    * @throws RestError `UNAUTHORIZED` otherwise, or `NOT_READY` when this cannot be decided now.
    */
   async authorizeRoot(credentials: string | undefined): Promise<void> {
-    try {
-      await this.server?.authorizeRoot(credentials);
-    } catch (error) {
-      if (!(error instanceof RpcError)) throw error;
-      if (error.code === status.unavailable)
-        throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
-      const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
-      throw new RestError({ code: 'UNAUTHORIZED', message });
-    }
+    await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
+  }
+
+  /** Sends a REST write to the leader, under the same condition as {@link EtcdMember.authorizeRoot}. */
+  forward(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
+    return this.opened().server.proposeAsRoot(options.credentials, command, options).catch(throwAsRestError);
   }
 
   /** Publishes this member. Resolves when it serves clients and has the role with which it was added. */
@@ -208,4 +207,17 @@ export class EtcdMember {
     }
     await new Promise(() => {});
   }
+}
+
+/** Returns the token for etcd's authentication that a REST request carries. */
+export function credentialsOf(request: HttpRequest): string | undefined {
+  return request.header('grpc-metadata-token') ?? request.header('authorization');
+}
+
+function throwAsRestError(error: unknown): never {
+  if (!(error instanceof RpcError)) throw error;
+  if (error.code === status.unavailable)
+    throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
+  const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
+  throw new RestError({ code: 'UNAUTHORIZED', message });
 }

@@ -20,6 +20,7 @@ import type {
   ResyncDocument,
 } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError, restErrorOf } from '../rest/rest-errors.js';
+import { credentialsOf } from './etcd-member.js';
 import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
 import { nodeMetrics } from './node-metrics.js';
@@ -226,7 +227,7 @@ async function browse(
 }
 
 async function openSession(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
-  return respond(parts, { session: await parts.store().openSession({ timeoutMs: readTimeoutMs(request) }) });
+  return respond(parts, { session: await parts.store().openSession(writeOptions(request)) });
 }
 
 async function members(parts: NodeParts, request: HttpRequest, memberRequest: object): Promise<HttpAnswer> {
@@ -274,13 +275,16 @@ function log(parts: NodeParts, request: HttpRequest): HttpAnswer {
 }
 
 function respond(parts: NodeParts, document: object): HttpAnswer {
-  return json(document, 200, { ...noStore, 'synod-node': parts.id });
+  return json(document, 200, { 'synod-node': parts.id, ...noStore });
 }
 
 function writeOptions(request: HttpRequest): WriteOptions {
-  const sequence = readSequence(request);
-  const timeoutMs = readTimeoutMs(request);
-  return sequence === undefined ? { timeoutMs } : { timeoutMs, sequence };
+  return {
+    sequence: readSequence(request),
+    timeoutMs: readTimeoutMs(request),
+    leaderOnly: request.header('synod-leader-only') === 'true',
+    credentials: credentialsOf(request),
+  };
 }
 
 function readSequence(request: HttpRequest): SessionSequence | undefined {

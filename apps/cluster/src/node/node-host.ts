@@ -289,7 +289,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
       skipCommands: this.#options.skipCommands,
     });
     this.#replica = replica;
-    this.#store = new ReplicatedStore(replica, this.#machine, () => this.#storage?.space.isFull === true);
+    this.#store = new ReplicatedStore(replica, this.#machine, {
+      isDiskFull: () => this.#storage?.space.isFull === true,
+      forward: (command, options) => this.etcd.forward(command, options),
+    });
     const { membership, membershipIndex = 0 } = replica.status().engine;
     this.#followMembers(membership, membershipIndex);
     const [transport, service] = [this.#transport, this.#members];

@@ -3,7 +3,7 @@
  * decoded; reads wait for the replica's read barrier. Results are JSON documents. Errors say whether the operation may
  * have taken effect.
  */
-import type { SnapshotMeta } from '@synod/core';
+import { isSynodError, type SnapshotMeta } from '@synod/core';
 import {
   CommandRefusedError,
   defaultKvLimits,
@@ -41,9 +41,20 @@ import { RestError } from '../rest/rest-errors.js';
 export type Consistency = 'linearizable' | 'stale';
 
 /** Options of a write. */
-export interface WriteOptions extends CallOptions {
+export interface WriteOptions extends ProposeOptions {
   /** Session and sequence number. A write that is repeated with the same sequence number is applied once. */
-  readonly sequence?: SessionSequence;
+  readonly sequence?: SessionSequence | undefined;
+  /** Whether a follower refuses the write with `NOT_LEADER` instead of forwarding it. */
+  readonly leaderOnly?: boolean;
+  /** The client's token for etcd's authentication. */
+  readonly credentials?: string | undefined;
+}
+
+/** What the store needs from the rest of the node. */
+export interface StoreHost {
+  isDiskFull(): boolean;
+  /** Sends a command to the leader, and resolves when this node has applied it. */
+  forward(command: Uint8Array, options: WriteOptions): Promise<KvResult>;
 }
 
 /** Condition of a compare-and-set: one of the two fields. */
@@ -83,17 +94,17 @@ const rangePage = 100;
 export class ReplicatedStore {
   readonly #replica: Replica<KvResult>;
   readonly #machine: KvStateMachine;
-  readonly #isDiskFull: () => boolean;
+  readonly #host: StoreHost;
 
   /**
    * @param replica - Replicates the commands.
    * @param machine - The state machine of this node.
-   * @param isDiskFull - Returns whether the disk of this node is full.
+   * @param host - The rest of the node.
    */
-  constructor(replica: Replica<KvResult>, machine: KvStateMachine, isDiskFull = () => false) {
+  constructor(replica: Replica<KvResult>, machine: KvStateMachine, host: StoreHost) {
     this.#replica = replica;
     this.#machine = machine;
-    this.#isDiskFull = isDiskFull;
+    this.#host = host;
   }
 
   /**
@@ -130,9 +141,11 @@ export class ReplicatedStore {
     const { revision, deleted } = readDeleteRange(
       await this.#propose(command, { ...options, freesSpace: true }),
     );
-    if (this.#isDiskFull() && Number.isFinite(this.#machine.historyLimit)) {
+    if (this.#host.isDiskFull() && Number.isFinite(this.#machine.historyLimit)) {
       // The deletion has succeeded even if this fails, and the next one tries again.
-      this.#propose(encodeCompact(revision), { freesSpace: true }).catch(() => undefined);
+      this.#propose(encodeCompact(revision), { freesSpace: true, credentials: options.credentials }).catch(
+        () => undefined,
+      );
     }
     return { revision, deleted };
   }
@@ -163,7 +176,7 @@ export class ReplicatedStore {
    * @param options - Timeout.
    * @returns Number of the session.
    */
-  async openSession(options: CallOptions): Promise<number> {
+  async openSession(options: WriteOptions): Promise<number> {
     return readSession(await this.#propose(encodeOpenSession(), options));
   }
 
@@ -213,10 +226,18 @@ export class ReplicatedStore {
     }, options);
   }
 
-  async #propose(command: Uint8Array, options: ProposeOptions): Promise<KvResult> {
+  async #propose(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
     const refused = this.#machine.check(command, defaultKvLimits);
     if (refused !== undefined) throw new CommandRefusedError(refused.code, refused.reason);
-    return (await this.#replica.propose(command, options)).result;
+    const { id, leader = id } = this.#replica;
+    if (leader === id || options.leaderOnly) {
+      try {
+        return (await this.#replica.propose(command, options)).result;
+      } catch (error) {
+        if (options.leaderOnly || !isSynodError(error) || error.code !== 'NOT_LEADER') throw error;
+      }
+    }
+    return await this.#host.forward(command, options);
   }
 
   /**
@@ -234,7 +255,7 @@ export class ReplicatedStore {
     const query = () => run(this.#machine);
     if (consistency === 'linearizable') return await this.#replica.read(query, options);
     // Also through the replica, which refuses to read a state that has diverged.
-    const anyAge = { ...options, maxStalenessMs: Number.POSITIVE_INFINITY };
+    const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY, ...options };
     return (await this.#replica.readBounded(query, anyAge)).value;
   }
 

@@ -24,8 +24,8 @@ const waitMs = 60_000;
 export class NodeProcesses {
   /** Ids of the nodes. */
   readonly ids: readonly string[];
-  /** HTTP client for requests to the nodes. */
-  readonly http = new HttpClient();
+  /** HTTP client for requests to the nodes. As in the simulator, only the leader accepts its writes. */
+  readonly http = new HttpClient(undefined, { 'synod-leader-only': 'true' });
   readonly #network: Network;
   readonly #engine: string;
   readonly #directory: string;

@@ -51,6 +51,8 @@ export class Backend {
   readonly feed: ChangeFeed;
   /** The current term or ballot. */
   term: number;
+  /** Whether the local state has ever diverged from the other nodes. */
+  hasDiverged = false;
   readonly #memberId: bigint;
 
   constructor(kv: ReplicatedKv, members: EtcdMembers, settings: EtcdSettings) {
@@ -81,13 +83,15 @@ export class Backend {
    * @param space - `quota` if the command adds data that counts towards the quota, `frees` if it deletes data.
    */
   async write(
-    call: Call,
+    call: Omit<Call, 'signal'>,
     rule: Rule,
     create: () => Uint8Array,
     space?: 'quota' | 'frees',
   ): Promise<KvResult> {
     const { access, settings } = this;
     if (call.requestBytes > settings.requestBytesMax) throw etcdError('requestTooLarge');
+    // The result comes from the local state, even if the command is forwarded.
+    if (this.hasDiverged) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
     if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
       // This node may not have applied a compaction yet.
