@@ -256,6 +256,12 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+      cockatiel:
+        specifier: 3.2.1
+        version: 3.2.1
+      etcd3:
+        specifier: 1.1.2
+        version: 1.1.2
 
   docs:
     devDependencies:

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { HttpClient, programFile } from '../synod-program.js';
-import { waitFor } from "../wait-for.js";
+import { waitFor } from '../wait-for.js';
 
 /** The fields of a node's status that are read here. */
 export interface NodeStatus {
@@ -26,7 +26,6 @@ export interface NodeView {
   readonly process?: { readonly pid?: number };
   readonly status?: NodeStatus;
 }
-
 
 /** A running cluster of three nodes. */
 export class RunningCluster {
@@ -128,4 +127,3 @@ async function gatewayOf(up: ChildProcess): Promise<string> {
     return /gateway\s+(http:\/\/\S+)/.exec(printed)?.[1];
   });
 }
-

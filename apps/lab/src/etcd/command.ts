@@ -16,12 +16,20 @@ interface Flags extends SpeedOptions {
   readonly out?: string;
 }
 
-const requirements = 'This needs Linux, etcd, Go and the Go client of etcd. On Debian 12: apt-get install etcd-server golang-go golang-etcd-server-dev';
+const requirements =
+  'This needs Linux, etcd, Go and the Go client of etcd. On Debian 12: apt-get install etcd-server golang-go golang-etcd-server-dev';
 
 /** The subcommand `etcd`. */
 export const command: Command = new Command('etcd')
-  .description('Compares "synod etcd" with etcd: three nodes, durable writes, values of 256 bytes, default settings.')
-  .option('--only <list>', 'measurements; "keys" and "leases" also exist and take minutes', someOf([...speedParts, 'keys', 'leases']), speedParts)
+  .description(
+    'Compares "synod etcd" with etcd: three nodes, durable writes, values of 256 bytes, default settings.',
+  )
+  .option(
+    '--only <list>',
+    'measurements; "keys" and "leases" also exist and take minutes',
+    someOf([...speedParts, 'keys', 'leases']),
+    speedParts,
+  )
   .option('--servers <list>', 'servers to measure', someOf(serverKinds), serverKinds)
   .option('--rounds <count>', 'number of rounds, of which the median is shown', parseCount, 3)
   .option('--leader-only', 'sends requests only to the leader instead of to all nodes')
@@ -32,8 +40,9 @@ export const command: Command = new Command('etcd')
 
 async function run(flags: Flags): Promise<void> {
   const { servers, only, keys, out } = flags;
-  const [version] = await Promise.all([runCommand('etcd', '--version'), buildLoadProgram()]).catch((error: unknown) =>
-    command.error(`${describeThrown(error)}\n${requirements}`, { exitCode: 2 }));
+  const [version] = await Promise.all([runCommand('etcd', '--version'), buildLoadProgram()]).catch(
+    (error: unknown) => command.error(`${describeThrown(error)}\n${requirements}`, { exitCode: 2 }),
+  );
   const results = new Comparison(servers);
   try {
     if (speedParts.some((part) => only.includes(part))) await measureSpeed(flags, results);
@@ -47,7 +56,10 @@ async function run(flags: Flags): Promise<void> {
 
 function describeRun(etcdVersionOutput: string): string {
   const day = new Date().toISOString().slice(0, 10);
-  const args = process.argv.slice(2).join(' ').replace(/ --out[ =]\S+/, '');
+  const args = process.argv
+    .slice(2)
+    .join(' ')
+    .replace(/ --out[ =]\S+/, '');
   return (
     `Measured on ${day} by \`npm run lab -- ${args}\`, with etcd ${/[\d.]+/.exec(etcdVersionOutput)} and Node ${process.versions.node}. ` +
     `Servers and clients share ${availableParallelism()} cores.`

@@ -35,6 +35,8 @@ interface ClusterOptions {
   readonly flags?: readonly string[];
   /** Prepares or changes the place of a member before its first start. */
   readonly prepare?: (place: MemberPlace) => Promise<MemberPlace>;
+  /** Called after the processes have ended and before their directories are removed. */
+  readonly cleanUp?: () => Promise<unknown>;
 }
 
 interface Status {
@@ -57,8 +59,10 @@ export class EtcdCluster {
   readonly directory: string;
   readonly members: Member[] = [];
   readonly #http = new HttpClient();
+  readonly #options: ClusterOptions;
 
-  private constructor(kind: ServerKind, directory: string) {
+  private constructor(kind: ServerKind, directory: string, options: ClusterOptions) {
+    this.#options = options;
     this.kind = kind;
     this.directory = directory;
   }
@@ -66,7 +70,7 @@ export class EtcdCluster {
   /** Starts an empty cluster on free ports, and waits until all members serve clients. */
   static async start(kind: ServerKind, options: ClusterOptions = {}): Promise<EtcdCluster> {
     const { size = 3, flags = [], prepare = async (place) => place } = options;
-    const cluster = new EtcdCluster(kind, await fs.mkdtemp(path.join(tmpdir(), `synod-${kind}-`)));
+    const cluster = new EtcdCluster(kind, await fs.mkdtemp(path.join(tmpdir(), `synod-${kind}-`)), options);
     try {
       const places: MemberPlace[] = [];
       for (const name of nodeIds(size)) places.push(await prepare(await cluster.newPlace(name)));
@@ -125,6 +129,7 @@ export class EtcdCluster {
   async stop(): Promise<void> {
     this.#http.close();
     await Promise.all(this.members.map((member) => member.process.stop()));
+    await this.#options.cleanUp?.();
     await fs.rm(this.directory, { recursive: true, force: true });
   }
 

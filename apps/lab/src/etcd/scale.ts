@@ -9,7 +9,8 @@ export async function measureKeys(kind: ServerKind, keys: number, results: Compa
   const cluster = await EtcdCluster.start(kind, { size: 1 });
   try {
     const member = await cluster.leader();
-    const add = (name: string, value: number) => results.add(`${keys.toLocaleString('en-US')} keys on one node: ${name}`, kind, value);
+    const add = (name: string, value: number) =>
+      results.add(`${keys.toLocaleString('en-US')} keys on one node: ${name}`, kind, value);
     const addBytesPerKey = (when: string): void => {
       add(`resident bytes per key ${when}`, member.process.memoryBytes() / keys);
       add(`the same without mapped files, ${when}`, member.process.memoryBytes('RssAnon') / keys);

@@ -9,7 +9,17 @@ import { type Load, runLoad } from './load-program.js';
 import { Subprocess } from './subprocess.js';
 
 /** Names of the measurements. */
-export const speedParts = ['put-1', 'put-64', 'put-256', 'put-1000', 'get', 'json-put', 'json-get', 'rest', 'failover'] as const;
+export const speedParts = [
+  'put-1',
+  'put-64',
+  'put-256',
+  'put-1000',
+  'get',
+  'json-put',
+  'json-get',
+  'rest',
+  'failover',
+] as const;
 
 /** What to measure. */
 export interface SpeedOptions {
@@ -79,7 +89,12 @@ export function addMemory(when: string, { kind, members }: EtcdCluster, results:
   results.add(`resident memory of the largest node ${when}, MiB`, kind, bytes / 2 ** 20);
 }
 
-async function alternate(targets: readonly Target[], { title, ...load }: Throughput, rounds: number, results: Comparison): Promise<void> {
+async function alternate(
+  targets: readonly Target[],
+  { title, ...load }: Throughput,
+  rounds: number,
+  results: Comparison,
+): Promise<void> {
   // One round to warm up.
   for (const { urls } of targets) await runLoad(urls, load);
   for (let round = 0; round < rounds; round++) {
@@ -95,22 +110,40 @@ async function alternate(targets: readonly Target[], { title, ...load }: Through
 }
 
 async function measureRest(cluster: EtcdCluster, rounds: number, results: Comparison): Promise<void> {
-  const nodes = await Promise.all(cluster.urls.map(async (url) => {
-    const { id }: { id: string } = JSON.parse(await (await fetch(`${url}/v1/status`)).text());
-    return `${id}=${url}`;
-  }));
+  const nodes = await Promise.all(
+    cluster.urls.map(async (url) => {
+      const { id }: { id: string } = JSON.parse(await (await fetch(`${url}/v1/status`)).text());
+      return `${id}=${url}`;
+    }),
+  );
   const address = await freeAddress();
-  const gateway = new Subprocess([process.execPath, programFile(), 'gateway', `--nodes=${nodes}`, `--listen=${address}`]);
+  const gateway = new Subprocess([
+    process.execPath,
+    programFile(),
+    'gateway',
+    `--nodes=${nodes}`,
+    `--listen=${address}`,
+  ]);
   try {
     await gateway.untilPrinted('gateway at');
     const all = targetOf(cluster, cluster.urls);
     const targets = [
       { ...all, label: ' to the leader', urls: [(await cluster.leader()).clientUrl] },
       { ...all, label: ' to all nodes' },
-      { ...all, label: ' through `synod gateway`', urls: [`http://${address}`], processes: [...all.processes, gateway] },
+      {
+        ...all,
+        label: ' through `synod gateway`',
+        urls: [`http://${address}`],
+        processes: [...all.processes, gateway],
+      },
     ];
     for (const inFlight of [64, 1000])
-      await alternate(targets, { title: 'REST puts', workload: 'rest-put', inFlight, count: 8000 }, rounds, results);
+      await alternate(
+        targets,
+        { title: 'REST puts', workload: 'rest-put', inFlight, count: 8000 },
+        rounds,
+        results,
+      );
   } finally {
     await gateway.stop();
   }

@@ -1,0 +1,138 @@
+/** A cluster of `synod etcd` whose processes, links, disks and clocks can be made to fail. */
+import { randomInt } from 'node:crypto';
+import * as fs from 'node:fs/promises';
+import { expect, onTestFinished } from 'vitest';
+import {
+  EtcdCluster,
+  type Member,
+  type MemberPlace,
+  restart,
+  type ServerKind,
+} from '../../src/etcd/etcd-cluster.js';
+import { nodeIds } from '../../src/networks/network.js';
+import { ProxiedNetwork } from '../../src/networks/proxied-network.js';
+import { runCommand } from '../../src/networks/run-command.js';
+import { waitFor } from '../../src/wait-for.js';
+import { postJson } from './clients.js';
+
+/** Starts a fault of some members, and returns the function that ends it. */
+export type Fault = (victims: readonly Member[]) => Promise<() => Promise<unknown>>;
+
+/** A cluster and its faults by name. `fullDisk` is missing where mounting is not permitted. */
+export interface FaultyCluster {
+  readonly cluster: EtcdCluster;
+  readonly faults: Readonly<Record<string, Fault>>;
+  /** Isolates one member until the others have discarded the log entries that it needs. */
+  readonly fallBehind: Fault;
+}
+
+const ids = nodeIds(3);
+const diskSize = 'size=512m';
+const dayMs = 86_400_000;
+const preloads = ['./redirected-ports.mjs', '../../../cluster/test/stepped-clock.mjs'];
+
+/** Starts a cluster that is stopped at the end of the test. */
+export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluster> {
+  const network = await ProxiedNetwork.open(ids);
+  const disks: string[] = [];
+  const unmount = () => Promise.all(disks.map((disk) => runCommand('umount', '--lazy', disk)));
+  onTestFinished(() => network.close());
+  const cluster = await EtcdCluster.start(kind, {
+    flags: ['--snapshot-count=200'],
+    prepare: async (place) => {
+      await fs.mkdir(place.directory);
+      await runCommand('mount', '-t', 'tmpfs', '-o', diskSize, 'tmpfs', place.directory).then(
+        () => disks.push(place.directory),
+        () => {},
+      );
+      return behindProxies(place, network);
+    },
+    cleanUp: unmount,
+  });
+  onTestFinished(() => cluster.stop());
+  const partition: Fault = (victims) => isolate(victims, network);
+  const fallBehind: Fault = async (victims) => {
+    const heal = await partition(victims);
+    for (const other of cluster.members.filter((member) => !victims.includes(member)))
+      for (let batch = 0; batch < 30; batch++)
+        await Promise.all(Array.from({ length: 100 }, () => growLog(other, 1)));
+    return heal;
+  };
+  return {
+    cluster,
+    fallBehind,
+    faults: { clockStep, kill, pause, partition, ...(disks.length === ids.length ? { fullDisk } : {}) },
+  };
+}
+
+function behindProxies(place: MemberPlace, network: ProxiedNetwork): MemberPlace {
+  const portOf = (address = '') => address.split(':').at(-1);
+  const { peers, peerListen, clientListen } = network.place(place.name);
+  const redirects = ids.map((id, position) => [
+    portOf(network.place(id).peerListen),
+    portOf(peers.split(',')[position]),
+  ]);
+  const env = {
+    NODE_OPTIONS: preloads.map((file) => `--import ${new URL(file, import.meta.url)}`).join(' '),
+    SYNOD_REDIRECTS: JSON.stringify(Object.fromEntries(redirects)),
+    SYNOD_CLOCK: `${place.directory}.clock`,
+  };
+  return { ...place, peerUrl: `http://${peerListen}`, clientUrl: `http://${clientListen}`, env };
+}
+
+/** The start and the end of the fault are steps in opposite directions. */
+const clockStep: Fault = async (victims) => {
+  const setOffset = (ms: number) =>
+    Promise.all(victims.map(({ directory }) => fs.writeFile(`${directory}.clock`, String(ms))));
+  await setOffset(randomInt(-dayMs, dayMs));
+  return () => setOffset(0);
+};
+
+const kill: Fault = async (victims) => {
+  await Promise.all(victims.map((victim) => victim.process.stop()));
+  return () => Promise.all(victims.map(restart));
+};
+
+const pause: Fault = async (victims) => {
+  for (const victim of victims) victim.process.signal('SIGSTOP');
+  return async () => {
+    for (const victim of victims) victim.process.signal('SIGCONT');
+  };
+};
+
+/** Clients can still reach the victims. */
+async function isolate(victims: readonly Member[], network: ProxiedNetwork): ReturnType<Fault> {
+  for (const { name } of victims)
+    for (const other of ids) await Promise.all([network.cut(name, other), network.cut(other, name)]);
+  const reads = victims.map(({ clientUrl }) =>
+    postJson(clientUrl, 'kv/range', { key: Buffer.from('any') }, 300),
+  );
+  for (const { status } of await Promise.allSettled(reads))
+    expect(status, 'a read on an isolated member').toBe('rejected');
+  return () => network.heal();
+}
+
+/** Takes all free space, and then writes until a victim has used up what it had preallocated. */
+async function fullDisk(victims: readonly Member[]): ReturnType<Fault> {
+  const resize = ({ directory }: Member, size: string) =>
+    runCommand('mount', '-o', `remount,${size}`, directory);
+  await waitFor('a full disk', async () => {
+    for (const victim of victims) {
+      const { blocks, bfree, bsize } = await fs.statfs(victim.directory);
+      // Fails if the node has written more in the meantime.
+      await resize(victim, `size=${(blocks - bfree) * bsize}`).catch(() => {});
+    }
+    for (const victim of victims) {
+      await growLog(victim, 500_000);
+      if ((await (await fetch(`${victim.clientUrl}/v1/health`)).text()).includes('STORAGE_FULL')) return true;
+    }
+    return undefined;
+  });
+  return () => Promise.all(victims.map((victim) => resize(victim, diskSize)));
+}
+
+/** Tries to add an entry to the log without changing the store. */
+async function growLog({ clientUrl }: Member, bytes: number): Promise<void> {
+  const failure = [{ request_put: { key: Buffer.from('never'), value: Buffer.alloc(bytes) } }];
+  await postJson(clientUrl, 'kv/txn', { failure }).catch(() => {});
+}
