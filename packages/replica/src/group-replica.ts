@@ -348,7 +348,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#sender.tick();
     this.#receiver.tick();
     this.#skips.tick();
-    if (this.#taker.failure !== undefined) this.#snapshotIfDue();
+    // For a snapshot that has failed, or that became due while the previous one was written.
+    this.#snapshotIfDue();
     this.#driver.tick();
   }
 

@@ -22,8 +22,12 @@ const retryDelayMsMax = 10_000;
 /** Codes of errors that have not changed the log or the stored snapshot, so that the next snapshot may succeed. */
 const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAILED'];
 
-/** Number of bytes that are collected before they are written. */
+/**
+ * Minimum and maximum number of bytes that are collected before they are written. Each slice takes several turns of the
+ * event loop, so slices grow with the snapshot: with small ones, a busy node's log would grow faster than it is written.
+ */
 const sliceBytes = 64 * 1024;
+const sliceBytesMax = 1024 * 1024;
 
 /** Functions of the replica that a taker calls. */
 export interface TakerHooks {
@@ -193,7 +197,7 @@ export class SnapshotTaker {
       for (const piece of pieces) {
         for (let start = 0; start < piece.length && this.#abandoned === undefined; start += sliceBytes) {
           slice.raw(piece.subarray(start, start + sliceBytes));
-          if (slice.length >= sliceBytes) await flush();
+          if (slice.length >= Math.min(Math.max(sliceBytes, bytes / 8), sliceBytesMax)) await flush();
         }
         if (this.#abandoned !== undefined) break;
       }

@@ -64,6 +64,18 @@ describe('a snapshot of the local state machine', () => {
     await replica.close();
   });
 
+  it('that became due during the previous one is taken without a further command', async () => {
+    const { replica, tick } = await openSolo({
+      counter: new Counter(1_000_000),
+      group: { snapshotEveryEntries: 1 },
+    });
+    await replica.propose(add(1));
+    await replica.propose(add(1));
+    expect(replica.metrics().snapshotsSaved).toBe(0);
+    for (let ticks = 0; ticks < 100; ticks++) await tick();
+    expect(replica.metrics().snapshotsSaved).toBe(2);
+  });
+
   it('is taken after snapshotEveryBytes bytes', async () => {
     const { replica, engine } = await openSolo({ group: { snapshotEveryBytes: 100 } });
     await replica.propose(new Uint8Array(60));
