@@ -83,7 +83,7 @@ describe('bugs planted into the runtime', () => {
     ['read-without-barrier', 'history'],
     ['retry-applied-twice', 'history'],
     ['close-called-definite', 'history'],
-    ['segment-not-named', 'recovery'],
+    ['segment-not-named', 'nodes start'],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule) => {
