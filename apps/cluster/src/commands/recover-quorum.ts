@@ -87,6 +87,10 @@ async function recover(
 ): Promise<void> {
   const log = storage.group(group);
   const recovered = log.recover();
+  if (recovered.identity?.engine === 'paxos')
+    throw new InvalidArgumentError(
+      '--data has a log of Multi-Paxos, but this command supports only Raft: use "synod backup --data" and "synod restore"',
+    );
   const recovery = recoverQuorum({ id, group, membership: founders, recovered, survivors });
   printRecovery(id, recovery);
   if (!isConfirmed) return printLine('\nNothing was changed. Use --yes to apply the change.');
