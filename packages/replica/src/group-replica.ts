@@ -111,9 +111,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#ticksToWait = parts.ticksToWait;
     this.id = id;
     this.group = group;
-    this.failed = new Promise((_, reject) => {
-      this.#rejectFailed = reject;
-    });
+    this.failed = new Promise((_, reject) => (this.#rejectFailed = reject));
     this.failed.catch(() => undefined);
     const emit = (event: RuntimeEvent) => parts.events.emit(group, event);
     const failed = (cause: unknown) => this.#fail('replica', cause);
