@@ -4,6 +4,7 @@ import type { Streaming, Unary } from './rpc.js';
 
 /** Handlers for all methods of etcd's API. */
 export interface EtcdServices {
+  /** @internal */
   readonly Auth: {
     readonly AuthEnable: Unary<AuthEnableRequest, AuthEnableResponse>;
     readonly AuthDisable: Unary<AuthDisableRequest, AuthDisableResponse>;
@@ -23,6 +24,7 @@ export interface EtcdServices {
     readonly RoleRevokePermission: Unary<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>;
     readonly AuthStatus: Unary<AuthStatusRequest, AuthStatusResponse>;
   };
+  /** @internal */
   readonly Cluster: {
     readonly MemberAdd: Unary<MemberAddRequest, MemberAddResponse>;
     readonly MemberRemove: Unary<MemberRemoveRequest, MemberRemoveResponse>;
@@ -30,6 +32,7 @@ export interface EtcdServices {
     readonly MemberList: Unary<MemberListRequest, MemberListResponse>;
     readonly MemberPromote: Unary<MemberPromoteRequest, MemberPromoteResponse>;
   };
+  /** @internal */
   readonly Election: {
     readonly Campaign: Unary<CampaignRequest, CampaignResponse>;
     readonly Proclaim: Unary<ProclaimRequest, ProclaimResponse>;
@@ -37,6 +40,7 @@ export interface EtcdServices {
     readonly Observe: Streaming<LeaderRequest, LeaderResponse>;
     readonly Resign: Unary<ResignRequest, ResignResponse>;
   };
+  /** @internal */
   readonly KV: {
     readonly Range: Unary<RangeRequest, RangeResponse>;
     readonly Put: Unary<PutRequest, PutResponse>;
@@ -44,6 +48,7 @@ export interface EtcdServices {
     readonly Txn: Unary<TxnRequest, TxnResponse>;
     readonly Compact: Unary<CompactionRequest, CompactionResponse>;
   };
+  /** @internal */
   readonly Lease: {
     readonly LeaseGrant: Unary<LeaseGrantRequest, LeaseGrantResponse>;
     readonly LeaseRevoke: Unary<LeaseRevokeRequest, LeaseRevokeResponse>;
@@ -51,10 +56,12 @@ export interface EtcdServices {
     readonly LeaseTimeToLive: Unary<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>;
     readonly LeaseLeases: Unary<LeaseLeasesRequest, LeaseLeasesResponse>;
   };
+  /** @internal */
   readonly Lock: {
     readonly Lock: Unary<LockRequest, LockResponse>;
     readonly Unlock: Unary<UnlockRequest, UnlockResponse>;
   };
+  /** @internal */
   readonly Maintenance: {
     readonly Alarm: Unary<AlarmRequest, AlarmResponse>;
     readonly Status: Unary<StatusRequest, StatusResponse>;
@@ -64,6 +71,7 @@ export interface EtcdServices {
     readonly Snapshot: Streaming<SnapshotRequest, SnapshotResponse>;
     readonly MoveLeader: Unary<MoveLeaderRequest, MoveLeaderResponse>;
   };
+  /** @internal */
   readonly Watch: {
     readonly Watch: Streaming<WatchRequest, WatchResponse>;
   };
@@ -71,10 +79,12 @@ export interface EtcdServices {
 
 /** Handlers for gRPC's standard services. */
 export interface StandardServices {
+  /** @internal */
   readonly Health: {
     readonly Check: Unary<HealthCheckRequest, HealthCheckResponse>;
     readonly Watch: Streaming<HealthCheckRequest, HealthCheckResponse>;
   };
+  /** @internal */
   readonly ServerReflection: {
     readonly ServerReflectionInfo: Streaming<ServerReflectionRequest, ServerReflectionResponse>;
   };

@@ -79,7 +79,7 @@ function serviceType({ name, methodsArray }: protobuf.Service): string {
     (each) =>
       `readonly ${each.name}: ${each.responseStream ? 'Streaming' : 'Unary'}<${each.requestType}, ${each.responseType}>;`,
   );
-  return block(`readonly ${name}: {`, lines, '};');
+  return block(`/** @internal */\nreadonly ${name}: {`, lines, '};');
 }
 
 function messageType({ name, fullName, fieldsArray }: protobuf.Type, isInRequest: boolean): string {

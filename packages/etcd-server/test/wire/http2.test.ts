@@ -131,7 +131,7 @@ test.each([
   expect([goAway[3], goAway.at(-1)]).toEqual([frameTypes.goAway, code]);
 });
 
-test('damaged frames affect only their own connection', async () => {
+test('damaged frames affect only their own connection', { timeout: 600_000 }, async () => {
   const { port, url } = await serve({});
   const random = new Random(1);
   for (let round = 0; round < (process.env.SYNOD_LONG ? 20_000 : 150); round++) {
