@@ -110,9 +110,9 @@ export default {
     {
       name: 'no-dev-dependency-at-run-time',
       severity: 'error',
-      comment: 'Packages that published code imports are dependencies, not devDependencies.',
+      comment: 'Packages that published code imports are dependencies or peerDependencies.',
       from: { path: '^packages/[^/]+/src/', pathNot: tests },
-      to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
+      to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only', 'npm-peer'] },
     },
   ],
   options: {
