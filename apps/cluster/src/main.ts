@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. Both are
- * one file, because `npx` cannot choose between two.
+ * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. They
+ * share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
  */
 import { isSynodError } from '@synod/core';
 import { finishOutput, isReaderGone, watchOutput } from './commands/console-output.js';
@@ -16,7 +16,7 @@ process.exit(await finishOutput(await run()));
 /** `synod etcd` has its own flag syntax, and starts without loading the other commands. */
 async function run(): Promise<number> {
   const [, program = '', ...args] = process.argv;
-  // The launchers of pnpm and Windows do not pass the name of the program, so a leading flag of etcd also selects it.
+  // The launchers of pnpm and Windows hide the name `synod-etcd`, so also check whether the first argument is an etcd flag.
   const isEtcd = program.endsWith('etcd') || isFlagOfEtcd(args[0] ?? '');
   try {
     if (!isEtcd && args[0] !== 'etcd') return await (await import('./commands/program.js')).runProgram();

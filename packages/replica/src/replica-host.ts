@@ -143,7 +143,7 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #identities: PeerIdentities;
   /** Settings of open groups. Groups with equal settings share one object. */
   readonly #settings = new Map<string, SharedSettings>();
-  /** Incarnations that are being recorded, so that two connections of one peer are not both treated as its first. */
+  /** Peer incarnations that are being saved. Prevents two concurrent connections from each recording one. */
   readonly #recording = new Map<NodeId, Promise<void>>();
   #state: HostStatus['state'] = 'running';
   #failure: SynodError | undefined;
@@ -421,7 +421,7 @@ class Host implements ReplicaHost, TransportHandler {
       if (this.#identities.accepts(from, message.group))
         this.#groups.get(message.group)?.receiveState(from, message.content);
     }
-    // A host without quiescence ignores these messages. It also sends no pulses, so peers never offer quiescence to it.
+    // Ignored if quiescence is disabled. Such a host sends no host heartbeats, so peers never ask it to become quiescent.
     else if (this.#quiesceAfterTicks > 0 && this.#admission.admitted) this.#quiescence.receive(from, message);
   }
 
@@ -463,7 +463,7 @@ class Host implements ReplicaHost, TransportHandler {
     return latest;
   }
 
-  /** Records that a connected peer of the same cluster has recorded this node's incarnation. */
+  /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */
   #acceptedBy(peer: NodeId): void {
     if (this.#state !== 'running') return;
     this.#admission.acceptedBy(peer);
@@ -583,7 +583,7 @@ function isStorageFull(cause: unknown): boolean {
 }
 
 /**
- * Returns the founding voters: the recorded ones, if the options agree with them, otherwise those of the options.
+ * Returns the founding voters: those recorded in the storage or, if there is no record, those in the options.
  *
  * @throws IdentityMismatchError when the storage belongs to another node or cluster.
  */

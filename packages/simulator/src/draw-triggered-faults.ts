@@ -11,7 +11,7 @@ import type { PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from './
 const second = 1_000_000;
 const millisecond = 1_000;
 
-/** For each trigger, the possible values of `each`. Frequent triggers fire only at some of their occurrences. */
+/** For each trigger, the choices for `each`: the fault fires at every n-th occurrence of the trigger. */
 const eachOf: Readonly<Record<Trigger, readonly number[]>> = {
   leads: [1, 1, 2],
   truncates: [1],
@@ -173,7 +173,7 @@ export function drawLeaseFaults(
   }
   add(0, cutOff);
   if (random.chance(0.3)) {
-    // Some node campaigns at every moment at which an election timeout may just have expired.
+    // Starts a campaign whenever an election timeout could have just expired.
     for (let ticks = 0; ticks < 60; ticks++)
       add(100 * millisecond, { type: 'campaign', node: pick(random, founders) });
     return steps;

@@ -76,7 +76,7 @@ export class BrowserSocket implements PeerSocket {
 
   send(data: Uint8Array, onAccepted: () => void): void {
     this.#socket?.send(data);
-    // One call for many messages is enough, because it only makes the sender check `bufferedAmount`.
+    // Only the latest callback is kept, because each one just makes the sender check `bufferedAmount`.
     this.#onAccepted = onAccepted;
     this.#scheduleCheck();
   }

@@ -1,6 +1,6 @@
 /**
- * Checks that a node's data directory belongs to the node and cluster given on the command line. The directory contains
- * its owner since the node was first admitted, so swapped volumes, copied directories and mistyped lists are detected
+ * Checks that a node's data directory belongs to the node and cluster given on the command line. The directory records
+ * its owner when the node is first admitted, so swapped volumes, copied directories and mistyped lists are detected
  * before any message is sent.
  */
 
@@ -55,8 +55,8 @@ export function foundersFor(
 }
 
 /**
- * Checks a directory before its node is added to a cluster. On the directory of another cluster, the node would
- * continue as a member of that one, and could acknowledge writes as its leader.
+ * Checks a directory before its node is added to a cluster. If the directory belonged to another cluster, the node
+ * would resume its role there, and could acknowledge writes as that cluster's leader.
  *
  * @param id - Value of `--id`.
  * @param data - The directory. It is created if it does not exist.

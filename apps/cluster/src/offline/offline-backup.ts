@@ -40,7 +40,7 @@ export interface OfflineBackupOptions {
 export interface OfflineBackup extends BackupSummary {
   /** Whether the disks of a majority were available, so that the backup contains every acknowledged write. */
   readonly confirmed: boolean;
-  /** Number of entries after the end of the backup that the same node stores but does not know to be committed. */
+  /** Number of log entries left out of the backup because they are not known to be committed. */
   readonly entriesAfter: number;
   /** Nodes whose disks could not be read or may not vote, with the reason. */
   readonly unreadable: ReadonlyMap<NodeId, string>;

@@ -12,7 +12,7 @@ export type ChecksumBackend = 'tables' | 'webassembly' | 'node:zlib' | '@node-rs
 
 /** The backends of one CRC. */
 export interface BackendReport {
-  /** The backends in use, ascending by the input length from which each is used. */
+  /** The backends in use, sorted by their minimum input length. */
   readonly inUse: readonly { readonly backend: ChecksumBackend; readonly fromBytes: number }[];
   /** Backends that are available but not used, because they returned a wrong value. */
   readonly refused: readonly { readonly backend: ChecksumBackend; readonly reason: string }[];

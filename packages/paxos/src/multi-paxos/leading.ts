@@ -110,8 +110,8 @@ export function broadcastHeartbeat(state: PaxosState): void {
 }
 
 /**
- * Sends missing values to every acceptor, within its flow-control window. Called once for all inputs since effects were
- * last taken.
+ * Sends missing values to every acceptor, within its flow-control window. Called when effects are taken, so that
+ * values are batched.
  */
 export function replicate(state: PaxosState): void {
   for (const [peer, progress] of state.progress) {
