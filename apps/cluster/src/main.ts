@@ -16,7 +16,7 @@ process.exit(await finishOutput(await run()));
 /** `synod etcd` has its own flag syntax, and starts without loading the other commands. */
 async function run(): Promise<number> {
   const [, program = '', ...args] = process.argv;
-  // The launchers of pnpm and Windows hide the name `synod-etcd`, so also check whether the first argument is an etcd flag.
+  // The launchers of pnpm and Windows hide the name `synod-etcd`, so also check for a leading etcd flag.
   const isEtcd = program.endsWith('etcd') || isFlagOfEtcd(args[0] ?? '');
   try {
     if (!isEtcd && args[0] !== 'etcd') return await (await import('./commands/program.js')).runProgram();

@@ -421,7 +421,7 @@ class Host implements ReplicaHost, TransportHandler {
       if (this.#identities.accepts(from, message.group))
         this.#groups.get(message.group)?.receiveState(from, message.content);
     }
-    // Ignored if quiescence is disabled. Such a host sends no host heartbeats, so peers never ask it to become quiescent.
+    // Ignored if quiescence is disabled. Such a host sends no host heartbeats, so peers never ask it to quiesce.
     else if (this.#quiesceAfterTicks > 0 && this.#admission.admitted) this.#quiescence.receive(from, message);
   }
 
