@@ -335,6 +335,7 @@ export class Connection implements ExchangeLink {
       dialer: this.role === 'dialer',
       guard: this.#settings.callbacks.guard,
     });
+    this.#outbox.tcp = this.tcp;
     this.#outbox.streams = this.#exchange.streams;
     this.#owner.onUp(this, peer);
   }

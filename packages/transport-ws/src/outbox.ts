@@ -39,6 +39,8 @@ const forcedBytesMax = 1024 * 1024;
 export class Outbox {
   /** Streams, once the connection is up. */
   streams: StreamSource | undefined;
+  /** The TCP socket, once the connection is up. Not available in browsers. */
+  tcp: { cork(): void; uncork(): void } | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
   readonly #counters: TransportCounters;
@@ -146,7 +148,11 @@ export class Outbox {
   /** Writes queued data to the socket as far as it has room, the lane `protocol` first. */
   pump(): void {
     const { protocol, calls } = this.#lanes;
+    // The frames of both lanes share one system call, and wake the peer once.
+    const corked = protocol.empty || calls.empty ? undefined : this.tcp;
+    corked?.cork();
     const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
+    corked?.uncork();
     this.#waitsForRoom = !(urgentSent && this.#pumpBulk());
     this.#notifyWaiting();
   }
