@@ -109,6 +109,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #limits: KvLimits;
   readonly #options: KvOptions;
   readonly #guard = new CallbackGuard(({ error }) => this.#options.onListenerError?.(error));
+  #changes = 0;
+  #deletions = 0;
   #listeners: readonly KvListener[] = [];
   #store: KeyValueStore;
   #sessions: SessionTable;
@@ -176,12 +178,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   apply(index: LogIndex, command: Uint8Array): KvResult {
     const { revision, keys } = this.#store;
+    const { deletions } = keys;
+    const { lastId } = keys.log;
     const bytesBefore = keys.log.bytes;
     const { tag, read } = this.#read(command, this.#limits);
     const isOutdated = tag?.ifMetadataVersion !== undefined && tag.ifMetadataVersion !== this.metadataVersion;
     const result = isOutdated ? this.#refused('METADATA_CHANGED') : this.#execute(index, read);
     // Before the history limit is enforced, which may discard the previous versions.
     if (this.revision > revision) this.#reportChanges();
+    this.#changes += keys.log.lastId - lastId;
+    this.#deletions += keys.deletions - deletions;
     this.#store.maintain(keys.log.bytes - bytesBefore);
     if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
     return result;
@@ -360,6 +366,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   stats(): KvStats {
     const { revision, keys, totalBytes } = this.#store;
     return { revision, bytes: keys.bytes, totalBytes, keys: keys.size, sessions: this.#sessions.size };
+  }
+
+  /** Numbers of keys that commands have written and deleted in this process. They are not part of the replicated state. */
+  get changeCounts(): Readonly<Record<Change['type'], number>> {
+    return { put: this.#changes - this.#deletions, delete: this.#deletions };
   }
 
   /**

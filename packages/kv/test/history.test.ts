@@ -5,7 +5,9 @@ import { describe, expect, it } from 'vitest';
 import {
   type BlockStore,
   encodeCompact,
+  encodeDeleteRange,
   encodeGrantLease,
+  encodePut,
   encodeSetHistoryLimit,
   type KvContents,
   KvStateMachine,
@@ -160,4 +162,16 @@ describe('load', () => {
     expect(() => machine.load({ ...contents, ...wrong })).toThrow(DecodeError);
     expect(machine.hash()).toBe(new KvStateMachine().hash());
   });
+});
+
+it('counts written and deleted keys, also after they are compacted', () => {
+  const machine = new KvStateMachine();
+  const puts = ['a', 'a', 'b'].map((key) => encodePut({ key, value }));
+  for (const [position, command] of [
+    ...puts,
+    encodeDeleteRange({ key: 'a', rangeEnd: 'z' }),
+    encodeCompact(5),
+  ].entries())
+    machine.apply(position + 1, command);
+  expect(machine.changeCounts).toEqual({ put: 3, delete: 2 });
 });

@@ -21,17 +21,11 @@ export class EtcdMetrics {
   readonly #machine: KvStateMachine;
   /** Numbers of calls by method and status code. */
   readonly #calls = new Map<MethodName, number[]>();
-  readonly #changes = { put: 0, delete: 0 };
   #leaderChanges = 0;
 
   /** @param machine - The store. */
   constructor(machine: KvStateMachine) {
     this.#machine = machine;
-    machine.subscribe({
-      onChange: (_, changes) => {
-        for (const { type } of changes) this.#changes[type]++;
-      },
-    });
   }
 
   /** Counts a completed call. */
@@ -78,8 +72,8 @@ export class EtcdMetrics {
       gauge('etcd_debugging_mvcc_compact_revision', 'Compacted revision.', this.#machine.compactRevision),
       gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss()),
       counter('etcd_server_leader_changes_seen_total', 'New leaders.', [{ value: this.#leaderChanges }]),
-      counter('etcd_mvcc_put_total', 'Keys written.', [{ value: this.#changes.put }]),
-      counter('etcd_mvcc_delete_total', 'Keys deleted.', [{ value: this.#changes.delete }]),
+      counter('etcd_mvcc_put_total', 'Keys written.', [{ value: this.#machine.changeCounts.put }]),
+      counter('etcd_mvcc_delete_total', 'Keys deleted.', [{ value: this.#machine.changeCounts.delete }]),
       counter('grpc_server_handled_total', 'Completed calls.', calls),
     ];
   }

@@ -33,6 +33,8 @@ export class VersionedKeys implements KeyView {
   bytes = 0;
   /** Sum of the hashes of the existing keys, so it does not depend on the history. */
   hash = 0;
+  /** Number of tombstones that were added. */
+  deletions = 0;
   #hashAtCompaction = 0;
   readonly #existing = new KeyTree();
   readonly #deleted = new KeyTree();
@@ -74,6 +76,7 @@ export class VersionedKeys implements KeyView {
 
   /** Adds a tombstone, and returns the deleted version. */
   delete(key: KeyText, revision: number): KeyValue | undefined {
+    this.deletions++;
     const tombstone = this.#deleted.set(key, this.log.lastId + 1);
     return this.#append(this.#existing.delete(key) ?? tombstone, (before) => ({
       key: before?.key ?? keyOfText(key),
