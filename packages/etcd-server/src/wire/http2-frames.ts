@@ -42,6 +42,8 @@ const pauseBytes = 4 * fullBytes;
 /** Sets the size of the peer's header table to 0 (RFC 7541 §6.3), which is valid whatever its settings are. */
 const noHeaderTable = Uint8Array.of(0x20);
 
+const pingDelayMs = 20;
+
 /** The sending side of a connection. */
 export class FrameWriter {
   /** The connection's flow-control window: the number of data bytes that may be sent. */
@@ -56,6 +58,8 @@ export class FrameWriter {
   }[] = [];
   #bytes = 0;
   #hasSentHeaders = false;
+  /** The payload of a ping that has not been answered yet. */
+  #ping: Uint8Array | undefined;
 
   /** @param onWritten - Called after each write to the socket, when there may be space for more data. */
   constructor(socket: Socket, onWritten: () => void) {
@@ -92,6 +96,20 @@ export class FrameWriter {
     const payload = this.#hasSentHeaders ? block : Buffer.concat([noHeaderTable, block]);
     this.#hasSentHeaders = true;
     this.write(frameTypes.headers, flags.endHeaders | (endsStream ? flags.endStream : 0), id, payload);
+  }
+
+  /**
+   * Answers a ping after a short delay, or when the next one arrives. To estimate the bandwidth, gRPC clients send a ping
+   * after every response unless one is outstanding. Immediate answers would double the system calls of sequential calls.
+   */
+  acknowledgePing(payload: Uint8Array): void {
+    const answer = (): void => {
+      if (this.#ping !== undefined) this.write(frameTypes.ping, flags.ack, 0, this.#ping);
+      this.#ping = undefined;
+    };
+    if (this.#ping === undefined) setTimeout(answer, pingDelayMs).unref();
+    else answer();
+    this.#ping = Uint8Array.from(payload);
   }
 
   flush(): void {

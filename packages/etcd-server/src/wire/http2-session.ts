@@ -177,7 +177,7 @@ export class Http2Session implements StreamOwner {
         if (frameFlags & flags.ack) return;
         if (type === frameTypes.settings) return this.#handleSettings(payload);
         check(payload.length === 8, errorCodes.frameSize);
-        return this.writer.write(type, flags.ack, 0, payload);
+        return this.writer.acknowledgePing(payload);
       default:
         // Other frames need no reaction, and unknown ones must be ignored (§5.5).
         check(type !== frameTypes.pushPromise);

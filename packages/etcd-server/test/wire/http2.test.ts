@@ -141,3 +141,14 @@ test('damaged frames affect only their own connection', { timeout: 600_000 }, as
   }
   expect(await rawClient(url).call('KV/Put', framed())).toBe(status.ok);
 });
+
+test('answers every ping, in order', async () => {
+  const pings = ['first...', 'second..', 'third...'].map((text) =>
+    frame(frameTypes.ping, 0, 0, Buffer.from(text)),
+  );
+  let received = '';
+  send((await serve({})).port, Buffer.concat(pings)).on('data', (chunk) => {
+    received += chunk.toString('latin1');
+  });
+  await eventually(() => expect(received.match(/first|second|third/g)).toEqual(['first', 'second', 'third']));
+});
