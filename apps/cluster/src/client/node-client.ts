@@ -153,7 +153,7 @@ export class NodeClient {
       port: this.#port,
       method: request.method,
       path: request.target,
-      headers: { ...request.headers, ...length, ...authorization },
+      headers: Object.assign({}, request.headers, length, authorization),
     });
   }
 

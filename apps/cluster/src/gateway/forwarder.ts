@@ -106,7 +106,7 @@ export class Forwarder {
         const attempt = await this.#attempt(node, request, Math.min(remaining(deadline), attemptTimeoutMs));
         picked.done(hasFailed(attempt) ? 'failure' : 'success');
         if (attempt.type === 'response' && !isRetryableRead(attempt))
-          return { ...attempt.response, node: node.id, attempts };
+          return { node: node.id, attempts, ...attempt.response };
         last = attempt.error;
         tried.push(node.id);
         if (attempt.type === 'unreachable') this.#directory.failed(node.id, attempt.error.message);
@@ -145,7 +145,7 @@ export class Forwarder {
         if (attempt.type === 'response' && !isRetryableWrite(attempt, request.repeatable)) {
           // A definite error applies only to this attempt; an earlier attempt may have taken effect.
           if (unknown && attempt.error !== undefined) throw this.#countFailure(outcomeUnknown(attempt.error));
-          return { ...attempt.response, node: leader.id, attempts };
+          return { node: leader.id, attempts, ...attempt.response };
         }
         unknown ||= last?.effect === 'unknown';
         this.#updateDirectory(leader, attempt);

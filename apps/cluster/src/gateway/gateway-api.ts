@@ -125,9 +125,9 @@ async function forwarded(request: HttpRequest, repeatable: boolean): Promise<For
 
 function forwardResponse(response: ForwardedResponse): HttpAnswer {
   const headers: Record<string, string> = {
-    ...noStore,
     'synod-node': response.node,
     'synod-attempts': String(response.attempts),
+    ...noStore,
   };
   for (const [name, value] of Object.entries(response.headers)) {
     const passes = forwardedResponseHeaders.includes(name) || name.startsWith('synod-');

@@ -386,7 +386,7 @@ function send(
   if (outgoing.destroyed || outgoing.headersSent) return;
   if (!keepAlive) outgoing.shouldKeepAlive = false;
   const length = typeof body === 'string' ? Buffer.byteLength(body) : body.length;
-  outgoing.writeHead(status, { ...headers, 'content-length': length });
+  outgoing.writeHead(status, { 'content-length': length, ...headers });
   outgoing.end(body);
 }
 
