@@ -66,8 +66,8 @@ export async function measureSpeed(options: SpeedOptions, results: Comparison): 
       targets.push(targetOf(cluster, leaderOnly ? [(await cluster.leader()).clientUrl] : cluster.urls));
     }
     for (const cluster of clusters) addMemory('at the start', cluster, results);
-    for (const [name, load] of Object.entries(throughputs))
-      if (only.includes(name)) await alternate(targets, load, rounds, results);
+    const loads = Object.entries(throughputs).flatMap(([name, load]) => (only.includes(name) ? [load] : []));
+    await alternate(targets, loads, rounds, results);
     for (const cluster of clusters) addMemory('after these requests', cluster, results);
     // The paths differ only outside the engine, so one engine is enough.
     const synod = clusters.find(({ kind }) => kind !== 'etcd');
@@ -91,22 +91,27 @@ export function addMemory(when: string, { kind, members }: EtcdCluster, results:
 
 async function alternate(
   targets: readonly Target[],
-  { title, ...load }: Throughput,
+  loads: readonly Throughput[],
   rounds: number,
   results: Comparison,
 ): Promise<void> {
-  // One round to warm up.
-  for (const { urls } of targets) await runLoad(urls, load);
-  for (let round = 0; round < rounds; round++) {
-    for (const { kind, urls, processes, label = '' } of targets) {
-      const cpuSeconds = () => processes.reduce((sum, each) => sum + each.cpuSeconds(), 0);
-      const before = cpuSeconds();
-      const { seconds } = await runLoad(urls, load);
-      const name = `${title}${label}, ${load.inFlight} in flight`;
-      results.add(`${name}: per second`, kind, load.count / seconds);
-      results.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
-    }
-  }
+  // The first round is not counted, because Node.js still compiles the code.
+  for (let round = 0; round <= rounds; round++)
+    for (const load of loads)
+      for (const target of targets) await measureThroughput(target, load, round === 0 ? undefined : results);
+}
+
+async function measureThroughput(
+  { kind, urls, processes, label = '' }: Target,
+  { title, ...load }: Throughput,
+  results?: Comparison,
+): Promise<void> {
+  const cpuSeconds = () => processes.reduce((sum, each) => sum + each.cpuSeconds(), 0);
+  const before = cpuSeconds();
+  const { seconds } = await runLoad(urls, load);
+  const name = `${title}${label}, ${load.inFlight} in flight`;
+  results?.add(`${name}: per second`, kind, load.count / seconds);
+  results?.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
 }
 
 async function measureRest(cluster: EtcdCluster, rounds: number, results: Comparison): Promise<void> {
@@ -137,13 +142,13 @@ async function measureRest(cluster: EtcdCluster, rounds: number, results: Compar
         processes: [...all.processes, gateway],
       },
     ];
-    for (const inFlight of [64, 1000])
-      await alternate(
-        targets,
-        { title: 'REST puts', workload: 'rest-put', inFlight, count: 8000 },
-        rounds,
-        results,
-      );
+    const loads = [64, 1000].map((inFlight) => ({
+      title: 'REST puts',
+      workload: 'rest-put',
+      inFlight,
+      count: 6000,
+    }));
+    await alternate(targets, loads, rounds, results);
   } finally {
     await gateway.stop();
   }
