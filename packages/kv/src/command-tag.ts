@@ -1,5 +1,5 @@
 /** Tags, by which a node recognizes its own commands when it applies them. */
-import { ByteReader, ByteWriter, parseInteger } from '@synod/core';
+import { ByteReader, ByteWriter, DecodeError, parseInteger } from '@synod/core';
 import { commandFormat, commandKinds } from './command-format.js';
 
 /** Identifies a command for {@link KvListener.onResult}. All numbers are safe integers of 0 or more. */
@@ -13,8 +13,12 @@ export interface CommandTag {
    * example because permissions were checked against that version.
    */
   readonly ifMetadataVersion?: number | undefined;
+  /** Refuses the command with `NO_SPACE` if {@link KvStats.totalBytes} is already above this quota. */
+  readonly quotaBytes?: number | undefined;
 }
 
+/** Bits that say which optional fields follow. */
+const tagFlags = { ifMetadataVersion: 1, quotaBytes: 2 };
 const shared = new ByteWriter(1024);
 
 /**
@@ -22,18 +26,22 @@ const shared = new ByteWriter(1024);
  * that it has forwarded.
  *
  * @param command - Any command without a tag.
- * @param tag - The tag. It takes at most 27 bytes, which do not count for `requestBytesMax`.
+ * @param tag - The tag. It takes at most 35 bytes, which do not count for `requestBytesMax`.
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeTagged(command: Uint8Array, tag: CommandTag): Uint8Array {
-  const { origin, request, ifMetadataVersion } = tag;
+  const { origin, request, ifMetadataVersion, quotaBytes } = tag;
   shared.clear();
   shared.u8(commandFormat);
   shared.u8(commandKinds.tagged);
   shared.varint(parseInteger(origin, 'origin', 0));
   shared.varint(parseInteger(request, 'request', 0));
-  shared.boolean(ifMetadataVersion !== undefined);
+  shared.u8(
+    (ifMetadataVersion === undefined ? 0 : tagFlags.ifMetadataVersion) |
+      (quotaBytes === undefined ? 0 : tagFlags.quotaBytes),
+  );
   if (ifMetadataVersion !== undefined) shared.varint(parseInteger(ifMetadataVersion, 'ifMetadataVersion', 0));
+  if (quotaBytes !== undefined) shared.varint(parseInteger(quotaBytes, 'quotaBytes', 0));
   shared.raw(command);
   return shared.copy();
 }
@@ -44,10 +52,16 @@ export function splitTag(bytes: Uint8Array): { tag: CommandTag | undefined; body
   const reader = new ByteReader(bytes);
   reader.u8();
   reader.u8();
+  const origin = reader.varint();
+  const request = reader.varint();
+  const bits = reader.u8();
+  if (bits > tagFlags.ifMetadataVersion + tagFlags.quotaBytes)
+    throw new DecodeError(`flag byte ${bits} of a tag has unknown bits`);
   const tag = {
-    origin: reader.varint(),
-    request: reader.varint(),
-    ifMetadataVersion: reader.boolean() ? reader.varint() : undefined,
+    origin,
+    request,
+    ifMetadataVersion: bits & tagFlags.ifMetadataVersion ? reader.varint() : undefined,
+    quotaBytes: bits & tagFlags.quotaBytes ? reader.varint() : undefined,
   };
   return { tag, body: reader.raw(reader.remaining) };
 }

@@ -182,8 +182,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { lastId } = keys.log;
     const bytesBefore = keys.log.bytes;
     const { tag, read } = this.#read(command, this.#limits);
-    const isOutdated = tag?.ifMetadataVersion !== undefined && tag.ifMetadataVersion !== this.metadataVersion;
-    const result = isOutdated ? this.#refused('METADATA_CHANGED') : this.#execute(index, read);
+    const result = (tag && this.#refusalOfTag(tag)) ?? this.#execute(index, read);
     // Before the history limit is enforced, which may discard the previous versions.
     if (this.revision > revision) this.#reportChanges();
     this.#changes += keys.log.lastId - lastId;
@@ -443,6 +442,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
         read: this.#refused(error instanceof CommandRefusal ? error.refusal : 'MALFORMED_COMMAND', limits),
       };
     }
+  }
+
+  #refusalOfTag({ ifMetadataVersion, quotaBytes }: CommandTag): RefusedResult | undefined {
+    if (ifMetadataVersion !== undefined && ifMetadataVersion !== this.metadataVersion)
+      return this.#refused('METADATA_CHANGED');
+    return quotaBytes !== undefined && this.#store.totalBytes > quotaBytes
+      ? this.#refused('NO_SPACE')
+      : undefined;
   }
 
   #execute(index: LogIndex, read: Command | RefusedResult): KvResult {

@@ -24,8 +24,8 @@ export interface KvLimits {
   /**
    * Maximum number of keys in all ranges that one transaction reads: 1 to 2^32. Default 100 000. Counts the ranges of
    * compares, of range operations (with a `limit` and without sorting, filters or `revision`, at most that many keys)
-   * and of deletions with `prevKv`. Limits the work that a small command can cause on every node. Does not apply
-   * to queries outside transactions.
+   * and of deletions with `prevKv`. Keys that the transaction has written count for each later range. Limits the work
+   * that a small command can cause on every node. Does not apply to queries outside transactions.
    */
   readonly scannedKeysMax: number;
   /**
@@ -54,6 +54,9 @@ const limitNames = [
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 const gibibyte = 1024 * mebibyte;
+
+/** Number of bytes that one transaction may read in addition to the size of the store. */
+export const repeatedBytesMax = 256 * mebibyte;
 
 /** Default limits. The same in every version of this package. */
 export const defaultKvLimits: KvLimits = {

@@ -36,7 +36,7 @@ export function executeRange(
 
 /** Returns whether a request may need to read more keys than its limit, because it sorts or filters. */
 export function sortsOrFilters(request: RangeRequest<Uint8Array>): boolean {
-  return request.sort !== undefined || isFiltered(request);
+  return !isKeyOrder(request.sort ?? {}) || isFiltered(request);
 }
 
 /**
@@ -62,7 +62,7 @@ function collect(keys: KeyView, request: RangeRequest<Uint8Array>, countMax: num
   const kvs: KeyValue[] = [];
   const filtered = isFiltered(request);
   const order = resolveSort(request.sort ?? {});
-  const isSorted = order.target === 'key' && order.order === 'ascending';
+  const isSorted = isKeyOrder(order);
   keys.visit(intervalOf(request), (kv) => {
     if (!filtered || matchesFilter(kv, request)) kvs.push(kv);
     if (isSorted) return kvs.length < countMax;
@@ -75,6 +75,10 @@ function collect(keys: KeyView, request: RangeRequest<Uint8Array>, countMax: num
   });
   if (!isSorted) sort(kvs, order);
   return kvs;
+}
+
+function isKeyOrder({ target = 'key', order = 'ascending' }: RangeSort): boolean {
+  return target === 'key' && order === 'ascending';
 }
 
 function isFiltered(request: RangeRequest<Uint8Array>): boolean {

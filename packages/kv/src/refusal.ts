@@ -3,7 +3,7 @@
  * text on every node and after every restart.
  */
 import { unreachable } from '@synod/core';
-import type { KvLimits } from './limits.js';
+import { type KvLimits, repeatedBytesMax } from './limits.js';
 
 /** Reason for refusing a command. */
 export type RefusalCode =
@@ -19,7 +19,7 @@ export type RefusalCode =
   | 'VALUE_TOO_LARGE'
   /** There are more compares or operations than {@link KvLimits.operationsMax} permits. */
   | 'TOO_MANY_OPERATIONS'
-  /** The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}. */
+  /** The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or 256 MiB more than the store. */
   | 'TOO_MANY_KEYS'
   /** A transaction puts a key twice, or puts and deletes it. */
   | 'DUPLICATE_KEY'
@@ -43,7 +43,7 @@ export type RefusalCode =
   | 'FUTURE_REVISION'
   /** A lease with this id is already granted. */
   | 'LEASE_EXISTS'
-  /** A `NOSPACE` alarm is active. */
+  /** A `NOSPACE` alarm is active, or the store exceeds {@link CommandTag.quotaBytes}. */
   | 'NO_SPACE'
   /** A `CORRUPT` alarm is active. */
   | 'CORRUPT'
@@ -88,7 +88,7 @@ export function refusalReason(code: RefusalCode, limits: KvLimits): string {
     case 'TOO_MANY_OPERATIONS':
       return `the transaction has too many compares or operations: at most ${limits.operationsMax} are allowed in each list`;
     case 'TOO_MANY_KEYS':
-      return `the transaction would scan too many keys: its ranges may contain at most ${limits.scannedKeysMax} in total, so use smaller ranges or read outside a transaction`;
+      return `the transaction would scan too many keys: its ranges may contain at most ${limits.scannedKeysMax} in total, and may repeat at most ${repeatedBytesMax} bytes, so use smaller ranges or read outside a transaction`;
     case 'DUPLICATE_KEY':
       return 'the transaction puts a key twice, or puts and deletes it: each key may be changed only once';
     case 'KEY_NOT_FOUND':
@@ -106,7 +106,7 @@ export function refusalReason(code: RefusalCode, limits: KvLimits): string {
     case 'LEASE_EXISTS':
       return 'a lease with this id exists: use another id';
     case 'NO_SPACE':
-      return 'the NOSPACE alarm is active: delete keys, compact, and clear the alarm';
+      return 'the quota is exceeded or the NOSPACE alarm is active: delete keys, compact, and clear the alarm';
     case 'CORRUPT':
       return 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
     case 'METADATA_CHANGED':

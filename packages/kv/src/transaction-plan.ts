@@ -4,20 +4,12 @@
  */
 
 import { isTrue } from './compare.js';
-import { intervalOf, isOneKey } from './key-range.js';
 import { textOf } from './key-text.js';
 import type { LeaseTable } from './lease-table.js';
-import { sortsOrFilters } from './range-query.js';
+import { ReadBudget } from './read-budget.js';
 import type { RefusalCode } from './refusal.js';
-import type {
-  Compare,
-  KeyRange,
-  Operation,
-  PutOperation,
-  RangeOperation,
-  Transaction,
-} from './transaction.js';
-import type { KeyView, VersionedKeys } from './versions/versioned-keys.js';
+import type { Compare, Operation, PutOperation, Transaction } from './transaction.js';
+import type { VersionedKeys } from './versions/versioned-keys.js';
 
 /**
  * Results of the compares of the transaction and of each nested transaction to be executed, outer before inner and in
@@ -60,17 +52,17 @@ export function hasOperation(transaction: Transaction<Uint8Array>, type: 'put' |
 class Planner {
   readonly choices: boolean[] = [];
   readonly #store: PlannedStore;
-  #scansLeft: number;
+  readonly #budget: ReadBudget;
 
   constructor(store: PlannedStore, scannedKeysMax: number) {
     this.#store = store;
-    this.#scansLeft = scannedKeysMax;
+    this.#budget = new ReadBudget(store.keys, scannedKeysMax);
   }
 
   plan(transaction: Transaction<Uint8Array>): RefusalCode | undefined {
     const compares = transaction.compares ?? [];
-    for (const compare of compares) this.#scan(compare, Number.POSITIVE_INFINITY);
-    if (this.#scansLeft < 0) return 'TOO_MANY_KEYS';
+    for (const compare of compares) this.#budget.scan(compare);
+    if (this.#budget.isExceeded) return 'TOO_MANY_KEYS';
     const succeeded = this.#areAllTrue(compares);
     this.choices.push(succeeded);
     for (const operation of chosen(transaction, succeeded)) {
@@ -89,24 +81,13 @@ class Planner {
 
   #refusalOf(operation: Operation<Uint8Array>): RefusalCode | undefined {
     if (operation.type === 'transaction') return this.plan(operation);
-    if (operation.type === 'put') return this.#refusalOfPut(operation);
-    if (operation.type === 'range') return this.#refusalOfRange(operation);
-    if (operation.prevKv === true) {
-      this.#scan(operation, Number.POSITIVE_INFINITY);
-    }
-    return this.#scansLeft < 0 ? 'TOO_MANY_KEYS' : undefined;
-  }
-
-  #refusalOfRange(range: RangeOperation<Uint8Array>): RefusalCode | undefined {
-    const { revision = 0, limit = 0 } = range;
-    const refusal = this.#store.refusalOfRead(revision);
-    if (refusal !== undefined) return refusal;
-    // At a past revision, even counting has to visit every key.
-    if (revision > 0) this.#scan(range, Number.POSITIVE_INFINITY, this.#store.keys.at(revision));
-    else if (range.countOnly !== true) {
-      this.#scan(range, limit > 0 && !sortsOrFilters(range) ? limit : Number.POSITIVE_INFINITY);
-    }
-    return this.#scansLeft < 0 ? 'TOO_MANY_KEYS' : undefined;
+    if (operation.type === 'range') {
+      const refusal = this.#store.refusalOfRead(operation.revision ?? 0);
+      if (refusal !== undefined) return refusal;
+      this.#budget.read(operation);
+    } else this.#budget.write(operation);
+    if (this.#budget.isExceeded) return 'TOO_MANY_KEYS';
+    return operation.type === 'put' ? this.#refusalOfPut(operation) : undefined;
   }
 
   // No other operation of the transaction may change the same key, so the put will see the current state.
@@ -115,9 +96,5 @@ class Planner {
     if (lease !== 0n && !this.#store.leases.granted.has(lease)) return 'LEASE_NOT_FOUND';
     if (put.ignoreValue !== true && put.ignoreLease !== true) return undefined;
     return this.#store.keys.get(textOf(put.key)) === undefined ? 'KEY_NOT_FOUND' : undefined;
-  }
-
-  #scan(range: KeyRange<Uint8Array>, keysMax: number, keys: KeyView = this.#store.keys): void {
-    if (!isOneKey(range)) this.#scansLeft -= Math.min(keysMax, keys.count(intervalOf(range)));
   }
 }

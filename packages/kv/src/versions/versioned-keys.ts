@@ -17,6 +17,8 @@ import { type Position, VersionLog } from './version-log.js';
 export interface KeyView {
   get(key: KeyText): KeyValue | undefined;
   count(interval: KeyInterval): number;
+  /** Returns the stored size of the first `countMax` keys of an interval. */
+  bytesIn(interval: KeyInterval, countMax: number): number;
   /** Visits the keys of an interval in ascending order, until the visitor returns `false`. */
   visit(interval: KeyInterval, visitor: (kv: KeyValue) => boolean): void;
 }
@@ -61,6 +63,19 @@ export class VersionedKeys implements KeyView {
     this.#existing.visit(interval, (_, id) => visitor(versionAt(this.#kept(id))));
   }
 
+  bytesIn(interval: KeyInterval, countMax: number): number {
+    return this.#bytesOf((visitor) => this.#existing.visit(interval, (_, id) => visitor(id)), countMax);
+  }
+
+  /** Counts the keys of an interval that exist or were deleted after the compact revision. The same on every node. */
+  countWithDeleted(interval: KeyInterval): number {
+    const [oldest] = this.log.after(this.log.compactRevision);
+    const oldestId = oldest?.segment.get(oldest.row, columns.id) ?? Number.POSITIVE_INFINITY;
+    let count = this.count(interval);
+    this.#deleted.visit(interval, (_, id) => id < oldestId || ++count > 0);
+    return count;
+  }
+
   /** Returns the names of the existing keys of an interval, in ascending order. */
   keysIn(interval: KeyInterval): KeyText[] {
     const keys: KeyText[] = [];
@@ -101,6 +116,8 @@ export class VersionedKeys implements KeyView {
         this.#visitBefore(end, interval, () => ++count > 0);
         return count;
       },
+      bytesIn: (interval, countMax) =>
+        this.#bytesOf((visitor) => this.#visitBefore(end, interval, visitor), countMax),
       visit: (interval, visitor) =>
         this.#visitBefore(end, interval, (id) => visitor(versionAt(this.#kept(id)))),
     };
@@ -189,6 +206,17 @@ export class VersionedKeys implements KeyView {
   #account(kv: KeyValue, encoded: Uint8Array, sign: 1 | -1): void {
     this.bytes += sign * (kv.key.length + kv.value.length);
     this.hash = (this.hash + sign * hashOf(encoded)) >>> 0;
+  }
+
+  #bytesOf(visitIds: (visitor: (id: number) => boolean) => void, countMax: number): number {
+    let bytes = 0;
+    let count = 0;
+    visitIds((id) => {
+      const { segment, row } = this.#kept(id);
+      bytes += segment.sizeOf(row);
+      return ++count < countMax;
+    });
+    return bytes;
   }
 
   // Visits the ids of the keys that existed before the version `end`, in the order of the keys.
