@@ -177,6 +177,8 @@ test('a member that has missed the start of authentication does not serve REST r
   expect(refusal.resume().statusCode).toBe(401);
   for (const { child } of others) child.kill('SIGSTOP');
   await logged(startMember(30, flags), 'listening for peers');
+  for (const route of ['log', 'events', 'kv?consistency=stale'])
+    expect((await fetch(`${clientUrl(30)}/v1/${route}`)).ok, route).toBe(false);
   const answers = ['GET kv', 'GET backup', 'PUT kv/a', 'DELETE members/a'].map((request) => {
     const [method = '', route] = request.split(' ');
     return waitFor(request, async () => {

@@ -172,7 +172,7 @@ export class EtcdServer {
   proposeAsRoot(
     token: string | undefined,
     command: Uint8Array,
-    { timeoutMs, freesSpace }: WriteOptions = {},
+    { timeoutMs, freesSpace }: Omit<WriteOptions, 'quotaBytes'> = {},
   ): Promise<KvResult> {
     const call = { metadata: () => token, commonName: undefined, timeoutMs, requestBytes: 0 };
     return this.#backend.write(call, rootOnly, () => command, freesSpace ? 'frees' : undefined);
@@ -208,7 +208,11 @@ export class EtcdServer {
     else if (event.type === 'leaderChanged') {
       this.#backend.term = event.term;
       this.#expiry.reset();
-      queueMicrotask(() => this.#expiry.tick(performance.now()));
+      queueMicrotask(() => {
+        this.#expiry.tick(performance.now());
+        // Catches up now, so that serializable reads work if the majority is lost before the first request.
+        if (event.leader !== undefined) this.#backend.kv.readable().catch(() => {});
+      });
     }
   }
 

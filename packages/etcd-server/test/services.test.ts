@@ -1,9 +1,10 @@
 /** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
 import { generateKeyPairSync } from 'node:crypto';
+import { KvStateMachine } from '@synod/kv';
 import { describe, expect, test, vi } from 'vitest';
 import { type EtcdSettings, startEtcd } from '../src/index.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
-import { eventually } from './wire/stub-server.js';
+import { codecOf, eventually, framed, rawClient } from './wire/stub-server.js';
 
 const key = btoa('key');
 const name = btoa('name');
@@ -91,6 +92,37 @@ test('the quota raises NOSPACE until space is freed and the alarm is deactivated
   expect(await put()).toHaveProperty('header');
 });
 
+test('concurrent puts that keep a large value cannot exceed the quota by more than one of them', async () => {
+  const etcd = await started({ settings: { quotaBytes: 100_000 } });
+  const call = jsonClient(etcd);
+  await call('kv/put', { key, value: btoa('x'.repeat(60_000)) });
+  const client = rawClient(etcd.endpoint);
+  const put = framed(codecOf('KV/Put')[1]({ key, ignoreValue: true }));
+  const codes = await Promise.all(Array.from({ length: 20 }, () => client.call('KV/Put', put)));
+  expect(codes.sort()).toEqual([0, ...Array(19).fill(8)]);
+  expect(await call('maintenance/alarm')).toMatchObject({ alarms: [{ alarm: 'NOSPACE' }] });
+});
+
+test('concurrent reads of a large value are spread over event-loop iterations', async () => {
+  const etcd = await started();
+  await jsonClient(etcd)('kv/put', { key, value: btoa('x'.repeat(1_500_000)) });
+  const { range } = KvStateMachine.prototype;
+  let readsInFirstTurn = 0;
+  const spy = vi.spyOn(KvStateMachine.prototype, 'range').mockImplementationOnce(function (
+    this: KvStateMachine,
+    request,
+  ) {
+    setImmediate(() => {
+      readsInFirstTurn = spy.mock.calls.length;
+    });
+    return range.call(this, request);
+  });
+  const client = rawClient(etcd.endpoint);
+  const get = framed(codecOf('KV/Range')[1]({ key }));
+  await Promise.all(Array.from({ length: 10 }, () => client.call('KV/Range', get)));
+  expect(readsInFirstTurn).toBeLessThan(5);
+});
+
 test.each([
   [{ mode: 'revision', revisions: 2 }, '4'],
   [{ mode: 'periodic', ms: 100 }, '6'],
@@ -163,7 +195,7 @@ describe('authentication', () => {
       const { token } = await anonymous('auth/authenticate', { name: user, password: 'secret' });
       return jsonClient(etcd.nodes[at] ?? etcd, { authorization: String(token) });
     };
-    return { etcd, anonymous, root: await logIn('root', 1), alice: await logIn('alice', 2) };
+    return { etcd, anonymous, logIn, root: await logIn('root', 1), alice: await logIn('alice', 2) };
   }
 
   test('no method reaches a key without permission', async () => {
@@ -199,6 +231,37 @@ describe('authentication', () => {
     }
     const messages = await alice.stream('watch', { create_request: { key } });
     await eventually(() => expect(messages[0]?.cancel_reason).toContain(denied.message));
+  });
+
+  test('a node that missed the enabling serves nothing after its restart until it has caught up', async () => {
+    const { etcd, root } = await secured();
+    await root('auth/disable');
+    await jsonClient(etcd)('kv/put', { key });
+    const late = await followerOf(etcd);
+    await jsonClient(late)('kv/range', { key });
+    await late.stop();
+    await jsonClient(await etcd.leader())('auth/enable');
+    await Promise.all(etcd.nodes.map((node) => node.stop()));
+    await late.start();
+    const watch = jsonClient(late).stream('watch', { create_request: everything });
+    const read = await jsonClient(late, { 'grpc-timeout': '100m' })('kv/range', { key, serializable: true });
+    await Promise.all(etcd.nodes.map((node) => node.start()));
+    const messages = await watch;
+    await eventually(() => expect(messages).toHaveLength(1));
+    expect(JSON.stringify(messages)).toMatch(/user name is empty|timed out/);
+    expect(read).toMatchObject({ code: 14 });
+  });
+
+  test('root can log in and recover from NOSPACE', async () => {
+    const { root, logIn } = await secured({ quotaBytes: 100_000 });
+    const put = () => root('kv/put', { key, value: btoa('x'.repeat(60_000)) });
+    await put();
+    expect(await put()).toMatchObject({ code: 8 });
+    const operator = await logIn('root', 2);
+    await operator('kv/deleterange', { key });
+    await operator('kv/compaction', { revision: 3 });
+    await operator('maintenance/alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE', memberID: 2 });
+    expect(await put()).toHaveProperty('header');
   });
 
   const privateKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({

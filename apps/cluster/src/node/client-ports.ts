@@ -138,7 +138,8 @@ export class ClientPorts {
     const handler: HttpHandler = async (request, outgoing) => {
       if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
       const token = credentialsOf(request);
-      if (!isLocal) await this.#etcd.caughtUp(readTimeoutMs(request), waitsForLeader);
+      if (!isLocal || this.#etcd.isStarting)
+        await this.#etcd.caughtUp(readTimeoutMs(request), waitsForLeader);
       await this.#etcd.authorizeRoot(token);
       try {
         return await route.handler(request, outgoing);

@@ -44,6 +44,7 @@ export class EtcdMember {
   readonly #machine: KvStateMachine;
   #open: OpenMember | undefined;
   #hasCaughtUp = false;
+  #wasReady = false;
   #isClosed = false;
 
   /**
@@ -59,6 +60,11 @@ export class EtcdMember {
   /** The services; `undefined` until the replica is open. */
   get server(): EtcdServer | undefined {
     return this.#open?.server;
+  }
+
+  /** Whether this is a member of `synod etcd` that has not caught up since its start. Like etcd, it serves no data yet. */
+  get isStarting(): boolean {
+    return this.#options.etcd !== undefined && !this.#wasReady;
   }
 
   /** Starts the services. */
@@ -140,6 +146,7 @@ export class EtcdMember {
       if (this.#open === undefined) return false;
       const { server, members } = this.#open;
       await server.ready();
+      this.#wasReady = true;
       await members.publish(name, clientURLs);
       return !members.awaitsVote(this.#options.id);
     }, retryMs);

@@ -81,8 +81,8 @@ export class BatchedCalls {
 
 function writeError(writer: ByteWriter, thrown: unknown): void {
   const { code, message, effect } = isSynodError(thrown) ? thrown : unknownOutcome(thrown);
-  // For the caller, a peer that has stopped is one that is no longer the leader.
-  writer.string(code === 'CLOSED' || code === 'REPLICA_FAILED' ? 'NOT_LEADER' : code);
+  // For the caller, a peer that has stopped or diverged is one that is no longer the leader.
+  writer.string(['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'].includes(code) ? 'NOT_LEADER' : code);
   writer.string(message);
   writer.boolean(effect === 'none');
 }

@@ -85,7 +85,7 @@ export class LeaseExpiry {
       if (!this.#isTakingOver) void this.#takeOver();
       return;
     }
-    if (nowMs < this.#earliestMs) return;
+    if (nowMs < this.#earliestMs || this.#kv.isCorrupt) return;
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const [id, timer] of this.#timers) {
       if (this.#revocations >= revocationsMax) return;

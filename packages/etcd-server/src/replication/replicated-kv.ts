@@ -28,6 +28,8 @@ export interface WriteOptions {
   readonly timeoutMs?: number | undefined;
   /** Whether the command may use the reserve of a full disk, as deletions do. Default `false`. */
   readonly freesSpace?: boolean;
+  /** Refuses the command with `NO_SPACE` if the store is larger than this when it is applied. Default: no limit. */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** A command that was proposed or forwarded, and has not been applied here. */
@@ -77,6 +79,10 @@ export class ReplicatedKv {
   #delayed = 0;
   #lastRequest = 0;
   #isClosed = false;
+  #hasCaughtUp = false;
+  readonly #markCaughtUp = (): void => {
+    this.#hasCaughtUp = true;
+  };
 
   constructor(replica: Replica<KvResult>, machine: KvStateMachine, transport: PeerCalls, timeoutMs: number) {
     this.replica = replica;
@@ -114,8 +120,8 @@ export class ReplicatedKv {
    * @param create - Creates the command from the current metadata, or throws. Called again for each attempt.
    * @throws CommandRefusedError when the store refuses the command, or another SynodError with its `effect`.
    */
-  write(create: () => Uint8Array, { timeoutMs, freesSpace = false }: WriteOptions = {}): Promise<KvResult> {
-    return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, freesSpace), timeoutMs);
+  write(create: () => Uint8Array, options: WriteOptions = {}): Promise<KvResult> {
+    return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, options), options.timeoutMs);
   }
 
   /** Resolves when the local state contains every write that was acknowledged before this call. */
@@ -123,15 +129,20 @@ export class ReplicatedKv {
     return this.retry(
       (deadlineMs) =>
         this.#reads.run(() =>
-          this.replica.read(ignore, { timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())) }),
+          this.replica.read(this.#markCaughtUp, {
+            timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())),
+          }),
         ),
       timeoutMs,
     );
   }
 
-  /** Resolves when the local state can be read, however stale it is. Rejects if it has diverged. */
-  readable(): Promise<unknown> {
-    return this.replica.readBounded(ignore, anyAge);
+  /**
+   * Resolves when the local state can be read, even if it is stale. Rejects if it has diverged. Waits for one barrier
+   * after the start, because a node that is still replaying its log may not know that authentication is enabled.
+   */
+  readable(timeoutMs?: number): Promise<unknown> {
+    return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
   }
 
   /** Repeats an attempt while it fails without effect because the leader is changing. */
@@ -155,6 +166,11 @@ export class ReplicatedKv {
       }
     }
     throw new ClosedError('the etcd server');
+  }
+
+  /** Whether the alarm `CORRUPT` is active, under which the store refuses all changes to keys and leases. */
+  get isCorrupt(): boolean {
+    return this.machine.alarms.some(({ type }) => type === 'CORRUPT');
   }
 
   /** Returns the leader, or throws NotLeaderError if none is known. */
@@ -183,7 +199,11 @@ export class ReplicatedKv {
     );
   }
 
-  #propose(command: Uint8Array, deadlineMs: number, freesSpace: boolean): Promise<KvResult> {
+  #propose(
+    command: Uint8Array,
+    deadlineMs: number,
+    { freesSpace = false, quotaBytes }: WriteOptions,
+  ): Promise<KvResult> {
     const leader = this.leader();
     if (this.#pending.size >= pendingMax || this.#pendingBytes >= pendingBytesMax)
       throw new OverloadedError(`${this.#pending.size} writes of ${this.#pendingBytes} bytes are pending`);
@@ -193,6 +213,7 @@ export class ReplicatedKv {
       origin: this.#origin,
       request,
       ifMetadataVersion: metadataVersion,
+      quotaBytes,
     });
     const sent = this.#writes.run<unknown>(() =>
       leader === this.replica.id

@@ -1,5 +1,5 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
-import type { NodeId } from '@synod/core';
+import { isSynodError, type NodeId } from '@synod/core';
 import { encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
@@ -8,6 +8,7 @@ import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 import type { ResponseHeader } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';
+import { ReadPacer } from './read-pacer.js';
 
 /** A member as etcd's API describes it. */
 export interface EtcdMember {
@@ -49,6 +50,7 @@ export class Backend {
   readonly settings: EtcdSettings;
   readonly access: AccessControl;
   readonly feed: ChangeFeed;
+  readonly pacer = new ReadPacer();
   /** The current term or ballot. */
   term: number;
   /** Whether the local state has ever diverged from the other nodes. */
@@ -72,7 +74,7 @@ export class Backend {
 
   /** Resolves when the caller may read the local state: after a read barrier, unless the read is serializable. */
   async beforeRead(call: Call, rule: Rule, isSerializable = false): Promise<void> {
-    await (isSerializable ? this.kv.readable() : this.kv.barrier(call.timeoutMs));
+    await (isSerializable ? this.kv.readable(call.timeoutMs) : this.kv.barrier(call.timeoutMs));
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
   }
 
@@ -105,7 +107,19 @@ export class Backend {
       access.check(call, rule);
       return create();
     };
-    return await this.kv.write(createChecked, { timeoutMs: call.timeoutMs, freesSpace: space === 'frees' });
+    // Checked again when it is applied, because of concurrent writes. With `ignoreValue`, even small ones add much.
+    const quotaBytes = space === 'quota' ? settings.quotaBytes : undefined;
+    try {
+      return await this.kv.write(createChecked, {
+        timeoutMs: call.timeoutMs,
+        freesSpace: space === 'frees',
+        quotaBytes,
+      });
+    } catch (error) {
+      if (isSynodError(error) && error.code === 'NO_SPACE' && this.exceedsQuota(0))
+        await this.raiseAlarm('NOSPACE');
+      throw error;
+    }
   }
 
   exceedsQuota(additionalBytes: number): boolean {

@@ -1,5 +1,4 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   encodeCompact,
   encodeTransaction,
@@ -20,17 +19,13 @@ import type { Call } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { deleteRangeOf, putOf, rangeOf, responseOf, transactionOf } from './kv-messages.js';
 
-/** Number of keys that reads may return before further reads wait for the next event-loop iteration. */
-const keysPerTurnMax = 20_000;
-
 /** Creates the handlers. */
 export function kvService(backend: Backend): EtcdServices['KV'] {
   const { machine, settings } = backend;
-  const read = reader(backend);
   return {
     async Range(request, call) {
       const range = rangeOf(request);
-      const { revision, kvs, more, count } = await read(call, range, request.serializable, () =>
+      const { revision, kvs, more, count } = await read(backend, call, range, request.serializable, () =>
         machine.range(range),
       );
       return { header: backend.header(revision), kvs, more, count };
@@ -54,7 +49,7 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
       const { revision, succeeded, responses } =
         contains(transaction, 'put') || contains(transaction, 'deleteRange')
           ? readTransaction(await transact(backend, call, transaction))
-          : await read(call, transaction, isSerializable, () => machine.query(transaction));
+          : await read(backend, call, transaction, isSerializable, () => machine.query(transaction));
       return { header: backend.header(revision), succeeded, responses: responses.map(responseOf) };
     },
     async Compact({ revision }, call) {
@@ -84,55 +79,53 @@ export function canWriteLease(rights: Rights, lease: bigint, machine: KvStateMac
   return lease === 0n || machine.leaseKeys(lease).every((key) => rights.canWrite({ key }));
 }
 
-/**
- * Returns a function that runs queries. Many reads share one barrier, so it pauses after large results. Otherwise all
- * results would be in memory at once, and heartbeats would wait for them.
- */
-function reader(backend: Backend) {
-  const { machine } = backend;
-  let keys = 0;
-  let pause: Promise<void> | undefined;
-  return async <Result extends OperationResponse>(
-    call: Call,
-    operation: Operation<Uint8Array>,
-    isSerializable: boolean,
-    query: () => Result,
-  ): Promise<Result> => {
-    const rule = (rights: Rights) => allows(rights, operation, machine);
-    await backend.beforeRead(call, rule, isSerializable);
-    while (pause !== undefined) {
-      await pause;
-      call.signal.throwIfAborted();
-    }
+/** Runs a query if the caller has the permissions for its operation. */
+async function read<Result extends OperationResponse>(
+  backend: Backend,
+  call: Call,
+  operation: Operation<Uint8Array>,
+  isSerializable: boolean,
+  query: () => Result,
+): Promise<Result> {
+  const rule = (rights: Rights) => allows(rights, operation, backend.machine);
+  await backend.beforeRead(call, rule, isSerializable);
+  const checkedQuery = () => {
     backend.access.check(call, rule);
-    if (machine.alarms.some(({ type }) => type === 'CORRUPT')) throw etcdError('corrupt');
-    const result = query();
-    keys += keysIn(result);
-    if (keys > keysPerTurnMax)
-      pause = nextTurn().then(() => {
-        keys = 0;
-        pause = undefined;
-      });
-    return result;
+    if (backend.kv.isCorrupt) throw etcdError('corrupt');
+    return query();
   };
+  return await backend.pacer.run(call, checkedQuery, bytesIn);
 }
 
-function keysIn(response: OperationResponse): number {
-  if (response.type === 'transaction') return response.responses.reduce((sum, each) => sum + keysIn(each), 0);
-  return response.type === 'range' ? response.count : 0;
+function bytesIn(response: OperationResponse): number {
+  if (response.type === 'transaction')
+    return response.responses.reduce((sum, each) => sum + bytesIn(each), 0);
+  return response.type === 'range'
+    ? response.kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+    : 0;
 }
 
 function allows(rights: Rights, operation: Operation<Uint8Array>, machine: KvStateMachine): boolean {
+  // Each lease is checked once, because it can have many keys.
+  const leases = new Set<bigint>();
+  return (
+    allowsKeys(rights, operation, leases) &&
+    [...leases].every((lease) => canWriteLease(rights, lease, machine))
+  );
+}
+
+/** Checks the keys of an operation, and adds the leases of its puts to `leases`. */
+function allowsKeys(rights: Rights, operation: Operation<Uint8Array>, leases: Set<bigint>): boolean {
   if (operation.type === 'range') return rights.canRead(operation);
   if (operation.type === 'transaction') {
     const { compares = [], success = [], failure = [] } = operation;
     return (
       compares.every(rights.canRead) &&
-      [...success, ...failure].every((each) => allows(rights, each, machine))
+      [...success, ...failure].every((each) => allowsKeys(rights, each, leases))
     );
   }
-  if (!rights.canWrite(operation) || (operation.prevKv === true && !rights.canRead(operation))) return false;
-  return operation.type === 'deleteRange' || canWriteLease(rights, operation.lease ?? 0n, machine);
+  if (operation.type === 'put') leases.add(operation.lease ?? 0n);
+  return rights.canWrite(operation) && (operation.prevKv !== true || rights.canRead(operation));
 }
 
 function contains({ success = [], failure = [] }: Transaction<Uint8Array>, type: Operation['type']): boolean {

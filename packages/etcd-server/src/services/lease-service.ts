@@ -36,19 +36,20 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     },
     LeaseKeepAlive: keepAlive(backend, expiry),
     async LeaseTimeToLive({ ID, keys: withKeys }, call) {
-      const keys = () => (withKeys ? machine.leaseKeys(ID) : []);
       await backend.beforeRead(call, anyUser);
       const remainingMs = await expiry.remainingMs(ID, { renew: false });
-      backend.access.check(call, (rights) => keys().every((key) => rights.canRead({ key })));
+      const keys = withKeys ? await backend.pacer.run(call, () => machine.leaseKeys(ID)) : [];
+      backend.access.check(call, (rights) => keys.every((key) => rights.canRead({ key })));
       const grantedTTL = machine.leaseTtl(ID);
       if (grantedTTL === undefined) return { header: backend.header(), ID, TTL: -1 };
       // The lease has always been running for some time, so a new lease of 60 seconds reports 59, as in etcd.
       const TTL = Math.floor(Math.max(0, remainingMs - 1) / 1000);
-      return { header: backend.header(), ID, TTL, grantedTTL, keys: keys() };
+      return { header: backend.header(), ID, TTL, grantedTTL, keys };
     },
     async LeaseLeases(_, call) {
       await backend.beforeRead(call, anyUser);
-      return { header: backend.header(), leases: Array.from(machine.leaseIds(), (ID) => ({ ID })) };
+      const leases = await backend.pacer.run(call, () => Array.from(machine.leaseIds(), (ID) => ({ ID })));
+      return { header: backend.header(), leases };
     },
   };
 }

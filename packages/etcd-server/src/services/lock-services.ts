@@ -13,6 +13,7 @@ import {
   readTransaction,
   type Transaction,
 } from '@synod/kv';
+import { etcdError } from '../errors.js';
 import type { Subscriber } from '../watch/change-feed.js';
 import type { CampaignRequest, EtcdServices, LeaderKey } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
@@ -57,7 +58,12 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
     async Leader({ name }, call) {
       const range = contendersOf(name);
       await backend.beforeRead(call, (rights) => rights.canRead(range));
-      const kv = ownerOf(backend, range);
+      if (backend.kv.isCorrupt) throw etcdError('corrupt');
+      const kv = await backend.pacer.run(
+        call,
+        () => ownerOf(backend, range),
+        (owner) => owner?.value.length ?? 0,
+      );
       if (kv === undefined) throw new RpcError(status.unknown, 'election: no leader');
       return { header: backend.header(), kv };
     },

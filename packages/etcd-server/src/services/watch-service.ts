@@ -2,12 +2,16 @@
 import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
+import { BufferBudget } from '../wire/buffer-budget.js';
 import type { EtcdServices, WatchCreateRequest } from '../wire/messages.js';
 import { type Call, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 /** Maximum number of watches on one node. */
 const watchesMax = 500_000;
+/** Maximum total size of their keys, and of the responses that wait for slow clients. Both are on the heap. */
+const keyBytesMax = 128 * 2 ** 20;
+const queuedBytesMax = 256 * 2 ** 20;
 /** Time for catching up in one event-loop iteration, in milliseconds. */
 const turnMsMax = 5;
 /** The status codes that refuse one watch instead of ending the stream, with their names in etcd's reasons. */
@@ -27,6 +31,7 @@ export class WatchService {
   #turn: NodeJS.Immediate | undefined;
   #progressMs = performance.now();
   #watches = 0;
+  #keyBytes = 0;
 
   readonly handlers: EtcdServices['Watch'] = {
     Watch: (sink, call) => {
@@ -53,14 +58,16 @@ export class WatchService {
     this.#context = {
       machine: backend.machine,
       feed: backend.feed,
+      queues: new BufferBudget(queuedBytesMax),
       fragmentBytes: backend.settings.requestBytesMax,
       header: (revision) => backend.header(revision),
       schedule: (stream) => {
         this.#scheduled.add(stream);
         this.#turn ??= setImmediate(() => this.#catchUp());
       },
-      count: (watches) => {
-        this.#watches += watches;
+      count: (sign, { first, end = '' }) => {
+        this.#watches += sign;
+        this.#keyBytes += sign * (first.length + end.length);
       },
     };
   }
@@ -83,8 +90,9 @@ export class WatchService {
       rangeEnd: request.rangeEnd,
     };
     try {
-      if (this.#watches >= watchesMax) throw etcdError('requestTooManyRequests');
       await this.#backend.beforeRead(call, (rights) => rights.canRead(range), true);
+      if (this.#watches >= watchesMax || this.#keyBytes >= keyBytesMax)
+        throw etcdError('requestTooManyRequests');
       if (this.#streams.has(stream)) stream.create(intervalOf(range), request);
     } catch (error) {
       const { code, message } = toEtcdError(error);

@@ -7,9 +7,17 @@ export interface Subscriber {
   readonly interval: KeyInterval;
   /** Called once per revision that changes keys of the interval. */
   onChanges(revision: number, changes: readonly Change[]): void;
-  /** Called when a snapshot has replaced the state, with the first revision that was not reported. */
+  /**
+   * Called with the first revision that is not reported, because a snapshot has replaced the state, or because reporting
+   * it to all subscribers at once would take too long.
+   */
   onGap(revision: number): void;
 }
+
+/** Upper bound for the encoded size of an event without its keys and values. */
+export const eventOverheadBytes = 128;
+/** Size of the changes that all subscribers together get while one revision is applied. */
+const reportedBytesMax = 16 * 2 ** 20;
 
 /** The subscribers of one node. */
 export class ChangeFeed {
@@ -42,8 +50,15 @@ export class ChangeFeed {
     return this.#machine.subscribe({
       onChange: (revision, changes) => {
         reported = revision;
-        for (const [subscriber, matching] of matchChanges(this.#index, changes))
-          subscriber.onChanges(revision, matching);
+        let bytes = 0;
+        for (const [subscriber, select] of matchChanges(this.#index, changes)) {
+          if (bytes >= reportedBytesMax) subscriber.onGap(revision);
+          else {
+            const matching = select();
+            for (const change of matching) bytes += bytesOf(change);
+            subscriber.onChanges(revision, matching);
+          }
+        }
       },
       onRestore: () => {
         for (const subscriber of [...this.#subscribers]) subscriber.onGap(reported + 1);
@@ -53,18 +68,37 @@ export class ChangeFeed {
   }
 }
 
-/** Groups changes by the items whose intervals contain their keys. */
+/**
+ * Returns the items whose intervals contain changed keys, each with a function that returns its changes in their
+ * original order. The lists are created on demand, because together they may not fit into memory.
+ */
 export function matchChanges<Item extends Subscriber>(
   index: IntervalIndex<Item>,
   changes: readonly Change[],
-): Map<Item, Change[]> {
-  const matches = new Map<Item, Change[]>();
-  for (const change of changes) {
-    index.search(keyText(change.type === 'put' ? change.kv.key : change.key), (item) => {
-      const earlier = matches.get(item);
-      if (earlier === undefined) matches.set(item, [change]);
-      else earlier.push(change);
-    });
-  }
+): [Item, () => readonly Change[]][] {
+  const sorted = changes
+    .map((change, position) => ({
+      change,
+      position,
+      key: keyText(change.type === 'put' ? change.kv.key : change.key),
+    }))
+    .sort((left, right) => (left.key < right.key ? -1 : 1));
+  const select = (start: number, end: number) =>
+    end - start === changes.length
+      ? changes
+      : sorted
+          .slice(start, end)
+          .sort((left, right) => left.position - right.position)
+          .map(({ change }) => change);
+  const matches: [Item, () => readonly Change[]][] = [];
+  index.search(
+    sorted.map(({ key }) => key),
+    (item, start, end) => matches.push([item, () => select(start, end)]),
+  );
   return matches;
+}
+
+function bytesOf(change: Change): number {
+  const bytes = change.type === 'put' ? change.kv.key.length + change.kv.value.length : change.key.length;
+  return eventOverheadBytes + bytes + (change.prevKv?.value.length ?? 0);
 }

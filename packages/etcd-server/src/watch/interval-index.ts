@@ -27,15 +27,38 @@ export class IntervalIndex<Item extends { readonly interval: KeyInterval }> {
     if (prefixes?.size === 0) this.#byLength.delete(prefix.length);
   }
 
-  /** Calls `visit` for each item whose interval contains the key. */
-  search(key: string, visit: (item: Item) => void): void {
+  /**
+   * Finds each item whose interval contains any of the keys, once. The time does not depend on how many it contains.
+   *
+   * @param keys - In ascending order.
+   * @param visit - Gets the item, and the positions of its keys: `start` included, `end` excluded.
+   */
+  search(keys: readonly string[], visit: (item: Item, start: number, end: number) => void): void {
     for (const [length, prefixes] of this.#byLength) {
-      for (const item of prefixes.get(key.slice(0, length)) ?? []) {
-        const { first, end } = item.interval;
-        if (first <= key && (end === undefined || key < end)) visit(item);
+      let previous: Set<Item> | undefined;
+      for (const key of keys) {
+        const items = prefixes.get(key.slice(0, length));
+        if (items === undefined || items === previous) continue;
+        previous = items;
+        for (const item of items) {
+          const start = countBelow(keys, item.interval.first);
+          const end = countBelow(keys, item.interval.end);
+          if (start < end) visit(item, start, end);
+        }
       }
     }
   }
+}
+
+function countBelow(keys: readonly string[], bound: string | undefined): number {
+  if (bound === undefined) return keys.length;
+  let low = 0;
+  for (let high = keys.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] ?? '') < bound) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function sharedPrefix({ first, end = '' }: KeyInterval): string {

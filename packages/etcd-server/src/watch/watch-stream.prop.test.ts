@@ -1,6 +1,15 @@
-import { encodeCompact, encodeDeleteRange, encodePut, intervalOf, KvStateMachine, keyText } from '@synod/kv';
+import {
+  encodeCompact,
+  encodeDeleteRange,
+  encodePut,
+  encodeTransaction,
+  intervalOf,
+  KvStateMachine,
+  keyText,
+} from '@synod/kv';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { BufferBudget } from '../wire/buffer-budget.js';
 import type { WatchCreateRequest, WatchResponse } from '../wire/messages.js';
 import { ChangeFeed } from './change-feed.js';
 import { WatchStream } from './watch-stream.js';
@@ -10,6 +19,7 @@ const action = fc.constantFrom(
   'put',
   'put',
   'large',
+  'several',
   'delete',
   'watch',
   'watch',
@@ -30,6 +40,8 @@ class Follower {
   readonly events: { revision: number; key: string }[] = [];
   readonly responses: WatchResponse[] = [];
   readonly watches: WatchCreateRequest[] = [];
+  readonly queues = new BufferBudget(2 ** 28);
+  readonly end = vi.fn();
   isFull = false;
   isScheduled = false;
   #index = 0;
@@ -37,6 +49,7 @@ class Follower {
     {
       machine: this.machine,
       feed: new ChangeFeed(this.machine),
+      queues: this.queues,
       fragmentBytes: 200,
       header: (revision = this.machine.revision) => ({ revision }),
       schedule: () => {
@@ -44,7 +57,7 @@ class Follower {
       },
       count: () => {},
     },
-    { write: (response) => this.responses.push(response) > 0 && !this.isFull, end: () => {} },
+    { write: (response) => this.responses.push(response) > 0 && !this.isFull, end: this.end },
   );
 
   constructor() {
@@ -103,6 +116,12 @@ test('every watch gets its events once and in order, and no header announces an 
       for (const { action, key, end, number } of steps) {
         if (action === 'put' || action === 'large')
           node.apply(encodePut({ key, value: action === 'put' ? 'x' : large }));
+        else if (action === 'several')
+          node.apply(
+            encodeTransaction({
+              success: ['ba', 'a', 'c', 'ab', 'b'].map((key) => ({ type: 'put', key, value: 'x' })),
+            }),
+          );
         else if (action === 'delete') node.apply(encodeDeleteRange({ key, rangeEnd: end }));
         else if (action === 'compact') node.apply(encodeCompact(number + 1));
         else if (action === 'restore') node.restoreAfter(encodePut({ key, value: 'x' }));
@@ -116,6 +135,31 @@ test('every watch gets its events once and in order, and no header announces an 
       for (const watch of node.watches) checkWatch(node, watch);
     }),
   );
+});
+
+test('a large revision reaches many watches in limited steps', () => {
+  const node = new Follower();
+  for (const key of ['a', 'b']) node.apply(encodePut({ key, value: large }));
+  for (let count = 0; count < 200; count++) node.watch('a', 'c', 0);
+  const responsesOf = (action: () => void) => {
+    const before = node.responses.length;
+    action();
+    return node.responses.length - before;
+  };
+  expect(responsesOf(() => node.apply(encodeDeleteRange({ key: 'a', rangeEnd: 'c' })))).toBeLessThan(60);
+  node.apply(encodePut({ key: 'a', value: 'x' }));
+  expect(responsesOf(() => node.catchUp())).toBeLessThan(5);
+  while (node.isScheduled) node.catchUp();
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('a slow stream ends when the queues of all streams are full', () => {
+  const node = new Follower();
+  vi.spyOn(node.queues, 'hold').mockReturnValue(false);
+  node.isFull = true;
+  node.watch('a', '', 0);
+  node.apply(encodePut({ key: 'a', value: large }));
+  expect(node.end.mock.calls).toMatchObject([[{ code: 14 }]]);
 });
 
 function checkWatch({ events, responses }: Follower, watch: WatchCreateRequest): void {

@@ -1,26 +1,29 @@
 /**
  * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from
- * the store's history: it started in the past, its client reads slowly, or a snapshot replaced the state. So a slow
+ * the store's history: it started in the past, its client reads slowly, or the feed reported a gap. So a slow
  * client needs only a small buffer, and every watch either gets each event once and in order, or is canceled because
  * the history was compacted.
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
+import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
 import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../wire/messages.js';
 import type { Sink } from '../wire/rpc.js';
-import { type ChangeFeed, matchChanges, type Subscriber } from './change-feed.js';
+import { type ChangeFeed, eventOverheadBytes, matchChanges, type Subscriber } from './change-feed.js';
 import { IntervalIndex } from './interval-index.js';
 
 /** What the streams of one node share. */
 export interface WatchContext {
   readonly machine: KvStateMachine;
   readonly feed: ChangeFeed;
+  /** Limits the queued responses of all streams. */
+  readonly queues: BufferBudget;
   /** Size from which responses are fragmented, for watches that allow it. */
   readonly fragmentBytes: number;
   header(revision?: number): ResponseHeader;
   /** Arranges a later call of the stream's `catchUp`. */
   schedule(stream: WatchStream): void;
-  /** Reports that watches were added or, if negative, removed. */
-  count(watches: number): void;
+  /** Reports that a watch was added (1) or removed (-1). */
+  count(sign: 1 | -1, interval: KeyInterval): void;
 }
 
 interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify'> {
@@ -32,22 +35,31 @@ interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragmen
   isIdle: boolean;
 }
 
+/** A part of the history. */
+interface Step {
+  /** The last revision that was read. */
+  readonly through: number;
+  readonly events: ReadonlyMap<Watch, Event[]>;
+  /** Watches whose events of that revision did not fit. */
+  readonly postponed: ReadonlySet<Watch>;
+}
+
 /** The id in responses that belong to no single watch. */
 const noWatch = -1n;
 const filterTypes = { noPut: 0, noDelete: 1 };
 const deleteEvent = 1;
-/** Size of the queue, and of one step of catching up. One revision can exceed it. */
+/** Size of the queue, and of one step of catching up. One revision of one watch can exceed it. */
 const queueBytesMax = 512 * 1024;
 const changesPerStepMax = 5000;
-/** Upper bound for the encoded size of an event without its keys and values. */
-const eventOverheadBytes = 128;
 
 /** One call of `Watch`. */
-export class WatchStream {
+export class WatchStream implements Holder {
   readonly #context: WatchContext;
   readonly #sink: Sink<WatchResponse>;
   readonly #watches = new Map<bigint, Watch>();
   readonly #unsynced = new Set<Watch>();
+  /** Watches whose start revision may still be in the future. */
+  readonly #early = new Set<Watch>();
   /** Responses that wait for the sink, and the bytes that were added since the queue was last empty. */
   #queue: WatchResponse[] = [];
   #queuedBytes = 0;
@@ -85,7 +97,8 @@ export class WatchStream {
       onGap: (revision) => this.#unsync(watch, revision),
     };
     this.#watches.set(watch.id, watch);
-    count(1);
+    count(1, interval);
+    if (!this.#isCurrent(watch)) this.#early.add(watch);
     if (watch.nextRevision > machine.revision) feed.add(watch);
     else this.#unsync(watch, watch.nextRevision);
     this.#send({ header: header(), watchId: watch.id, created: true });
@@ -112,9 +125,13 @@ export class WatchStream {
   /** Sends the current revision, as soon as all events up to it were sent. */
   requestProgress(): void {
     this.#isProgressRequested = this.#unsynced.size > 0;
+    if (this.#isProgressRequested) return;
     // A client resumes after the reported revision, so it must not get one below the start of a watch.
-    if (!this.#isProgressRequested && [...this.#watches.values()].every((watch) => this.#isCurrent(watch)))
-      this.#send({ header: this.#context.header(), watchId: noWatch });
+    for (const watch of this.#early) {
+      if (!this.#isCurrent(watch)) return;
+      this.#early.delete(watch);
+    }
+    this.#send({ header: this.#context.header(), watchId: noWatch });
   }
 
   /** Sends the current revision to the idle watches that asked for progress notifications. */
@@ -133,15 +150,16 @@ export class WatchStream {
     for (const { id, nextRevision } of this.#unsynced)
       if (nextRevision < machine.compactRevision) this.cancel(id, machine.compactRevision);
     if (this.#isFull) return;
-    const { through, events } = this.#readHistory();
+    const step = this.#readHistory();
     for (const watch of this.#unsynced) {
+      const through = step.postponed.has(watch) ? step.through - 1 : step.through;
       watch.nextRevision = Math.max(watch.nextRevision, through + 1);
       if (through === machine.revision) {
         this.#unsynced.delete(watch);
         feed.add(watch);
       }
       // Some clients resume after the header's revision, so it is the last one that was read, not the current one.
-      this.#sendEvents(watch, through, events.get(watch) ?? []);
+      this.#sendEvents(watch, through, step.events.get(watch) ?? []);
     }
     if (this.#unsynced.size > 0) schedule(this);
     else if (this.#isProgressRequested) this.requestProgress();
@@ -154,12 +172,24 @@ export class WatchStream {
     this.#isFull = false;
     for (const response of queue) this.#send(response);
     if (this.#queue.length > 0) return;
-    this.#queuedBytes = 0;
+    this.#clearQueue();
     if (this.#unsynced.size > 0 || this.#isProgressRequested) this.#context.schedule(this);
   }
 
   close(): void {
     for (const watch of this.#watches.values()) this.#remove(watch);
+    this.#clearQueue();
+  }
+
+  /** Ends the stream to free its queue. The client resumes its watches on a new one. */
+  reset(): void {
+    this.#sink.end(tooManyResponses);
+  }
+
+  #clearQueue(): void {
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    this.#context.queues.release(this);
   }
 
   #problemOf({ first, end }: KeyInterval, id: bigint): string | undefined {
@@ -187,16 +217,18 @@ export class WatchStream {
 
   #remove(watch: Watch): void {
     this.#context.feed.delete(watch);
-    this.#context.count(-1);
+    this.#context.count(-1, watch.interval);
     this.#unsynced.delete(watch);
+    this.#early.delete(watch);
     this.#watches.delete(watch.id);
   }
 
   /** Reads the next revisions once for all unsynced watches. */
-  #readHistory(): { readonly through: number; readonly events: ReadonlyMap<Watch, Event[]> } {
+  #readHistory(): Step {
     const { machine } = this.#context;
     const index = new IntervalIndex<Watch>();
     const events = new Map<Watch, Event[]>();
+    const postponed = new Set<Watch>();
     let first = machine.revision;
     for (const watch of this.#unsynced) {
       index.add(watch);
@@ -206,17 +238,18 @@ export class WatchStream {
     let bytes = 0;
     let read = 0;
     for (const { revision, changes } of machine.changesSince(first)) {
-      for (const [watch, matching] of matchChanges(index, changes)) {
+      // A large revision is read again for postponed watches, so the step grows with it.
+      const bytesMax = bytes + queueBytesMax + 2 * eventOverheadBytes * changes.length;
+      for (const [watch, select] of matchChanges(index, changes)) {
         if (revision < watch.nextRevision) continue;
-        for (const event of eventsOf(watch, revision, matching)) {
-          events.get(watch)?.push(event);
-          bytes += bytesOf(event);
-        }
+        if (bytes >= bytesMax) postponed.add(watch);
+        else bytes += addEvents(events.get(watch) ?? [], watch, revision, select());
       }
       read += changes.length;
-      if (bytes >= queueBytesMax || read >= changesPerStepMax) return { through: revision, events };
+      if (bytes >= queueBytesMax || read >= changesPerStepMax)
+        return { through: revision, events, postponed };
     }
-    return { through: machine.revision, events };
+    return { through: machine.revision, events, postponed };
   }
 
   #sendEvents(watch: Watch, revision: number, all: readonly Event[]): void {
@@ -241,8 +274,19 @@ export class WatchStream {
     if (this.#isFull) {
       this.#queue.push(response);
       this.#queuedBytes += bytes;
+      if (!this.#context.queues.hold(this, this.#queuedBytes)) this.reset();
     } else this.#isFull = !this.#sink.write(response);
   }
+}
+
+/** Appends the events of a revision, and returns their size. Filtered changes count too, because they take time. */
+function addEvents(events: Event[], watch: Watch, revision: number, changes: readonly Change[]): number {
+  let bytes = changes.length;
+  for (const event of eventsOf(watch, revision, changes)) {
+    events.push(event);
+    bytes += bytesOf(event);
+  }
+  return bytes;
 }
 
 function eventsOf(

@@ -1,10 +1,17 @@
 /** Limits the memory that all calls together hold in one direction, for clients that send or read slowly. */
+import { RpcError, status } from './rpc.js';
 
 /** A call that holds memory. */
 export interface Holder {
   /** Breaks off the call and frees its buffers. */
   reset(): void;
 }
+
+/** Ends a call whose responses do not fit. Not "too many requests", which says that the request had no effect. */
+export const tooManyResponses = new RpcError(
+  status.unavailable,
+  'the memory for unread responses is exhausted: try again in a moment',
+);
 
 /** A call may always hold this many bytes, so small calls succeed while the budget is exhausted. */
 export const freeBytes = 4096;

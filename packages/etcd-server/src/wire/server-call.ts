@@ -1,6 +1,6 @@
 /** The course of a call, which gRPC and JSON share: requests, the handler, backpressure, deadline and cancellation. */
 import type { EventEmitter } from 'node:events';
-import { type BufferBudget, freeBytes, type Holder } from './buffer-budget.js';
+import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { ByteQueue } from './byte-queue.js';
 import {
   type Call,
@@ -42,11 +42,6 @@ export const serverStopped = new RpcError(status.unavailable, 'etcdserver: serve
 const canceled = new RpcError(status.canceled, 'context canceled');
 const deadlineExceeded = new RpcError(status.deadlineExceeded, 'context deadline exceeded');
 const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too many requests');
-// Not `tooManyRequests`, which tells clients that the request had no effect.
-const tooManyResponses = new RpcError(
-  status.unavailable,
-  'the memory for unread responses is exhausted: try again in a moment',
-);
 
 /** Maximum size of the waiting requests of one stream, in addition to one message of the maximum size. */
 const backlogBytesMax = 16 * 1024 * 1024;
@@ -146,7 +141,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#isEnded = true;
     this.#error = this.isDisconnected ? canceled : error;
     this.#endInput();
-    this.host.requests.release(this);
+    // A handler keeps its request even if the client cancels the call.
+    if (!this.#isHandling) this.host.requests.release(this);
     clearTimeout(this.#deadline);
     if (!this.isDisconnected) this.finish(error, body);
     this.host.onCall?.(this.route, this.#error?.code ?? status.ok);
@@ -227,12 +223,20 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#isHandling = true;
     result.then(
       (response: unknown) => {
-        this.#isHandling = false;
+        this.#endHandling();
         this.#handled(response);
         this.#process();
       },
-      (error: unknown) => this.end(rpcErrorOf(error)),
+      (error: unknown) => {
+        this.#endHandling();
+        this.end(rpcErrorOf(error));
+      },
     );
+  }
+
+  #endHandling(): void {
+    this.#isHandling = false;
+    if (this.#isEnded) this.host.requests.release(this);
   }
 
   #handled(response: unknown): void {

@@ -73,6 +73,22 @@ test('half-sent messages share a budget, do not block small calls, and give way 
   await eventually(async () => expect(await client.call('KV/Put', putOf(100_000))).toBe(status.ok));
 });
 
+test('a canceled request counts against the budget until its handler ends', async () => {
+  const finishers: (() => void)[] = [];
+  const onCall = vi.fn();
+  const Range = () => new Promise<object>((resolve) => finishers.push(() => resolve({})));
+  const client = rawClient((await serve({ KV: { Range } }, { requestsBytesMax: 10_000, onCall })).url);
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const range = framed(codecOf('KV/Range')[1]({ key: Buffer.alloc(6000) }));
+  const streams = [1, 2].map(() => client.open('KV/Range').end(range));
+  await eventually(() => expect(finishers).toHaveLength(2));
+  for (const stream of streams) stream.destroy(new Error('canceled'));
+  await eventually(() => expect(onCall).toHaveBeenCalledTimes(2));
+  expect(await client.call('KV/Put', putOf(6000))).toBe(status.resourceExhausted);
+  for (const finish of finishers) finish();
+  expect(await client.call('KV/Put', putOf(6000))).toBe(status.ok);
+});
+
 test('unread responses share a budget, do not block small calls, and give way when stalled', async () => {
   const { url } = await serve(
     { KV: { Range: () => ({ kvs: [{ value: Buffer.alloc(300_000) }] }) } },

@@ -1,0 +1,90 @@
+/** The alarm `CORRUPT` of `synod etcd`, from the divergence of the leader to the documented recovery. */
+import * as fs from 'node:fs/promises';
+import { KvStateMachine } from '@synod/kv';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { readEtcdFlags } from '../src/etcd/etcd-flags.js';
+import { readEtcdOptions } from '../src/etcd/etcd-options.js';
+import { numericIdOf } from '../src/members/etcd-addresses.js';
+import { startNode } from '../src/node/node-host.js';
+import { reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
+
+const key = btoa('key');
+const root = { name: 'root', password: 'secret' };
+const engines = process.env.SYNOD_LONG ? ['raft', 'paxos'] : ['raft'];
+
+test.each(engines)(
+  'root can log in, remove the diverged member and disarm the alarm (%s)',
+  async (engine) => {
+    const members = await startMembers(engine);
+    let member = members[0];
+    let authorization = '';
+    const call = async (route: string, body: object = {}) => {
+      const init = { method: 'POST', headers: { authorization }, body: JSON.stringify(body) };
+      return (await (await fetch(`${member?.url}/v3/${route}`, init)).json()) as Record<string, unknown>;
+    };
+    // The first node that applies the put, which is the leader, stores another value.
+    const { apply } = KvStateMachine.prototype;
+    let faulty: KvStateMachine | undefined;
+    vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementation(function (
+      this: KvStateMachine,
+      index,
+      command,
+    ) {
+      const at = Buffer.from(command).indexOf('value');
+      if (at >= 0) faulty ??= this;
+      return apply.call(
+        this,
+        index,
+        at >= 0 && this === faulty ? Buffer.from(command).fill('V', at, at + 1) : command,
+      );
+    });
+    await call('auth/user/add', root);
+    await call('auth/user/grant', { user: 'root', role: 'root' });
+    await call('auth/enable');
+    authorization = String((await call('auth/authenticate', root)).token);
+    await call('kv/put', { key, value: btoa('value') });
+
+    const alarms = await waitFor('the alarm', async () => {
+      for (member of members) {
+        const { alarms } = await call('maintenance/alarm');
+        if (alarms !== undefined) return alarms as { memberID: string }[];
+      }
+      return undefined;
+    });
+    expect(alarms).toMatchObject([{ alarm: 'CORRUPT' }]);
+    const ID = alarms[0]?.memberID;
+    member = members.find((each) => each.ID !== ID);
+    authorization = String((await call('auth/authenticate', root)).token);
+    for (const route of ['kv/range', 'kv/put', 'lease/grant', 'election/leader'])
+      expect(await call(route, { key }), route).toMatchObject({ message: 'etcdserver: corrupt cluster' });
+
+    await waitFor('the removal', async () => (await call('cluster/member/remove', { ID })).members);
+    await call('maintenance/alarm', { action: 'DEACTIVATE', ...alarms[0] });
+    expect(await call('kv/put', { key, prev_kv: true })).toMatchObject({ prev_kv: { value: btoa('value') } });
+  },
+);
+
+async function startMembers(engine: string) {
+  const data = await temporaryDirectory('corrupt');
+  onTestFinished(() => fs.rm(data, { recursive: true }));
+  const base = await reservePorts();
+  const urlOf = (n: number) => `http://127.0.0.1:${base + n}`;
+  const numbers = [1, 2, 3];
+  const start = async (n: number) => {
+    const flags = await readEtcdFlags([], {
+      ETCD_NAME: `m${n}`,
+      ETCD_ENGINE: engine,
+      ETCD_DATA_DIR: `${data}/m${n}`,
+      ETCD_LISTEN_CLIENT_URLS: urlOf(10 + n),
+      ETCD_LISTEN_PEER_URLS: urlOf(n),
+      ETCD_INITIAL_CLUSTER: numbers.map((other) => `m${other}=${urlOf(other)}`).join(),
+      ETCD_BCRYPT_COST: '4',
+    });
+    const { options } = await readEtcdOptions(flags);
+    const node = await startNode(options);
+    onTestFinished(() => node.close());
+    await node.etcd.publish(`m${n}`, [node.clientUrl]);
+    return { ID: String(numericIdOf(options.id)), url: node.clientUrl };
+  };
+  return await Promise.all(numbers.map(start));
+}

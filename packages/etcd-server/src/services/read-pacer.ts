@@ -1,0 +1,42 @@
+/**
+ * Spreads expensive reads over several event-loop iterations. Many reads share one barrier, so otherwise all their
+ * results would be in memory at once, and heartbeats would wait for them.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Call } from '../wire/rpc.js';
+
+/** Work after which further reads wait for the next iteration, in milliseconds. */
+const turnMsMax = 10;
+/** Estimated speed of encoding a response, which happens later and so cannot be measured here. */
+const bytesPerMs = 512 * 1024;
+
+/** Runs the queries of one node. */
+export class ReadPacer {
+  #spentMs = 0;
+  #pause: Promise<void> | undefined;
+
+  /** Runs a query when it is its turn, unless the call has ended by then. `bytesOf` returns the size of a result. */
+  async run<Result>(
+    call: Pick<Call, 'signal'>,
+    query: () => Result,
+    bytesOf?: (result: Result) => number,
+  ): Promise<Result> {
+    while (this.#pause !== undefined) {
+      await this.#pause;
+      call.signal.throwIfAborted();
+    }
+    const startMs = performance.now();
+    try {
+      const result = query();
+      this.#spentMs += (bytesOf?.(result) ?? 0) / bytesPerMs;
+      return result;
+    } finally {
+      this.#spentMs += performance.now() - startMs;
+      if (this.#spentMs > turnMsMax)
+        this.#pause = nextTurn().then(() => {
+          this.#spentMs = 0;
+          this.#pause = undefined;
+        });
+    }
+  }
+}
