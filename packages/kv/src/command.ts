@@ -36,7 +36,7 @@ export interface CompareAndSetRequest {
  * ```
  */
 export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [{ type: 'put', ...request }] }, sequence);
+  return writeTransactionCommand({ success: [operationOf('put', request)] }, sequence);
 }
 
 /**
@@ -48,7 +48,7 @@ export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint
  * @throws InvalidArgumentError when the key is empty.
  */
 export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [{ type: 'deleteRange', ...request }] }, sequence);
+  return writeTransactionCommand({ success: [operationOf('deleteRange', request)] }, sequence);
 }
 
 /**
@@ -135,4 +135,9 @@ function expectationOf(request: CompareAndSetRequest): Compare {
     return { key, target: 'value', result: 'equal', value: expectedValue };
   }
   throw new InvalidArgumentError('pass exactly one of expectedModRevision and expectedValue');
+}
+
+// The request may be an operation of another type. A literal that starts with the spread would be slow on Node.js 20.
+function operationOf<Type extends string, Request extends object>(type: Type, request: Request) {
+  return Object.assign({ type }, request, { type });
 }

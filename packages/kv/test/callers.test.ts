@@ -1,7 +1,7 @@
 /** Unusual arguments and listeners. */
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { encodePut, KvStateMachine, prefixRangeEnd } from '../src/index.js';
+import { encodeDeleteRange, encodePut, KvStateMachine, prefixRangeEnd } from '../src/index.js';
 
 it('keys and values can be arrays of another realm', () => {
   const bytes: Uint8Array = runInNewContext('Uint8Array.of(97)');
@@ -27,4 +27,10 @@ it('a Buffer is neither modified nor kept', () => {
   machine.apply(1, command);
   command.fill(0);
   expect(machine.get('a')).toMatchObject({ key: Uint8Array.of(97), value: Uint8Array.of(98) });
+});
+
+it('a request can be an operation of another type', () => {
+  const request = { key: 'a', value: 'b' };
+  const operation = { type: 'range', ...request };
+  for (const encode of [encodePut, encodeDeleteRange]) expect(encode(operation)).toEqual(encode(request));
 });
