@@ -26,9 +26,6 @@ type ApplyItem =
   | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
   | { readonly type: 'install'; readonly meta: SnapshotMeta };
 
-/** Number of entries between two checks of the clock. */
-const entriesPerClockCheck = 32;
-
 /** Size up to which a snapshot is cheap enough to be taken at any configured interval. */
 const cheapSnapshotBytes = 8 * 1024 * 1024;
 
@@ -248,7 +245,8 @@ export class ApplyLoop<Result> {
         this.#apply(entry);
         // The state machine has closed the replica during the call.
         if (this.#isStopped) return false;
-        if (left % entriesPerClockCheck === 0 && this.#clock.now() >= endMs) left = 0;
+        // After every entry, because the results of a slice stay in memory together, and slow ones tend to be large.
+        if (this.#clock.now() >= endMs) left = 0;
       }
       this.#queue.shift();
     }

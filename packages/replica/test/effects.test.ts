@@ -1,5 +1,5 @@
 import type { Entry } from '@synod/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { add } from './counter.js';
 import { settled } from './scripted-engine.js';
 import { openSolo, stateOf } from './single-node.js';
@@ -130,6 +130,18 @@ describe('order of effects', () => {
     expect(counter.commands).toBe(1000);
     expect(new Set(seen).size).toBeGreaterThanOrEqual(10);
     expect(seen).toContain(500);
+  });
+
+  it('yields to the event loop after each slow command', async () => {
+    const { counter, clock, emit } = await openScripted();
+    const seen = new Set<number>();
+    vi.spyOn(clock, 'now').mockImplementation(() => {
+      setImmediate(() => seen.add(counter.commands));
+      return 100 * counter.commands;
+    });
+    await emit({ committed: [command(1), command(2), command(3)] });
+    await settled(10);
+    expect([...seen]).toEqual(expect.arrayContaining([1, 2, 3]));
   });
 
   it('answers a read only after the state machine has reached its barrier', async () => {
