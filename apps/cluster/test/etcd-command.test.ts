@@ -85,6 +85,20 @@ test('members are added, promoted, moved and removed', async () => {
   expect(await post(3, 'kv/range', { key: 'YQ==', count_only: true })).toMatchObject({ count: '1' });
 });
 
+test('a member that has lost its directory is refused, and can be added again', async () => {
+  const founders = [31, 32, 33].map((n) => `m${n}=${peerUrl(n)}`);
+  const flags = `${peerTls(memberPem)} --initial-cluster ${founders.join()}`;
+  const lost = startMember(33, flags);
+  await Promise.all([lost, startMember(31, flags), startMember(32, flags)].map((each) => logged(each)));
+  const { members } = await post<{ members: Member[] }>(33, 'cluster/member/list', {});
+  await stop(lost);
+  const replaced = `${flags} --data-dir ${path.join(root, 'new-disk')}`;
+  expect(await startMember(33, replaced).ended).toMatchObject({ code: 11 });
+  await post(31, 'cluster/member/remove', { ID: members.find(({ name }) => name === 'm33')?.ID });
+  await post(31, 'cluster/member/add', { peerURLs: [peerUrl(33)] });
+  await logged(startMember(33, `${replaced} --initial-cluster-state existing`));
+});
+
 test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
   const [allowed, revoked] = [issue('a', 'app'), issue('b', 'app')];
   const socketPath = path.join(root, 'socket');

@@ -27,8 +27,7 @@ For durable data and etcd's own flags, use "synod etcd" from @synod/cluster.`;
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
 process.exitCode = await run().catch((error: NodeJS.ErrnoException) => {
-  const advice = error.code === 'EADDRINUSE' ? 'choose another port with --port' : 'see --help';
-  console.error(`error: ${error.message} (${advice})`);
+  console.error(`error: ${describe(error)}`);
   return /^(INVALID_ARGUMENT|ERR_PARSE_ARGS)/.test(error.code ?? '') ? 2 : 1;
 });
 
@@ -73,4 +72,11 @@ function runCommand(command: string, commandArguments: string[], endpoints: stri
       resolve(signal === null ? (code ?? 1) : 128 + constants.signals[signal]),
     );
   });
+}
+
+function describe({ code, message, path }: NodeJS.ErrnoException): string {
+  if (code === 'EADDRINUSE') return `${message}: choose another port with --port`;
+  if (code === 'ENOENT') return `the command ${path} was not found`;
+  if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') return `${message.split('. ')[0]}\n\n${help}`;
+  return message;
 }

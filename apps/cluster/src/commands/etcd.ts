@@ -6,7 +6,7 @@ import { readEtcdFlags } from '../etcd/etcd-flags.js';
 import { type EtcdLog, openEtcdLog } from '../etcd/etcd-log.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
-import { writeMemberRecord } from '../etcd/member-record.js';
+import { removeMemberRecord, writeMemberRecord } from '../etcd/member-record.js';
 import { withDataOption } from '../node/directory-owner.js';
 import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
@@ -47,8 +47,10 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const removed = node.etcd
     .removed()
     .then(() => log('warn', 'the member has been permanently removed from the cluster'));
-  await runUntil(node, Promise.race([requested, removed])).catch((error: unknown) => {
-    throw error instanceof IncarnationLostError ? lostDirectory(options) : error;
+  await runUntil(node, Promise.race([requested, removed])).catch(async (error: unknown) => {
+    if (!(error instanceof IncarnationLostError)) throw error;
+    await removeMemberRecord(data);
+    throw lostDirectory(options);
   });
   log('info', 'stopped');
 }
@@ -81,6 +83,6 @@ function lostDirectory({ id, data }: NodeOptions): SynodError {
     code: 'INCARNATION_LOST',
     message:
       `member ${id} has already been bootstrapped with another directory than ${data}, so its votes are lost: run "etcdctl member ` +
-      `remove ${id}" and "etcdctl member add", then start it with an empty directory and --initial-cluster-state existing`,
+      `remove ${id}" and "etcdctl member add", then start it with --initial-cluster-state existing`,
   });
 }

@@ -62,6 +62,15 @@ export async function writeMemberRecord(data: string, record: MemberRecord): Pro
 }
 
 /**
+ * Deletes the record, so that the next start reads the `--initial-*` flags again.
+ *
+ * @param data - The data directory of a member that was never admitted.
+ */
+export async function removeMemberRecord(data: string): Promise<void> {
+  await fs.rm(path.join(data, fileName), { force: true });
+}
+
+/**
  * Returns the record for a first start. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
  * @param flags - The flags.

@@ -114,7 +114,7 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
   if (own < peer) return 'not connected yet';
   if (incoming !== undefined)
     return `it has not connected to this node yet; the last incoming connection failed: ${incoming}`;
-  return `it has not connected to this node yet: check its console output, and that its --peers has the correct address of ${own}`;
+  return `it has not connected to this node yet: check its console output, and that its --peers (or --initial-cluster) has the correct address of ${own}`;
 }
 
 /**
