@@ -68,7 +68,7 @@ export async function measureSpeed(options: SpeedOptions, results: Comparison): 
     for (const cluster of clusters) addMemory('at the start', cluster, results);
     const loads = Object.entries(throughputs).flatMap(([name, load]) => (only.includes(name) ? [load] : []));
     await alternate(targets, loads, rounds, results);
-    for (const cluster of clusters) addMemory('after these requests', cluster, results);
+    if (loads.length > 0) for (const cluster of clusters) addMemory('after these requests', cluster, results);
     // The paths differ only outside the engine, so one engine is enough.
     const synod = clusters.find(({ kind }) => kind !== 'etcd');
     if (only.includes('rest') && synod !== undefined) await measureRest(synod, rounds, results);

@@ -13,11 +13,11 @@ beforeEach(() => {
 afterEach(() => void vi.useRealTimers());
 
 /** Submits requests in one event-loop iteration. */
-async function submit(count: number): Promise<Promise<number>[]> {
+async function submit(count: number): Promise<{ results: Promise<number>[] }> {
   const start = () => new Promise<number>((resolve) => started.push(resolve.bind(undefined, started.length)));
   const results = Array.from({ length: count }, () => window.run(start));
   await vi.advanceTimersByTimeAsync(0);
-  return results;
+  return { results };
 }
 
 it('does not delay requests while few are in flight', async () => {
@@ -27,7 +27,7 @@ it('does not delay requests while few are in flight', async () => {
 
 it('starts the next batch in order when the previous one has ended', async () => {
   await submit(10);
-  const results = await submit(5);
+  const { results } = await submit(5);
   expect(started).toHaveLength(10);
   for (const end of started.splice(0)) end();
   await vi.advanceTimersByTimeAsync(0);
