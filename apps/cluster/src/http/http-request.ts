@@ -32,6 +32,8 @@ export class HttpRequest {
   readonly headers: IncomingHttpHeaders;
   /** The part of the path that matched `*` in the route. */
   readonly rest: string;
+  /** Milliseconds for which the request waited before its handler ran. They count towards its timeout. */
+  waitedMs = 0;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #budget: BodyBudget;

@@ -138,9 +138,11 @@ export class ClientPorts {
     const handler: HttpHandler = async (request, outgoing) => {
       if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
       const token = credentialsOf(request);
+      const startMs = performance.now();
       if (!isLocal || this.#etcd.isStarting)
         await this.#etcd.caughtUp(readTimeoutMs(request), waitsForLeader);
       await this.#etcd.authorizeRoot(token);
+      request.waitedMs = Math.floor(performance.now() - startMs);
       try {
         return await route.handler(request, outgoing);
       } finally {

@@ -117,12 +117,13 @@ export class EtcdMember {
   async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasCaughtUp) return;
     const { replica } = this.opened();
+    const endMs = performance.now() + timeoutMs;
     if (waitsForLeader) await replica.waitForLeader({ timeoutMs });
     await replica.read(
       () => {
         this.#hasCaughtUp = true;
       },
-      { timeoutMs },
+      { timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) },
     );
   }
 
