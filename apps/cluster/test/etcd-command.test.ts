@@ -168,16 +168,16 @@ test('a node can change to --store lmdb at a restart', async () => {
 });
 
 test('a member that has missed the start of authentication does not serve REST requests', async () => {
-  const numbers = [30, 31, 32];
+  const numbers = [40, 41, 42];
   const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
-  const [late, ...others] = [startMember(30, flags), startMember(31, flags), startMember(32, flags)];
+  const [late, ...others] = [startMember(40, flags), startMember(41, flags), startMember(42, flags)];
   await Promise.all([late, ...others].map((member) => logged(member)));
   await stop(late);
   // A follower admits this request before authentication is enabled, and forwards it afterwards.
   const follower = await waitFor('a follower', async () => {
-    for (const n of [31, 32]) {
+    for (const n of [41, 42]) {
       const init = { method: 'PUT', headers: { 'synod-leader-only': 'true' } };
-      if ((await fetch(`${clientUrl(n)}/v1/kv/a`, init)).ok) return n === 31 ? 32 : 31;
+      if ((await fetch(`${clientUrl(n)}/v1/kv/a`, init)).ok) return n === 41 ? 42 : 41;
     }
     return undefined;
   });
@@ -186,17 +186,17 @@ test('a member that has missed the start of authentication does not serve REST r
     headers: { expect: '100-continue' },
   });
   await once(delayed, 'continue');
-  await enableAuthentication(31);
+  await enableAuthentication(41);
   const [refusal] = await once(delayed.end('value'), 'response');
   expect(refusal.resume().statusCode).toBe(401);
   for (const { child } of others) child.kill('SIGSTOP');
-  await logged(startMember(30, flags), 'listening for peers');
+  await logged(startMember(40, flags), 'listening for peers');
   for (const route of ['log', 'events', 'kv?consistency=stale'])
-    expect((await fetch(`${clientUrl(30)}/v1/${route}`)).ok, route).toBe(false);
+    expect((await fetch(`${clientUrl(40)}/v1/${route}`)).ok, route).toBe(false);
   const answers = ['GET kv', 'GET backup', 'PUT kv/a', 'DELETE members/a'].map((request) => {
     const [method = '', route] = request.split(' ');
     return waitFor(request, async () => {
-      const { status } = await fetch(`${clientUrl(30)}/v1/${route}`, { method });
+      const { status } = await fetch(`${clientUrl(40)}/v1/${route}`, { method });
       return [421, 503, 504].includes(status) ? undefined : status;
     });
   });
