@@ -60,7 +60,7 @@ export default defineConfig({
           page('Alerts', '/guide/alerts'),
           page('Tracing', '/guide/tracing'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
-          page('Attacks and limits against them', '/guide/attacks'),
+          page('Denial-of-service protection', '/guide/attacks'),
         ],
       },
       {

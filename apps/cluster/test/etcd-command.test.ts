@@ -85,6 +85,20 @@ test('members are added, promoted, moved and removed', async () => {
   expect(await post(3, 'kv/range', { key: 'YQ==', count_only: true })).toMatchObject({ count: '1' });
 });
 
+test('a member that has lost its directory is refused, and can be added again', async () => {
+  const founders = [31, 32, 33].map((n) => `m${n}=${peerUrl(n)}`);
+  const flags = `${peerTls(memberPem)} --initial-cluster ${founders.join()}`;
+  const lost = startMember(33, flags);
+  await Promise.all([lost, startMember(31, flags), startMember(32, flags)].map((each) => logged(each)));
+  const { members } = await post<{ members: Member[] }>(33, 'cluster/member/list', {});
+  await stop(lost);
+  const replaced = `${flags} --data-dir ${path.join(root, 'new-disk')}`;
+  expect(await startMember(33, replaced).ended).toMatchObject({ code: 11 });
+  await post(31, 'cluster/member/remove', { ID: members.find(({ name }) => name === 'm33')?.ID });
+  await post(31, 'cluster/member/add', { peerURLs: [peerUrl(33)] });
+  await logged(startMember(33, `${replaced} --initial-cluster-state existing`));
+});
+
 test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
   const [allowed, revoked] = [issue('a', 'app'), issue('b', 'app')];
   const socketPath = path.join(root, 'socket');
@@ -112,9 +126,7 @@ test('every listener enforces its rules, and REST needs root once authentication
   expect(await (await fetch(`${clientUrl(11)}/metrics`)).text()).toContain('etcd_server_is_leader 1');
   expect((await fetch(`${clientUrl(11)}/v1/kv`)).status).toBe(404);
 
-  for (const name of ['root', 'guest']) await post(10, 'auth/user/add', { name, password: 'secret' });
-  await post(10, 'auth/user/grant', { user: 'root', role: 'root' });
-  await post(10, 'auth/enable', {});
+  await enableAuthentication(10);
   const login = async (name: string) =>
     (await post<{ token: string }>(10, 'auth/authenticate', { name, password: 'secret' })).token;
   const tokens = ['', await login('guest'), await login('root')];
@@ -157,6 +169,43 @@ test('a node can change to --store lmdb at a restart', async () => {
   expect((await fs.stat(file)).size).toBeGreaterThan(200_000);
   await stop(inFile);
   await expect(fs.stat(file)).rejects.toThrow('ENOENT');
+});
+
+test('a member that has missed the start of authentication does not serve REST requests', async () => {
+  const numbers = [40, 41, 42];
+  const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
+  const [late, ...others] = [startMember(40, flags), startMember(41, flags), startMember(42, flags)];
+  await Promise.all([late, ...others].map((member) => logged(member)));
+  await stop(late);
+  // A follower admits this request before authentication is enabled, and forwards it afterwards.
+  const follower = await waitFor('a follower', async () => {
+    for (const n of [41, 42]) {
+      const init = { method: 'PUT', headers: { 'synod-leader-only': 'true' } };
+      if ((await fetch(`${clientUrl(n)}/v1/kv/a`, init)).ok) return n === 41 ? 42 : 41;
+    }
+    return undefined;
+  });
+  const delayed = http.request(`${clientUrl(follower)}/v1/kv/a`, {
+    method: 'PUT',
+    headers: { expect: '100-continue' },
+  });
+  await once(delayed, 'continue');
+  await enableAuthentication(41);
+  const [refusal] = await once(delayed.end('value'), 'response');
+  expect(refusal.resume().statusCode).toBe(401);
+  for (const { child } of others) child.kill('SIGSTOP');
+  await logged(startMember(40, flags), 'listening for peers');
+  for (const route of ['log', 'events', 'kv?consistency=stale'])
+    expect((await fetch(`${clientUrl(40)}/v1/${route}`)).ok, route).toBe(false);
+  const answers = ['GET kv', 'GET backup', 'PUT kv/a', 'DELETE members/a'].map((request) => {
+    const [method = '', route] = request.split(' ');
+    return waitFor(request, async () => {
+      const { status } = await fetch(`${clientUrl(40)}/v1/${route}`, { method });
+      return [421, 503, 504].includes(status) ? undefined : status;
+    });
+  });
+  for (const { child } of others) child.kill('SIGCONT');
+  expect(await Promise.all(answers)).toEqual([401, 401, 401, 401]);
 });
 
 test('the token of synod node also protects gRPC and JSON', async () => {
@@ -205,6 +254,12 @@ async function post<Document>(n: number, route: string, body: object, headers = 
   return await readJson(
     await fetch(`${clientUrl(n)}/v3/${route}`, { method: 'POST', body: JSON.stringify(body), headers }),
   );
+}
+
+async function enableAuthentication(n: number): Promise<void> {
+  for (const name of ['root', 'guest']) await post(n, 'auth/user/add', { name, password: 'secret' });
+  await post(n, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(n, 'auth/enable', {});
 }
 
 /** Reads a key, and returns the gRPC status; `undefined` if the connection is refused. */

@@ -173,6 +173,19 @@ export class EtcdServer {
     return this.#backend.access.accounts.isEnabled;
   }
 
+  /**
+   * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command is
+   * applied, so a node that has not yet learned that authentication is enabled cannot be used to bypass it.
+   */
+  proposeAsRoot(
+    token: string | undefined,
+    command: Uint8Array,
+    { timeoutMs, freesSpace }: Omit<WriteOptions, 'quotaBytes'> = {},
+  ): Promise<KvResult> {
+    const call = { metadata: () => token, commonName: undefined, timeoutMs, requestBytes: 0 };
+    return this.#backend.write(call, rootOnly, () => command, freesSpace ? 'frees' : undefined);
+  }
+
   /** Ends all streams and pending writes. The replica and the transport stay open. */
   close(): void {
     clearInterval(this.#timer);
@@ -203,13 +216,20 @@ export class EtcdServer {
     else if (event.type === 'leaderChanged') {
       this.#backend.term = event.term;
       this.#expiry.reset();
-      queueMicrotask(() => this.#expiry.tick(performance.now()));
+      queueMicrotask(() => {
+        this.#expiry.tick(performance.now());
+        // Catches up now, so that serializable reads work if the majority is lost before the first request.
+        if (event.leader !== undefined) this.#backend.kv.readable().catch(() => {});
+      });
     }
   }
 
   #handleDivergence(differing: readonly NodeId[]): void {
     const { kv, members, settings } = this.#backend;
-    if (differing.includes(kv.replica.id)) this.#gate.endStreams(etcdError('corrupt'));
+    if (differing.includes(kv.replica.id)) {
+      this.#backend.hasDiverged = true;
+      this.#gate.endStreams(etcdError('corrupt'));
+    }
     if (!settings.corruptAlarm) return;
     // After a failure, the next comparison of the states raises the alarm.
     for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});

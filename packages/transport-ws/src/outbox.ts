@@ -1,7 +1,7 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
- * loop, so that they are sent together, and longer while the socket buffers too much: data in the socket can no longer
- * be overtaken and does not count against a lane. The order is: protocol, calls, then snapshot payloads and streams in
+ * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
+ * limits no longer apply to data in the socket. The order is: protocol, calls, then snapshot payloads and streams in
  * turn.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
@@ -39,6 +39,8 @@ const forcedBytesMax = 1024 * 1024;
 export class Outbox {
   /** Streams, once the connection is up. */
   streams: StreamSource | undefined;
+  /** The TCP socket, once the connection is up. Not available in browsers. */
+  tcp: { cork(): void; uncork(): void } | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
   readonly #counters: TransportCounters;
@@ -146,7 +148,11 @@ export class Outbox {
   /** Writes queued data to the socket as far as it has room, the lane `protocol` first. */
   pump(): void {
     const { protocol, calls } = this.#lanes;
+    // The frames of both lanes share one system call, and wake the peer once.
+    const corked = protocol.empty || calls.empty ? undefined : this.tcp;
+    corked?.cork();
     const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
+    corked?.uncork();
     this.#waitsForRoom = !(urgentSent && this.#pumpBulk());
     this.#notifyWaiting();
   }

@@ -161,7 +161,7 @@ export class NodeClient {
       port: this.#port,
       method: request.method,
       path: request.target,
-      headers: { ...request.headers, ...length, ...authorization },
+      headers: Object.assign({}, request.headers, length, authorization),
     });
   }
 
@@ -169,7 +169,8 @@ export class NodeClient {
     const options = {
       keepAlive: true,
       maxSockets: this.#connectionsMax,
-      maxFreeSockets: 64,
+      // Responses arrive in batches, so most connections are idle for a moment even under full load.
+      maxFreeSockets: this.#connectionsMax,
       noDelay: true,
       // The client closes idle connections before the server does. Otherwise a request could be sent on a connection
       // that the server is closing.

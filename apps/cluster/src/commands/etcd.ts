@@ -6,9 +6,10 @@ import { readEtcdFlags } from '../etcd/etcd-flags.js';
 import { type EtcdLog, openEtcdLog } from '../etcd/etcd-log.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
-import { writeMemberRecord } from '../etcd/member-record.js';
+import { removeMemberRecord, writeMemberRecord } from '../etcd/member-record.js';
 import { logLineOf } from '../log/log-lines.js';
 import { withDataOption } from '../node/directory-owner.js';
+import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
 import type { NodeOptions } from '../node/node-options.js';
 import type { EventDocument } from '../rest/rest-documents.js';
@@ -25,6 +26,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const flags = await readEtcdFlags(args, process.env);
   if (flags.has('help')) return printLine(helpText());
   if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
+  limitHeapGrowth();
   const requested = shutdownRequested();
   const { log, threshold } = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);
@@ -45,8 +47,10 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const removed = node.etcd
     .removed()
     .then(() => log('warn', 'the member has been permanently removed from the cluster'));
-  await runUntil(node, Promise.race([requested, removed])).catch((error: unknown) => {
-    throw error instanceof IncarnationLostError ? lostDirectory(options) : error;
+  await runUntil(node, Promise.race([requested, removed])).catch(async (error: unknown) => {
+    if (!(error instanceof IncarnationLostError)) throw error;
+    await removeMemberRecord(data);
+    throw lostDirectory(options);
   });
   log('info', 'stopped');
 }
@@ -58,6 +62,7 @@ function logProgress(node: RunningNode, { id, cluster, etcd }: NodeOptions, log:
   };
   for (const event of node.events.since(0)) logEvent(event);
   node.events.subscribe(logEvent);
+  log('info', `listening for peers on ${new URL(node.peerUrl).host}`);
   const { name = id, clientURLs = [] } = etcd ?? {};
   const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
   void node.etcd.publish(name, urls).then(() => {
@@ -74,6 +79,6 @@ function lostDirectory({ id, data }: NodeOptions): SynodError {
     code: 'INCARNATION_LOST',
     message:
       `member ${id} has already been bootstrapped with another directory than ${data}, so its votes are lost: run "etcdctl member ` +
-      `remove ${id}" and "etcdctl member add", then start it with an empty directory and --initial-cluster-state existing`,
+      `remove ${id}" and "etcdctl member add", then start it with --initial-cluster-state existing`,
   });
 }

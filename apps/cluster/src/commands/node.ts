@@ -9,6 +9,7 @@ import type { FeedEvent } from '../http/event-feed.js';
 import type { NodeReport } from '../local/node-process.js';
 import { isEnabled, type LogLevel, type LogThreshold, logLevels } from '../log/log-level.js';
 import { formatJson, formatText, logLineOf } from '../log/log-lines.js';
+import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type JoinFlags, joinCluster } from '../node/join-cluster.js';
 import { lostDiskError } from '../node/lost-disk.js';
 import { startNode } from '../node/node-host.js';
@@ -105,6 +106,7 @@ async function runNode(flags: Flags): Promise<void> {
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', code: 'INTERNAL', message: error.stack ?? String(error) }),
   );
+  limitHeapGrowth();
   const requested = shutdownRequested();
   const threshold = { level: flags.logLevel };
   const log = openLog(flags, threshold);

@@ -1,7 +1,7 @@
 /**
  * Determines which member of which cluster a process is. At the first start this follows from the `--initial-*` flags,
- * a restored snapshot or the running cluster.
- * The result is stored in the data directory, and later starts ignore these flags, as etcd does.
+ * a restored snapshot or the running cluster. The result is stored in the data directory, and later starts ignore
+ * these flags, as etcd does.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
@@ -59,6 +59,15 @@ export async function writeMemberRecord(data: string, record: MemberRecord): Pro
   await fs.writeFile(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`, { flush: true });
   await fs.rename(`${file}.new`, file);
   await syncDirectory(data);
+}
+
+/**
+ * Deletes the record, so that the next start reads the `--initial-*` flags again.
+ *
+ * @param data - The data directory of a member that was never admitted.
+ */
+export async function removeMemberRecord(data: string): Promise<void> {
+  await fs.rm(path.join(data, fileName), { force: true });
 }
 
 /**

@@ -340,7 +340,7 @@ export class HttpServer {
   #discardRest(incoming: http.IncomingMessage): void {
     if (incoming.complete || incoming.destroyed) return;
     incoming.resume();
-    const timer = setTimeout(() => incoming.complete || incoming.destroy(), this.#limits.discardMs);
+    const timer = setTimeout(() => incoming.destroy(), this.#limits.discardMs);
     timer.unref();
     incoming.once('close', () => clearTimeout(timer));
   }
@@ -401,7 +401,7 @@ function send(
   if (outgoing.destroyed || outgoing.headersSent) return;
   if (!keepAlive) outgoing.shouldKeepAlive = false;
   const length = typeof body === 'string' ? Buffer.byteLength(body) : body.length;
-  outgoing.writeHead(status, { ...headers, 'content-length': length });
+  outgoing.writeHead(status, { 'content-length': length, ...headers });
   outgoing.end(body);
 }
 

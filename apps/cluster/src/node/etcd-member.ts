@@ -5,6 +5,7 @@ import { EtcdServer, type ProposalListener, RpcError, status } from '@synod/etcd
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
+import type { HttpRequest } from '../http/http-request.js';
 import { type ClusterDescription, descriptionPath } from '../members/cluster-description.js';
 import { ClusterMembers } from '../members/etcd-members.js';
 import type { MemberService } from '../members/member-service.js';
@@ -12,6 +13,7 @@ import type { NodeUrls } from '../members/node-addresses.js';
 import { RestError } from '../rest/rest-errors.js';
 import { EtcdMetrics } from './etcd-metrics.js';
 import type { NodeOptions } from './node-options.js';
+import type { WriteOptions } from './replicated-store.js';
 
 /** The components of a node whose replica is open. */
 interface OpenNode {
@@ -20,6 +22,12 @@ interface OpenNode {
   readonly service: MemberService;
   readonly onProposal: ProposalListener | undefined;
   urlsOf(id: NodeId): NodeUrls;
+}
+
+interface OpenMember {
+  readonly replica: Replica<KvResult>;
+  readonly server: EtcdServer;
+  readonly members: ClusterMembers;
 }
 
 /** Settings of `synod node`: history has a size limit, and a diverged node stops only itself. */
@@ -34,10 +42,9 @@ export class EtcdMember {
   readonly metrics: EtcdMetrics;
   readonly #options: NodeOptions;
   readonly #machine: KvStateMachine;
-  #open:
-    | { readonly replica: Replica<KvResult>; readonly server: EtcdServer; readonly members: ClusterMembers }
-    | undefined;
+  #open: OpenMember | undefined;
   #hasCaughtUp = false;
+  #wasReady = false;
   #isClosed = false;
 
   /**
@@ -53,6 +60,11 @@ export class EtcdMember {
   /** The services; `undefined` until the replica is open. */
   get server(): EtcdServer | undefined {
     return this.#open?.server;
+  }
+
+  /** Whether this is a member of `synod etcd` that has not caught up since its start. Like etcd, it serves no data yet. */
+  get isStarting(): boolean {
+    return this.#options.etcd !== undefined && !this.#wasReady;
   }
 
   /** Starts the services. */
@@ -79,22 +91,16 @@ export class EtcdMember {
       settings: etcd?.settings ?? plainSettings,
     });
     this.#open = { replica, server, members };
-    server.ready().then(
-      () => {
-        this.#hasCaughtUp = true;
-      },
-      () => {},
-    );
     void this.#repeatUntil(() => members.promoteNewVoters().then(() => false), maintenanceMs);
   }
 
   /**
-   * Returns the services.
+   * Returns the replica and the services.
    *
    * @throws RestError `STARTING` until the replica is open.
    */
-  openServer(): EtcdServer {
-    if (this.#open !== undefined) return this.#open.server;
+  opened(): OpenMember {
+    if (this.#open !== undefined) return this.#open;
     throw new RestError({
       code: 'STARTING',
       message: `node ${this.#options.id} is starting`,
@@ -102,11 +108,23 @@ export class EtcdMember {
     });
   }
 
-  /** Waits until the log has been applied once. Before that, a restarted node does not know whether authentication is enabled. */
-  async caughtUp(timeoutMs: number): Promise<void> {
+  /** Records that another leader, or none, is known. */
+  leaderChanged(): void {
+    this.#hasCaughtUp = false;
+  }
+
+  /** Catches up once with each leader: after a restart or a partition, this node may not know that authentication is enabled. */
+  async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasCaughtUp) return;
-    this.openServer();
-    await this.#open?.replica.read(() => {}, { timeoutMs });
+    const { replica } = this.opened();
+    const endMs = performance.now() + timeoutMs;
+    if (waitsForLeader) await replica.waitForLeader({ timeoutMs });
+    await replica.read(
+      () => {
+        this.#hasCaughtUp = true;
+      },
+      { timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) },
+    );
   }
 
   /**
@@ -115,22 +133,21 @@ export class EtcdMember {
    * @throws RestError `UNAUTHORIZED` otherwise, or `NOT_READY` when this cannot be decided now.
    */
   async authorizeRoot(credentials: string | undefined): Promise<void> {
-    try {
-      await this.server?.authorizeRoot(credentials);
-    } catch (error) {
-      if (!(error instanceof RpcError)) throw error;
-      if (error.code === status.unavailable)
-        throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
-      const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
-      throw new RestError({ code: 'UNAUTHORIZED', message });
-    }
+    await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
+  }
+
+  /** Sends a REST write to the leader, under the same condition as {@link EtcdMember.authorizeRoot}. */
+  forward(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
+    return this.opened().server.proposeAsRoot(options.credentials, command, options).catch(throwAsRestError);
   }
 
   /** Publishes this member. Resolves when it serves clients and has the role with which it was added. */
   async publish(name: string, clientURLs: readonly string[]): Promise<void> {
     await this.#repeatUntil(async () => {
-      if (this.#open === undefined || !this.#hasCaughtUp) return false;
-      const { members } = this.#open;
+      if (this.#open === undefined) return false;
+      const { server, members } = this.#open;
+      await server.ready();
+      this.#wasReady = true;
       await members.publish(name, clientURLs);
       return !members.awaitsVote(this.#options.id);
     }, retryMs);
@@ -191,4 +208,17 @@ export class EtcdMember {
     }
     await new Promise(() => {});
   }
+}
+
+/** Returns the token for etcd's authentication that a REST request carries. */
+export function credentialsOf(request: HttpRequest): string | undefined {
+  return request.header('grpc-metadata-token') ?? request.header('authorization');
+}
+
+function throwAsRestError(error: unknown): never {
+  if (!(error instanceof RpcError)) throw error;
+  if (error.code === status.unavailable)
+    throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
+  const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
+  throw new RestError({ code: 'UNAUTHORIZED', message });
 }

@@ -26,18 +26,12 @@ export class EtcdMetrics {
   readonly #machine: KvStateMachine;
   /** Numbers of calls by method and status code. */
   readonly #calls = new Map<MethodName, number[]>();
-  readonly #changes = { put: 0, delete: 0 };
   readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
   #isTiming = false;
 
   /** @param machine - The store. */
   constructor(machine: KvStateMachine) {
     this.#machine = machine;
-    machine.subscribe({
-      onChange: (_, changes) => {
-        for (const { type } of changes) this.#changes[type]++;
-      },
-    });
   }
 
   /** Counts a completed call. */
@@ -87,8 +81,8 @@ export class EtcdMetrics {
       ],
       etcd_server_version: [[etcdVersion, 1]],
       etcd_cluster_version: [[etcdVersion.replace(/\.\d+$/, ''), 1]],
-      etcd_mvcc_put_total: this.#changes.put,
-      etcd_mvcc_delete_total: this.#changes.delete,
+      etcd_mvcc_put_total: this.#machine.changeCounts.put,
+      etcd_mvcc_delete_total: this.#machine.changeCounts.delete,
       etcd_network_client_grpc_received_bytes_total: traffic.receivedBytes,
       etcd_network_client_grpc_sent_bytes_total: traffic.sentBytes,
     };

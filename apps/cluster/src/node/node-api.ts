@@ -23,6 +23,7 @@ import type {
   ResyncDocument,
 } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError, restErrorOf } from '../rest/rest-errors.js';
+import { credentialsOf } from './etcd-member.js';
 import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
 import type { Consistency, Expectation, ReplicatedStore, WriteOptions } from './replicated-store.js';
@@ -236,7 +237,7 @@ async function browse(
 }
 
 async function openSession(parts: NodeParts, request: HttpRequest): Promise<HttpAnswer> {
-  return respond(parts, { session: await parts.store().openSession({ timeoutMs: readTimeoutMs(request) }) });
+  return respond(parts, { session: await parts.store().openSession(writeOptions(request)) });
 }
 
 async function members(parts: NodeParts, request: HttpRequest, memberRequest: object): Promise<HttpAnswer> {
@@ -274,18 +275,26 @@ function health(parts: NodeParts): HttpAnswer {
 
 function log(parts: NodeParts, request: HttpRequest): HttpAnswer {
   const last = parseInteger(Number(request.query.get('last') ?? 50), 'last', 1, 1_000);
-  const document: LogDocument = { node: parts.id, entries: parts.log.last(last) };
+  // Later entries may follow one that enables authentication.
+  const applied = Number(parts.status(false).replica?.appliedIndex ?? 0);
+  const document: LogDocument = {
+    node: parts.id,
+    entries: parts.log.last(last).filter(({ index }) => index <= applied),
+  };
   return respond(parts, document);
 }
 
 function respond(parts: NodeParts, document: object): HttpAnswer {
-  return json(document, 200, { ...noStore, 'synod-node': parts.id });
+  return json(document, 200, { 'synod-node': parts.id, ...noStore });
 }
 
 function writeOptions(request: HttpRequest): WriteOptions {
-  const sequence = readSequence(request);
-  const timeoutMs = readTimeoutMs(request);
-  return sequence === undefined ? { timeoutMs } : { timeoutMs, sequence };
+  return {
+    sequence: readSequence(request),
+    timeoutMs: readTimeoutMs(request),
+    leaderOnly: request.header('synod-leader-only') === 'true',
+    credentials: credentialsOf(request),
+  };
 }
 
 function readSequence(request: HttpRequest): SessionSequence | undefined {

@@ -150,7 +150,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
     this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
-    this.#connections = nodeConnections(Math.max(this.#addresses.peers(options.id).length, peersMin));
+    this.#connections = nodeConnections(
+      Math.max(this.#addresses.peers(options.id).length, peersMin),
+      undefined,
+      options.etcd?.connectionsMax,
+    );
     this.#ports = new ClientPorts(
       options,
       nodeRoutes({
@@ -311,7 +315,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
       skipCommands: this.#options.skipCommands,
     });
     this.#replica = replica;
-    this.#store = new ReplicatedStore(replica, this.#machine, () => this.#storage?.space.isFull === true);
+    this.#store = new ReplicatedStore(replica, this.#machine, {
+      isDiskFull: () => this.#storage?.space.isFull === true,
+      forward: (command, options) => this.etcd.forward(command, options),
+    });
     this.#store.onProposal = this.#traceProposal;
     this.#metrics.follow(replica);
     const { membership, membershipIndex = 0 } = replica.status().engine;
@@ -537,6 +544,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #publishHostEvent({ event }: HostEvent): void {
     if (event.type === 'saved') this.#signals.disk.saved(event.durationMs);
     if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
+    if (event.type === 'leaderChanged') this.etcd.leaderChanged();
     if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
     this.#publish(event);
   }

@@ -10,8 +10,12 @@ const serviceNames = new Map([
   ['demo', 'synod-gateway'],
 ]);
 
-/** The tracing of this process; `undefined` when it is off. Like OpenTelemetry's own state, it is global. */
-export let tracing: OtlpTracing | undefined;
+let current: OtlpTracing | undefined;
+
+/** Returns the tracing of this process; `undefined` when it is off. Like OpenTelemetry's own state, it is global. */
+export function tracing(): OtlpTracing | undefined {
+  return current;
+}
 
 /**
  * Starts tracing if it is configured. An unsupported setting only causes a warning, because these variables are often
@@ -36,5 +40,5 @@ export async function startTracing(command = ''): Promise<void> {
     ? import('@opentelemetry/exporter-trace-otlp-http')
     : import('@opentelemetry/exporter-trace-otlp-proto'));
   const { OtlpTracing } = await import('./otlp-tracing.js');
-  tracing = new OtlpTracing(serviceNames.get(command) ?? 'synod-client', new OTLPTraceExporter());
+  current = new OtlpTracing(serviceNames.get(command) ?? 'synod-client', new OTLPTraceExporter());
 }

@@ -19,6 +19,7 @@ import {
   type Replica,
   TimedOutError,
 } from '@synod/replica';
+import { BatchWindow } from './batch-window.js';
 import { BatchedCalls, type PeerCalls } from './batched-calls.js';
 
 /** Options of a write. */
@@ -27,6 +28,8 @@ export interface WriteOptions {
   readonly timeoutMs?: number | undefined;
   /** Whether the command may use the reserve of a full disk, as deletions do. Default `false`. */
   readonly freesSpace?: boolean;
+  /** Refuses the command with `NO_SPACE` if the store is larger than this when it is applied. Default: no limit. */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** Receives the log index or the error of each attempt to write. It is called in the asynchronous context of the request. */
@@ -70,6 +73,8 @@ export class ReplicatedKv {
   /** Identifies the commands of this server. Random, because commands from before a restart may still be applied. */
   readonly #origin = randomInt(2 ** 48 - 1);
   readonly #pending = new Map<number, Pending>();
+  readonly #writes = new BatchWindow();
+  readonly #reads = new BatchWindow();
   readonly #forward: BatchedCalls;
   readonly #forwardFreeing: BatchedCalls;
   readonly #unsubscribe: () => void;
@@ -78,6 +83,10 @@ export class ReplicatedKv {
   #delayed = 0;
   #lastRequest = 0;
   #isClosed = false;
+  #hasCaughtUp = false;
+  readonly #markCaughtUp = (): void => {
+    this.#hasCaughtUp = true;
+  };
 
   constructor(replica: Replica<KvResult>, machine: KvStateMachine, transport: PeerCalls, timeoutMs: number) {
     this.replica = replica;
@@ -88,7 +97,7 @@ export class ReplicatedKv {
         transport,
         method,
         timeoutMs,
-        async (command) => (await replica.propose(command, { freesSpace })).index,
+        async (command) => (await this.#writes.run(() => replica.propose(command, { freesSpace }))).index,
       );
     this.#forward = forward('etcd.propose', false);
     this.#forwardFreeing = forward('etcd.proposeFreeing', true);
@@ -115,22 +124,29 @@ export class ReplicatedKv {
    * @param create - Creates the command from the current metadata, or throws. Called again for each attempt.
    * @throws CommandRefusedError when the store refuses the command, or another SynodError with its `effect`.
    */
-  write(create: () => Uint8Array, { timeoutMs, freesSpace = false }: WriteOptions = {}): Promise<KvResult> {
-    return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, freesSpace), timeoutMs);
+  write(create: () => Uint8Array, options: WriteOptions = {}): Promise<KvResult> {
+    return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, options), options.timeoutMs);
   }
 
   /** Resolves when the local state contains every write that was acknowledged before this call. */
   barrier(timeoutMs?: number): Promise<void> {
     return this.retry(
       (deadlineMs) =>
-        this.replica.read(ignore, { timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())) }),
+        this.#reads.run(() =>
+          this.replica.read(this.#markCaughtUp, {
+            timeoutMs: Math.max(1, Math.ceil(deadlineMs - performance.now())),
+          }),
+        ),
       timeoutMs,
     );
   }
 
-  /** Resolves when the local state can be read, however stale it is. Rejects if it has diverged. */
-  readable(): Promise<unknown> {
-    return this.replica.readBounded(ignore, anyAge);
+  /**
+   * Resolves when the local state can be read, even if it is stale. Rejects if it has diverged. Waits for one barrier
+   * after the start, because a node that is still replaying its log may not know that authentication is enabled.
+   */
+  readable(timeoutMs?: number): Promise<unknown> {
+    return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
   }
 
   /** Repeats an attempt while it fails without effect because the leader is changing. */
@@ -154,6 +170,11 @@ export class ReplicatedKv {
       }
     }
     throw new ClosedError('the etcd server');
+  }
+
+  /** Whether the alarm `CORRUPT` is active, under which the store refuses all changes to keys and leases. */
+  get isCorrupt(): boolean {
+    return this.machine.alarms.some(({ type }) => type === 'CORRUPT');
   }
 
   /** Returns the leader, or throws NotLeaderError if none is known. */
@@ -182,7 +203,11 @@ export class ReplicatedKv {
     );
   }
 
-  #propose(command: Uint8Array, deadlineMs: number, freesSpace: boolean): Promise<KvResult> {
+  #propose(
+    command: Uint8Array,
+    deadlineMs: number,
+    { freesSpace = false, quotaBytes }: WriteOptions,
+  ): Promise<KvResult> {
     const leader = this.leader();
     if (this.#pending.size >= pendingMax || this.#pendingBytes >= pendingBytesMax)
       throw new OverloadedError(`${this.#pending.size} writes of ${this.#pendingBytes} bytes are pending`);
@@ -192,11 +217,13 @@ export class ReplicatedKv {
       origin: this.#origin,
       request,
       ifMetadataVersion: metadataVersion,
+      quotaBytes,
     });
-    const sent =
+    const sent = this.#writes.run<{ readonly index: number } | number>(() =>
       leader === this.replica.id
         ? this.replica.propose(tagged, { freesSpace })
-        : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged);
+        : (freesSpace ? this.#forwardFreeing : this.#forward).call(leader, tagged),
+    );
     this.onProposal?.(sent);
     sent.catch((error: unknown) => {
       // If the outcome is unknown, the command stays pending until the log shows it.

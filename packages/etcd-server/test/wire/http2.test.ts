@@ -131,7 +131,7 @@ test.each([
   expect([goAway[3], goAway.at(-1)]).toEqual([frameTypes.goAway, code]);
 });
 
-test('damaged frames affect only their own connection', async () => {
+test('damaged frames affect only their own connection', { timeout: 600_000 }, async () => {
   const { port, url } = await serve({});
   const random = new Random(1);
   for (let round = 0; round < (process.env.SYNOD_LONG ? 20_000 : 150); round++) {
@@ -140,4 +140,15 @@ test('damaged frames affect only their own connection', async () => {
     await once(send(port, damaged).end().resume(), 'close').catch(() => {});
   }
   expect(await rawClient(url).call('KV/Put', framed())).toBe(status.ok);
+});
+
+test('answers every ping, in order', async () => {
+  const pings = ['first...', 'second..', 'third...'].map((text) =>
+    frame(frameTypes.ping, 0, 0, Buffer.from(text)),
+  );
+  let received = '';
+  send((await serve({})).port, Buffer.concat(pings)).on('data', (chunk) => {
+    received += chunk.toString('latin1');
+  });
+  await eventually(() => expect(received.match(/first|second|third/g)).toEqual(['first', 'second', 'third']));
 });

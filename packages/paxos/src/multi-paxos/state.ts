@@ -1,4 +1,7 @@
-/** The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on it. */
+/**
+ * The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on this
+ * state.
+ */
 import type {
   GroupId,
   LogIndex,
@@ -11,7 +14,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '@synod/core';
-import type { Lease, Memberships, Outbox, ReadBarriers } from '@synod/core/engine-parts';
+import type { Lease, Memberships, Outbox, ReadBarriers, Transfer } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
 import type { MultiPaxosSettings } from './options.js';
@@ -24,15 +27,6 @@ import type { Slots } from './slots.js';
 export interface ReplacedProposal {
   readonly term: Term;
   readonly proposal: ProposalId;
-}
-
-/** A leadership transfer in progress. */
-export interface Transfer {
-  readonly to: NodeId;
-  /** Ticks since the transfer started. */
-  ticks: number;
-  /** Whether the target was asked to campaign. */
-  nominateSent: boolean;
 }
 
 /** A voter's answer to a probe. */
