@@ -28,6 +28,6 @@ async function run(): Promise<number> {
     if (!isReaderGone(error)) printError(error);
     return isSynodError(error) && error.code === 'INVALID_ARGUMENT' ? exitUsage : exitCodeOf(error);
   } finally {
-    await tracing?.close();
+    await tracing()?.close();
   }
 }

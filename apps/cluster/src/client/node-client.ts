@@ -107,8 +107,9 @@ export class NodeClient {
    * @throws {@link NodeUnreachableError} when no complete response arrived in time.
    */
   send(request: NodeRequest): Promise<NodeResponse> {
-    if (tracing === undefined || !tracing.covers(request.target)) return this.#send(request);
-    return tracing.requestHttp(request.method, this.#host, this.#port, (added) =>
+    const traces = tracing();
+    if (!traces?.covers(request.target)) return this.#send(request);
+    return traces.requestHttp(request.method, this.#host, this.#port, (added) =>
       this.#send({ ...request, headers: { ...request.headers, ...added } }),
     );
   }

@@ -366,7 +366,7 @@ export function json(
 }
 
 function traced(route: HttpRoute): HttpRoute {
-  const active = tracing;
+  const active = tracing();
   if (active === undefined || !active.covers(route.path)) return route;
   return {
     ...route,

@@ -59,7 +59,7 @@ export class ClientPorts {
     this.#protocols = new ClientProtocols({
       services: deferredServices(
         () => etcd.server,
-        tracing?.traceCalls(etcd.metrics.intercept) ?? etcd.metrics.intercept,
+        tracing()?.traceCalls(etcd.metrics.intercept) ?? etcd.metrics.intercept,
       ),
       isServing: () => etcd.server !== undefined,
       messageBytesMax: sizeLimits(options.etcd?.settings.requestBytesMax).messageBytesMax,

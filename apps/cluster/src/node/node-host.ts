@@ -400,8 +400,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   #traced(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
-    if (tracing === undefined || this.#transport === undefined) return engine;
-    const tracer = tracing.traceWrites(engine, this.#transport);
+    const tracer = this.#transport && tracing()?.traceWrites(engine, this.#transport);
+    if (tracer === undefined) return engine;
     this.#traceProposal = (proposal) => tracer.follow(proposal);
     return tracer.engine;
   }

@@ -235,9 +235,9 @@ export class ReplicatedStore {
     const { id, leader = id } = this.#replica;
     if (leader === id || options.leaderOnly) {
       try {
-    const proposal = this.#replica.propose(command, options);
-    this.onProposal?.(proposal);
-    return (await proposal).result;
+        const proposal = this.#replica.propose(command, options);
+        this.onProposal?.(proposal);
+        return (await proposal).result;
       } catch (error) {
         if (options.leaderOnly || !isSynodError(error) || error.code !== 'NOT_LEADER') throw error;
       }
