@@ -174,8 +174,8 @@ export class EtcdServer {
   }
 
   /**
-   * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command is
-   * applied, so a node that has not yet learned that authentication is enabled cannot be used to bypass it.
+   * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command
+   * is applied, so a node that has not yet learned that authentication is enabled cannot be used to bypass it.
    */
   proposeAsRoot(
     token: string | undefined,

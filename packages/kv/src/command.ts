@@ -137,7 +137,7 @@ function expectationOf(request: CompareAndSetRequest): Compare {
   throw new InvalidArgumentError('pass exactly one of expectedModRevision and expectedValue');
 }
 
-// The request may be an operation of another type. A literal that starts with the spread would be slow on Node.js 20.
+// `type` is assigned last, because the request may have its own. `{ ...request, type }` would be slow on Node.js 20.
 function operationOf<Type extends string, Request extends object>(type: Type, request: Request) {
   return Object.assign({ type }, request, { type });
 }

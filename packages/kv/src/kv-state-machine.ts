@@ -183,7 +183,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const bytesBefore = keys.log.bytes;
     const { tag, read } = this.#read(command, this.#limits);
     const result = (tag && this.#refusalOfTag(tag)) ?? this.#execute(index, read);
-    // Before the history limit is enforced, which may discard the previous versions.
+    // Do this before enforcing the history limit, which may discard the previous versions.
     if (this.revision > revision) this.#reportChanges();
     this.#changes += keys.log.lastId - lastId;
     this.#deletions += keys.deletions - deletions;
@@ -269,7 +269,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Iterates lazily over the kept versions and tombstones of a key, newest first. Do not continue after the next `apply`.
+   * Iterates lazily over the kept versions and tombstones of a key, newest first. Do not continue after the next
+   * `apply`.
    *
    * @param key - The key: at least 1 byte.
    * @throws InvalidArgumentError when the key is empty.
@@ -303,7 +304,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.leases.granted.get(id)?.index;
   }
 
-  /** Returns the keys that are attached to a lease, in ascending order; any `countMax` of them if there are more. */
+  /**
+   * Returns the keys that are attached to a lease, in ascending order. If there are more than `countMax`, returns an
+   * arbitrary subset of that size.
+   */
   leaseKeys(id: bigint, countMax?: number): Uint8Array[] {
     return this.#store.leases.keysOf(id, countMax).map(keyOfText);
   }
@@ -345,7 +349,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /**
    * Returns a digest for comparing replicas while they run. Cheap, because it is updated with every change. Covers the
-   * current keys, leases and metadata, but only the sizes of history, alarms and sessions; {@link hash} covers everything.
+   * current keys, leases and metadata, but only the sizes of history, alarms and sessions; {@link hash} covers
+   * everything.
    */
   digest(): string {
     const { revision, keys, leases, metadata, alarms, totalBytes } = this.#store;
@@ -367,7 +372,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return { revision, bytes: keys.bytes, totalBytes, keys: keys.size, sessions: this.#sessions.size };
   }
 
-  /** Numbers of keys that commands have written and deleted in this process. They are not part of the replicated state. */
+  /**
+   * Numbers of keys that commands have written and deleted in this process. They are not part of the replicated state.
+   */
   get changeCounts(): Readonly<Record<Change['type'], number>> {
     return { put: this.#changes - this.#deletions, delete: this.#deletions };
   }

@@ -44,7 +44,7 @@ export class LeaseTable {
     lease.keys.add(key);
   }
 
-  /** Returns the keys of a lease in ascending order; any `countMax` of them if there are more. */
+  /** Returns the keys of a lease in ascending order, or an arbitrary subset if there are more than `countMax`. */
   keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY): KeyText[] {
     const keys: KeyText[] = [];
     for (const key of this.#leases.get(id)?.keys ?? []) {

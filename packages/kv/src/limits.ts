@@ -23,9 +23,9 @@ export interface KvLimits {
   readonly operationsMax: number;
   /**
    * Maximum number of keys in all ranges that one transaction reads: 1 to 2^32. Default 100 000. Counts the ranges of
-   * compares, of range operations (with a `limit` and without sorting, filters or `revision`, at most that many keys)
-   * and of deletions with `prevKv`. Keys that the transaction has written count for each later range. Limits the work
-   * that a small command can cause on every node. Does not apply to queries outside transactions.
+   * compares, range operations and deletions with `prevKv`. A range operation counts as at most `limit` keys, unless it
+   * has sorting, filters or a `revision`. Keys that the transaction has written count for each later range. Limits the
+   * work that a small command can cause on every node. Does not apply to queries outside transactions.
    */
   readonly scannedKeysMax: number;
   /**
@@ -70,8 +70,8 @@ export const defaultKvLimits: KvLimits = {
 };
 
 /**
- * Limits for a store whose servers check narrower limits of their own before they propose, with
- * {@link KvStateMachine.check}. Those limits can then change at a restart. The same in every version of this package.
+ * The widest limits, for a store whose servers enforce their own limits with {@link KvStateMachine.check} before they
+ * propose. The servers' limits can then change at a restart. These values never change between releases.
  */
 export const widestKvLimits: KvLimits = {
   ...defaultKvLimits,

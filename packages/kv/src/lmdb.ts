@@ -1,6 +1,6 @@
 /**
- * Keeps the values and the history of a store in an LMDB file, for data that is larger than the memory. The index of the
- * keys stays in memory, as in etcd. Needs the optional peer dependency `lmdb`.
+ * Keeps the values and the history of a store in an LMDB file, for data that is larger than the memory. The index of
+ * the keys stays in memory, as in etcd. Needs the optional peer dependency `lmdb`.
  *
  * @packageDocumentation
  */
@@ -82,7 +82,7 @@ export class LmdbBlocks implements BlockStore {
     this.#removeFiles();
   }
 
-  // Not inside write(), where the closures of the block would share a scope with `bytes` and keep them in memory.
+  // A separate method, because in write() the block's closures would capture `bytes` and keep it in memory.
   #commit(id: number, bytes: Uint8Array): void {
     this.#database.transactionSync(() => {
       for (const freed of this.#freed) this.#database.removeSync(freed);

@@ -9,7 +9,7 @@ import { sortsOrFilters } from './range-query.js';
 import type { DeleteRangeOperation, KeyRange, PutOperation, RangeOperation } from './transaction.js';
 import type { KeyView, VersionedKeys } from './versions/versioned-keys.js';
 
-/** Looking up a key in the history needs no memory, so it is allowed this many times as often as reading one. */
+/** History lookups allowed per key of `scannedKeysMax`. They have a higher limit because they need no memory. */
 const lookupsPerKey = 4;
 
 /** Adds up upper bounds for the reads of a transaction before it is executed. The same on every node. */

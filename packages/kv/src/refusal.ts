@@ -19,7 +19,9 @@ export type RefusalCode =
   | 'VALUE_TOO_LARGE'
   /** There are more compares or operations than {@link KvLimits.operationsMax} permits. */
   | 'TOO_MANY_OPERATIONS'
-  /** The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or 256 MiB more than the store. */
+  /**
+   * The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or 256 MiB more than the store.
+   */
   | 'TOO_MANY_KEYS'
   /** A transaction puts a key twice, or puts and deletes it. */
   | 'DUPLICATE_KEY'

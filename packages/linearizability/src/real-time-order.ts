@@ -28,7 +28,7 @@ export interface ClosedOperations {
   readonly byReturn: Int32Array;
   /** Bit of the operation in sets of concurrent operations. */
   readonly slot: Int32Array;
-  /** Another operation of the same kind that was called and answered no later, or {@link none}. */
+  /** An operation of the same kind whose call and answer are no later than this one's, or {@link none}. */
   readonly predecessor: Int32Array;
   /** Number of slots: the maximum number of concurrent operations. */
   readonly slots: number;

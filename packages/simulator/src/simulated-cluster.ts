@@ -184,8 +184,8 @@ export class SimulatedCluster<
   }
 
   /**
-   * Memberships that may still decide: those in logs, those in engines that are not written yet, and those that were
-   * requested.
+   * Returns the memberships whose quorums may still commit entries. They may be in a log, only in an engine's memory,
+   * or only requested so far.
    */
   #activeMemberships(): readonly Membership[] {
     const running = this.nodes

@@ -1,7 +1,7 @@
 /** Remembers when a log index, such as the commit index, passed each entry. */
 import type { LogIndex } from '@synod/core';
 
-/** Number of advances that are remembered at least; at most twice as many are. */
+/** Minimum number of index advances to keep. The history is trimmed when it reaches twice this number. */
 const advancesKept = 1024;
 
 /** The recent history of one index. */
@@ -24,7 +24,7 @@ export class IndexTimes {
     this.#timesMs.push(nowMs);
   }
 
-  /** Returns when an entry was passed; `undefined` if it has not been, or before the history starts. */
+  /** Returns when the index reached an entry; `undefined` if it has not yet, or did so before the history starts. */
   timeOf(index: LogIndex): number | undefined {
     let before = this.#indexes.length - 1;
     while (before >= 0 && (this.#indexes[before] ?? 0) >= index) before--;

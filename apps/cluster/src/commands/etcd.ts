@@ -1,4 +1,4 @@
-/** `synod etcd`: runs one node with etcd's flags, and prints the log lines for which scripts that start etcd wait. */
+/** `synod etcd`: runs one node with etcd's flags, and prints the log lines that scripts expect from etcd. */
 import { SynodError } from '@synod/core';
 import { etcdVersion } from '@synod/etcd-server';
 import { IncarnationLostError } from '@synod/replica';

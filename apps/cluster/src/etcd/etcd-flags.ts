@@ -41,7 +41,7 @@ export class EtcdFlags {
     return this.#values.get(name) || String(supportedFlags[name][0]);
   }
 
-  /** Returns whether a boolean flag is true, or whether another flag has a value. */
+  /** Returns whether a flag is set: true for a boolean flag, or not empty for any other. */
   has(name: FlagName): boolean {
     return isEnabled(name, this.text(name));
   }

@@ -16,11 +16,11 @@ import { createMemberRecord, type MemberRecord, readMemberRecord } from './membe
 /** What a member needs to start. */
 interface EtcdStart {
   readonly options: NodeOptions;
-  /** At the first start, the record to store once the node runs. Until then, wrong flags can still be corrected. */
+  /** Set only at the first start. Store it once the node runs, so that a failed start does not record wrong flags. */
   readonly newRecord: MemberRecord | undefined;
 }
 
-/** Higher than that of other nodes, because each client of etcd keeps a connection open, and so does each JSON watch. */
+/** Higher than for `synod node`, because each etcd client and each JSON watch keeps a connection open. */
 const connectionsMax = 16_384;
 
 /**
@@ -62,7 +62,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
     timing,
     version,
     ...ports,
-    // No address comes from the command line, so that "etcdctl member update" takes effect.
+    // Empty, because addresses given here would override those set by "etcdctl member update".
     peers: [],
     founders: index === 0 ? members.map((member) => member.id) : undefined,
     addressesAtJoin: { index, urls: new Map(urls) },

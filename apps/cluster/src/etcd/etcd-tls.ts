@@ -80,7 +80,9 @@ export async function readEtcdTls(
   return { tls: { files, material }, policy: await readPolicy(flags, side), isUnverified: isGenerated };
 }
 
-/** Returns the files of a generated certificate. An earlier one is kept until it expires, because clients may trust it. */
+/**
+ * Returns the files of a generated certificate. An earlier one is kept until it expires, because clients may trust it.
+ */
 async function generatedFiles(directory: string, urls: readonly EtcdUrl[], years: number): Promise<TlsFiles> {
   const files = { cert: path.join(directory, 'cert.pem'), key: path.join(directory, 'key.pem') };
   const expiresAtMs = await fs
@@ -99,7 +101,7 @@ async function generatedFiles(directory: string, urls: readonly EtcdUrl[], years
   });
   await createDirectory(directory);
   await fs.writeFile(files.key, key, { mode: 0o600, flush: true });
-  // With the authority in it, clients can use the file as their --cacert.
+  // The file includes the CA certificate, so clients can use it as their --cacert.
   await fs.writeFile(files.cert, cert + authority.cert, { flush: true });
   return files;
 }

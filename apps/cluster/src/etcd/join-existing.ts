@@ -13,7 +13,7 @@ import {
 import { parseJson } from '../rest/rest-errors.js';
 import type { PeerSecurity } from '../security/security-options.js';
 
-/** Time for which the members are asked, in milliseconds. They may be starting, or may not know of the addition yet. */
+/** How long to keep asking the members, in milliseconds. They may be starting, or may not know of the addition yet. */
 const joinTimeoutMs = 10_000;
 const requestTimeoutMs = 2_000;
 const retryMs = 250;

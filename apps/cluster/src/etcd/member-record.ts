@@ -1,7 +1,7 @@
 /**
- * Determines which member of which cluster a process is. At the first start this follows from the `--initial-*` flags,
- * a restored snapshot or the running cluster. The result is stored in the data directory, and later starts ignore
- * these flags, as etcd does.
+ * Determines the member identity and the cluster of this process. At the first start this follows from the
+ * `--initial-*` flags, a restored snapshot or the running cluster. The result is stored in the data directory, and
+ * later starts ignore these flags, as etcd does.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';

@@ -32,7 +32,7 @@ const meanings: readonly (readonly [RegExp, string])[] = [
  *
  * @param view - The cluster.
  * @param faults - All findings except the outage.
- * @param outage - Why no write can commit, if so.
+ * @param outage - The finding that explains why writes cannot commit, if there is one.
  */
 export function answersOf(
   view: ClusterView,

@@ -33,7 +33,7 @@ export interface Link extends PeerSignals {
 /** The status of a node that reports signals. */
 export type Report = NodeStatusDocument & { readonly signals: SignalsDocument };
 
-/** An observation with what follows directly from it. */
+/** An observation, and values derived from it. */
 export interface ClusterView extends Observation {
   readonly reports: readonly Report[];
   readonly links: readonly Link[];
@@ -64,7 +64,7 @@ export function viewOf(observation: Observation): ClusterView {
     .flatMap(({ status }) => status?.engine ?? [])
     .sort((left, right) => right.term - left.term);
   const leading = engines.find(({ role }) => role === 'leader');
-  // A follower names its old leader until the election timeout, so it is believed only while the link works.
+  // A follower still names a dead leader until the election timeout, so trust it only if its link to the leader works.
   const following = engines.find(
     ({ id, leader }) =>
       links.some((link) => link.from === id && link.peer === leader && works(link)) &&

@@ -2,7 +2,9 @@
 import { type HttpRoute, json } from '../http/http-server.js';
 import type { Observation } from './cluster-view.js';
 
-/** Returns the route. Concurrent requests share one call of `observe`, and the rules are loaded at the first request. */
+/**
+ * Returns the route. Concurrent requests share one call of `observe`, and the rules are loaded at the first request.
+ */
 export function explainRoute(observe: () => Observation | Promise<Observation>): HttpRoute {
   let pending: Promise<Observation> | undefined;
   return {

@@ -5,7 +5,7 @@ import { describeStep, formatDuration, median } from '../signals/quantities.js';
 import { type ClusterView, type Link, type Symptom, silenceOf, works } from './cluster-view.js';
 import { linkFacts } from './link-facts.js';
 
-/** When both directions fail together, their last pings differ by less than this. */
+/** If both directions of a link fail at once, the two ends receive their last pings within this time of each other. */
 const pingSkewMs = 1_700;
 
 /** Returns at most one finding for each pair of nodes. Links to the `absent` nodes are explained already. */
@@ -29,7 +29,7 @@ export function clockFaults({ reports, links }: ClusterView): readonly Symptom[]
   return reports.flatMap(({ id, signals: { lastClockStep: step } }) => {
     const measured = links.filter(({ from, clockOffsetMs }) => from === id && clockOffsetMs !== undefined);
     const differing = measured.filter(({ clockOffsetMs = 0 }) => Math.abs(clockOffsetMs) > limits.clockMs);
-    // Of only two clocks, the one that has jumped is taken to be wrong.
+    // With only two clocks there is no majority, so report the one that has jumped.
     const other = measured.length === 1 ? reports.find((each) => each.id === measured[0]?.peer) : undefined;
     if (differing.length * 2 <= measured.length || (step === undefined && other?.signals.lastClockStep))
       return [];
@@ -92,8 +92,8 @@ function broken({ from, peer, address }: Link, ends: readonly Link[]): Symptom {
 }
 
 /**
- * Tests whether only what the sender of `link` sends is lost. TCP then fails in both directions, so the evidence is
- * something from the other node that arrived and whose answer did not.
+ * Detects a partition that drops only the packets from `link.from` to `link.peer`. TCP then fails in both directions,
+ * so look for a ping or connection request that `link.from` received, but whose answer was lost.
  */
 function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Symptom | undefined {
   const { from, peer } = link;

@@ -94,7 +94,10 @@ function expired({ id, status, incoming }: Member, { timeMs }: ClusterView): Cau
   };
 }
 
-/** A refusal has two sides. The one that is wrong disagrees with several nodes, or with one that has other peers. */
+/**
+ * Decides which side of a refused handshake is misconfigured. A node is reported if it disagrees with several nodes, or
+ * with one node that has a working link to another peer.
+ */
 function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefined {
   const refused = links.filter(
     ({ refusal, probe }) =>

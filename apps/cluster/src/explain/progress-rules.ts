@@ -1,4 +1,4 @@
-/** Rules for consequences, whose causes the other rules name if they can: no leader, no commits, lag, no status. */
+/** Rules for consequences: no leader, no commits, lag, no status. The other rules look for their causes. */
 import { limits } from '../signals/limits.js';
 import { type ClusterView, lagOf, type ObservedNode, type Symptom, works } from './cluster-view.js';
 
@@ -7,7 +7,7 @@ export function outageOf(view: ClusterView): Symptom | undefined {
   return view.leader === undefined ? noLeader(view) : writesBlocked(view, view.leader);
 }
 
-/** Returns what is wrong with a node that no other finding is about. */
+/** Returns what is wrong with a node. Used only for nodes without another finding. */
 export function unexplainedFault(node: ObservedNode, view: ClusterView): Symptom | undefined {
   const { id, status, reason = 'no answer' } = node;
   const about = { severity: 'warning', nodes: [id] } as const;

@@ -30,7 +30,7 @@ export class ClientRefusals {
   }
 
   /**
-   * Counts a refusal. Reasons that are not in the list above get no total.
+   * Counts a refusal. Totals are kept only for the reasons in the list above.
    *
    * @param reason - A reason from the list above, or the code of any error.
    */

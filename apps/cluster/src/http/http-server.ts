@@ -24,8 +24,8 @@ import { RecentTraffic } from './recent-traffic.js';
 import { BodyBudget } from './request-body.js';
 
 /**
- * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads the
- * body and ends the response.
+ * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads
+ * the body and ends the response.
  */
 export type HttpReply = 'streamed' | 'delegated' | HttpAnswer;
 
@@ -81,7 +81,7 @@ export class HttpServer {
   readonly traffic = new RecentTraffic();
   readonly #refusals = new ClientRefusals(this.traffic);
   readonly #security: HttpSecurity;
-  /** They accept connections and pass them to the plain or the secure server, which do not listen themselves. */
+  /** The listening sockets. They pass each connection to `#plain` or `#secure`, which do not listen themselves. */
   readonly #listeners: Server[] = [];
   readonly #plain: http.Server;
   readonly #secure: https.Server | undefined;
@@ -132,7 +132,7 @@ export class HttpServer {
   }
 
   /**
-   * Marks a connection of a further protocol as busy, so that it is not closed in favour of a new one.
+   * Marks a connection of another protocol, such as gRPC, as busy, so that it is not closed in favour of a new one.
    *
    * @param socket - The connection.
    * @returns A function to call when it is idle again.

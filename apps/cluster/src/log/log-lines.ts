@@ -67,7 +67,7 @@ export function formatText({ timeMs, node, event }: FeedEvent, { level, message 
 export function formatJson({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
   const { type, ...fields } = event;
   const head = { time: new Date(timeMs).toISOString(), level, node, event: type, message };
-  // The first copy sets the order, the second takes precedence over fields of the same name.
+  // `head` is spread twice: first to put its keys in front, then to override event fields of the same name.
   return JSON.stringify({ ...head, ...fields, ...head });
 }
 

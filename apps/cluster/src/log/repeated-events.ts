@@ -35,7 +35,9 @@ const identifyingFields = [
 const periodMs = 60_000;
 const runsMax = 256;
 
-/** Publishes the first of equal events at once, and then the latest once a minute, with their number in `repeats`. */
+/**
+ * Publishes a repeating event immediately the first time, and then at most once a minute, with a count in `repeats`.
+ */
 export class RepeatedEvents {
   readonly #publish: (event: Event) => void;
   readonly #runs = new Map<string, { publishedAtMs: number; repeats: number }>();
@@ -44,7 +46,7 @@ export class RepeatedEvents {
     this.#publish = publish;
   }
 
-  /** Publishes or counts an event. No timer publishes a count, because the fault may have ended by then. */
+  /** Publishes or counts an event. Counts are not flushed by a timer, which could report a fault after it has ended. */
   add(event: Event, nowMs = performance.now()): void {
     if (repeating.has(event.type)) this.#count(event, nowMs);
     else this.#publish(event);

@@ -1,4 +1,6 @@
-/** What a member of `synod etcd` must know to start. Running members serve it on their peer URLs for those that join. */
+/**
+ * What a member of `synod etcd` must know to start. Running members serve it on their peer URLs for those that join.
+ */
 import { type EngineKind, isNodeId, type LogIndex } from '@synod/core';
 import { fieldOf } from '../rest/rest-errors.js';
 import type { NamedMember } from './etcd-members.js';

@@ -1,7 +1,7 @@
 /**
  * etcd's member calls, on top of the member service. Roles and transport addresses are in the log's membership; names
- * and URLs are in the store's metadata. A new voter is a learner until it has caught up, and the leader then promotes it,
- * so adding a member that never starts does not cost the quorum.
+ * and URLs are in the store's metadata. A new voter is a learner until it has caught up, and the leader then promotes
+ * it, so adding a member that never starts does not cost the quorum.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -191,7 +191,7 @@ export class ClusterMembers implements EtcdMembers {
       });
     const isPromotion = request.type === 'set' && request.role === 'voter';
     if (waitsFor !== undefined) throw etcdError(isPromotion ? 'learnerNotReady' : 'timeout');
-    // The response lists the members as this node knows them.
+    // Wait until this node has the change, because the response lists the members from its local state.
     const endMs = performance.now() + catchUpMs;
     while (this.#index < index && performance.now() < endMs) await sleep(pollMs);
   }

@@ -145,12 +145,12 @@ export class ClientPorts {
     ];
   }
 
-  /** REST knows no permissions, so it needs the role root while etcd's authentication is enabled. */
+  /** REST does not check key permissions, so it requires the role root while etcd's authentication is enabled. */
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
-    // These must work without a leader, so they are checked again before their response is sent.
+    // Local routes must work without a leader. Instead of catching up first, they authorize again before responding.
     const isLocal = route.method === 'GET' ? route.path !== '/v1/backup' : route.path === '/v1/resync';
-    // Other requests fail immediately without a leader, so that the client can try another node.
+    // Only these routes wait for a leader. The others fail immediately, so that the client can try another node.
     const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);
     const handler: HttpHandler = async (request, outgoing) => {
       if (isPublic && !request.query.has('hash')) return await route.handler(request, outgoing);
@@ -163,7 +163,7 @@ export class ClientPorts {
       try {
         return await route.handler(request, outgoing);
       } finally {
-        // A read may have waited for the entries that enable authentication.
+        // While the read waited, this node may have applied the entry that enables authentication.
         if (isLocal) await this.#etcd.authorizeRoot(token);
       }
     };

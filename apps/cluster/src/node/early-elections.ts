@@ -37,7 +37,7 @@ export function campaignIfLeaderLost(replica: Replica<unknown>, event: HostEvent
     const { state, engine } = replica.status();
     return state === 'running' && engine.term === term;
   };
-  // Events are reported while the replica works, so it is called later.
+  // Deferred, because the replica reports events in the middle of a step.
   setImmediate(() => {
     if (isUnchanged()) replica.forgetLeader();
   });

@@ -31,7 +31,7 @@ export function summaryOf(kind: LogEntryDocument['kind'], data: Uint8Array): str
         return `revoke lease ${command.id.toString(16)}`;
       case 'setAlarm':
         return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
-      // Without the entries, which contain password hashes.
+      // Omits the metadata entries, because they contain password hashes.
       case 'setMetadata':
         return 'change the metadata';
       case 'transaction':

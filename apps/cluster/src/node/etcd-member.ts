@@ -62,7 +62,9 @@ export class EtcdMember {
     return this.#open?.server;
   }
 
-  /** Whether this is a member of `synod etcd` that has not caught up since its start. Like etcd, it serves no data yet. */
+  /**
+   * Whether this is a member of `synod etcd` that has not caught up since its start. Like etcd, it serves no data yet.
+   */
   get isStarting(): boolean {
     return this.#options.etcd !== undefined && !this.#wasReady;
   }
@@ -108,12 +110,15 @@ export class EtcdMember {
     });
   }
 
-  /** Records that another leader, or none, is known. */
+  /** Records that the leader has changed or is no longer known. */
   leaderChanged(): void {
     this.#hasCaughtUp = false;
   }
 
-  /** Catches up once with each leader: after a restart or a partition, this node may not know that authentication is enabled. */
+  /**
+   * Waits for a read barrier, once per leader change. After a restart or a partition, this node may not know that
+   * authentication is enabled.
+   */
   async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasCaughtUp) return;
     const { replica } = this.opened();
@@ -136,7 +141,7 @@ export class EtcdMember {
     await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
   }
 
-  /** Sends a REST write to the leader, under the same condition as {@link EtcdMember.authorizeRoot}. */
+  /** Sends a REST write to the leader. Its credentials must pass {@link EtcdMember.authorizeRoot}. */
   forward(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
     return this.opened().server.proposeAsRoot(options.credentials, command, options).catch(throwAsRestError);
   }

@@ -3,8 +3,8 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * On a machine with much memory, V8 lets the heap grow to four times its live data before it collects. Keys and values
- * are outside the heap, so collections are cheap and can be more frequent. V8 reads this flag after each collection, so it
- * can be set at run time.
+ * are outside the heap, so collections are cheap and can be more frequent. V8 reads this flag after each collection, so
+ * it can be set at run time.
  */
 const growthFlag = '--heap-growing-percent';
 

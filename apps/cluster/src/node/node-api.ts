@@ -275,7 +275,7 @@ function health(parts: NodeParts): HttpAnswer {
 
 function log(parts: NodeParts, request: HttpRequest): HttpAnswer {
   const last = parseInteger(Number(request.query.get('last') ?? 50), 'last', 1, 1_000);
-  // Later entries may follow one that enables authentication.
+  // Show only applied entries, because an entry that is not applied yet may enable authentication.
   const applied = Number(parts.status(false).replica?.appliedIndex ?? 0);
   const document: LogDocument = {
     node: parts.id,

@@ -95,13 +95,17 @@ export async function startNode(
   return node;
 }
 
-/** Minimum number of other nodes for which connections are reserved, because members can be added while the node runs. */
+/**
+ * Minimum number of other nodes for which connections are reserved, because members can be added while the node runs.
+ */
 const peersMin = 4;
 /** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
 const removalDelayMs = 5_000;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferTimeoutMs = 1_500;
-/** Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer waits this long for its leader. */
+/**
+ * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer waits this long for its leader.
+ */
 const reconnectMsMax = 500;
 
 class Node<Message extends EngineMessage> implements RunningNode {

@@ -22,7 +22,7 @@ export function parseStoreKind(text = 'memory'): StoreKind {
   throw new InvalidArgumentError(`--store is ${JSON.stringify(text)}: it must be memory or lmdb`);
 }
 
-/** The LMDB file of a node. It is opened later than the state machine is created: when the data directory is locked. */
+/** The LMDB file of a node. It is opened only once the data directory is locked, after the state machine is created. */
 export class StoreFile implements BlockStore {
   #blocks: LmdbBlocks | undefined;
 

@@ -44,7 +44,7 @@ export interface RestoredCluster {
 /** The state from which a cluster starts. */
 interface InitialState {
   readonly machine: KvStateMachine;
-  /** Where the state was in the log of its cluster. Default: {@link firstEntry}. */
+  /** Log position of the state in the cluster that it comes from. Default: {@link firstEntry}. */
   readonly header?: LogPosition & { readonly engine: EngineKind };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Types of the JSON documents for troubleshooting: the signals that a node measures, and the findings that follow from
- * them. Signals give ages by a monotonic clock instead of times, because the wall clock may be the fault.
+ * them. Signals contain ages, measured on a monotonic clock, instead of timestamps, because the wall clock may be
+ * wrong.
  */
 import type { NodeId } from '@synod/core';
 
@@ -16,11 +17,11 @@ export interface SignalsDocument {
   readonly lastClockStep?: { readonly stepMs: number; readonly ageMs: number } | undefined;
   /** How long each current condition has lasted, in milliseconds. */
   readonly lastedMs: Readonly<Partial<Record<Condition, number>>>;
-  /** Source ports of recent connections to the port for peers that were answered but never confirmed (`SYN_RECV`). Linux only. */
+  /** Source ports of recent half-open connections (`SYN_RECV`) to this node's peer port. Linux only. */
   readonly halfOpenPorts: readonly number[];
 }
 
-/** A state of a node whose duration is measured. */
+/** A condition that a node can be in. The node measures how long it lasts. */
 export type Condition =
   | 'noLeader'
   | 'diskFull'
@@ -44,7 +45,7 @@ export interface PeerSignals {
   readonly roundTripMs?: number | undefined;
   /** Share of the last ten pings without an answer within a second, from 0 to 1. */
   readonly loss: number;
-  /** The peer's wall clock minus that of this node, less the error of the measurement. */
+  /** How far the peer's wall clock is ahead of this node's. Counts only the part beyond the measurement error. */
   readonly clockOffsetMs?: number | undefined;
   /** Why the last connection or attempt ended; absent while connected. */
   readonly failure?: string | undefined;
@@ -73,7 +74,7 @@ export interface PortProbe {
 
 /** The disk of the data directory. */
 export interface DiskSignals {
-  /** Median time until a write was durable, of the last 15 writes within 30 s; absent with fewer than three. */
+  /** Median sync time of up to 15 writes in the last 30 s; absent if there were fewer than three. */
   readonly syncMs?: number | undefined;
   /** Time for which writes have been in flight without any of them becoming durable. */
   readonly blockedMs: number;

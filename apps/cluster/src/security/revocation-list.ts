@@ -1,6 +1,6 @@
 /**
- * Certificate revocation lists (RFC 5280 §5) as etcd uses them: only the serial numbers count. OpenSSL's own check would
- * refuse all certificates once the list is past its next update.
+ * Certificate revocation lists (RFC 5280 §5) as etcd uses them: only the serial numbers count. OpenSSL's own check
+ * would refuse all certificates once the list is past its next update.
  */
 import type { X509Certificate } from 'node:crypto';
 import { AsnConvert } from '@peculiar/asn1-schema';

@@ -1,4 +1,4 @@
-/** Limits from which a signal counts as a fault. The log and the findings use the same ones. */
+/** Thresholds at which a signal counts as a fault. The log and the findings use the same ones. */
 import type { DiskSignals, TrafficSignals } from '../rest/explain-documents.js';
 
 /** The limits. Times are in milliseconds. */

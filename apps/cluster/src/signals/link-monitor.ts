@@ -1,4 +1,4 @@
-/** Measures the link to one peer: round trip, loss and clock offset by pings, and why it cannot be used. */
+/** Pings one peer to measure round trip, loss and clock offset, and records why the link fails. */
 import { isSynodError, type NodeId, type PeerAddress } from '@synod/core';
 import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
 import type { PeerSignals, PortProbe } from '../rest/explain-documents.js';
@@ -12,7 +12,7 @@ const pingTimeoutMs = 3_000;
 /** Silence after which the port is tested. */
 const probeAfterMs = 1_500;
 const probeTimeoutMs = 1_500;
-/** Several, because the peer may miss a half-open connection. */
+/** Number of probe source ports to keep. More than one, because the peer may not see every half-open connection. */
 const sourcePortsKept = 4;
 
 /** Answers the pings of peers with the wall clock. `linkTo` returns the monitor of a peer. */
@@ -90,7 +90,7 @@ export class LinkMonitor {
     if (roundTripsMs.push(roundTripMs) > pingsKept) roundTripsMs.shift();
     if (peerTimeMs === undefined) return undefined;
     this.#answered();
-    // The peer read its clock at some time during the round trip, so only what lies outside of it is an offset.
+    // The peer read its clock during the round trip, so only a reading outside that interval proves an offset.
     const aheadMs = peerTimeMs - Date.now();
     if (Number.isFinite(aheadMs))
       this.#clockOffsetMs = Math.round(Math.max(aheadMs, Math.min(0, aheadMs + roundTripMs)));

@@ -143,7 +143,7 @@ export class NodeSignals {
     if (!losesPackets) this.#halfOpenPorts = [];
     else
       void readHalfOpenPorts(transport.address?.port ?? 0).then((ports) => {
-        // Earlier ones are kept: if its own firewall drops the answer, Linux forgets the connection after a second.
+        // Keep earlier ports: if the local firewall drops the SYN-ACK, Linux forgets the connection after a second.
         this.#halfOpenPorts = [...new Set([...this.#halfOpenPorts, ...ports])].slice(-halfOpenPortsMax);
       });
   }

@@ -28,7 +28,7 @@ export class AutoCompactor {
     const isPeriodic = policy.mode === 'periodic';
     this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
     this.#samples.push({ atMs: nowMs, revision: machine.revision });
-    // The mode `revision` also uses an earlier sample, which gives watches one interval to catch up after a burst.
+    // Even the mode `revision` compacts one interval late, so that watches can catch up after a burst.
     const untilMs = nowMs - (isPeriodic ? policy.ms : revisionIntervalMs);
     const due = this.#samples
       .splice(

@@ -1,6 +1,6 @@
 /**
- * Makes concurrent requests share rounds of the consensus protocol, in the manner of Nagle's algorithm (RFC 896). A round
- * costs several system calls on every node, whether it carries one request or a hundred.
+ * Makes concurrent requests share rounds of the consensus protocol, in the manner of Nagle's algorithm (RFC 896). A
+ * round costs several system calls on every node, whether it carries one request or a hundred.
  */
 
 /** With fewer requests in flight, new ones start immediately. */

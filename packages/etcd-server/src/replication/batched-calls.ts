@@ -81,7 +81,7 @@ export class BatchedCalls {
 
 function writeError(writer: ByteWriter, thrown: unknown): void {
   const { code, message, effect } = isSynodError(thrown) ? thrown : unknownOutcome(thrown);
-  // For the caller, a peer that has stopped or diverged is one that is no longer the leader.
+  // A stopped or diverged node answers `NOT_LEADER`, so that the caller retries with the next leader.
   writer.string(['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'].includes(code) ? 'NOT_LEADER' : code);
   writer.string(message);
   writer.boolean(effect === 'none');

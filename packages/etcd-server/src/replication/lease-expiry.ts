@@ -145,7 +145,7 @@ export class LeaseExpiry {
     const create = () => {
       if (!this.#isActive || this.#timers.get(id) !== timer)
         throw new ConflictError('the deadline was discarded');
-      // The index protects a lease that is granted with the same id before this command is applied.
+      // The index keeps a delayed command from revoking a new lease with the same id.
       return encodeRevokeLease(id, this.#kv.machine.leaseIndex(id));
     };
     timer.isRevoking = true;

@@ -32,7 +32,10 @@ export interface WriteOptions {
   readonly quotaBytes?: number | undefined;
 }
 
-/** Receives the log index or the error of each attempt to write. It is called in the asynchronous context of the request. */
+/**
+ * Receives the log index or the error of each attempt to write. It is called in the asynchronous context of the
+ * request.
+ */
 export type ProposalListener = (proposal: Promise<{ readonly index: number } | number>) => void;
 
 /** A command that was proposed or forwarded, and has not been applied here. */
@@ -44,7 +47,7 @@ interface Pending {
   readonly reject: (error: unknown) => void;
 }
 
-/** Codes of errors that end when a leader is elected and reachable. */
+/** Codes of transient errors, which stop occurring once a leader is elected and reachable. */
 const transientCodes: ReadonlySet<string> = new Set([
   'NOT_LEADER',
   'NO_LEADER',

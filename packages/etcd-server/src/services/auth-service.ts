@@ -147,7 +147,7 @@ function roleHandlers(store: AuthStore): Handlers<'Role'> {
 class AuthStore {
   readonly #backend: Backend;
   readonly #passwords: Passwords;
-  /** Changes run one at a time, because only one of those planned from the same metadata version can succeed. */
+  /** Changes run one at a time, because two changes based on the same metadata version would conflict. */
   #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(backend: Backend) {

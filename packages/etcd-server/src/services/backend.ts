@@ -92,7 +92,7 @@ export class Backend {
   ): Promise<KvResult> {
     const { access, settings } = this;
     if (call.requestBytes > settings.requestBytesMax) throw etcdError('requestTooLarge');
-    // The result comes from the local state, even if the command is forwarded.
+    // A diverged node must refuse writes too, because even a forwarded command gets its result from the local state.
     if (this.hasDiverged) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
     if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
@@ -107,7 +107,8 @@ export class Backend {
       access.check(call, rule);
       return create();
     };
-    // Checked again when it is applied, because of concurrent writes. With `ignoreValue`, even small ones add much.
+    // The store checks the quota again when it applies the command, because concurrent writes may have used it up. With
+    // `ignoreValue`, even a small request can add a large value.
     const quotaBytes = space === 'quota' ? settings.quotaBytes : undefined;
     try {
       return await this.kv.write(createChecked, {

@@ -50,7 +50,10 @@ export function deleteRangeOf(request: wire.DeleteRangeRequest): kv.DeleteRangeO
   return { type: 'deleteRange', key: keyOf(request), rangeEnd: request.rangeEnd, prevKv: request.prevKv };
 }
 
-/** Converts a transaction. The limit for nested ones is reduced by the length of the longest list, as in etcd. */
+/**
+ * Converts a transaction. As in etcd, a nested transaction gets its parent's `operationsMax` minus the length of the
+ * parent's longest list.
+ */
 export function transactionOf(
   { compare, success, failure }: wire.TxnRequest,
   operationsMax: number,

@@ -42,7 +42,7 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       backend.access.check(call, (rights) => keys.every((key) => rights.canRead({ key })));
       const grantedTTL = machine.leaseTtl(ID);
       if (grantedTTL === undefined) return { header: backend.header(), ID, TTL: -1 };
-      // The lease has always been running for some time, so a new lease of 60 seconds reports 59, as in etcd.
+      // Subtract 1 ms before rounding down, so that a new lease of 60 seconds reports 59, as in etcd.
       const TTL = Math.floor(Math.max(0, remainingMs - 1) / 1000);
       return { header: backend.header(), ID, TTL, grantedTTL, keys };
     },
@@ -78,7 +78,7 @@ function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']
     let inFlight = 0;
     return {
       onMessage({ ID }) {
-        // Taken first, so that a revocation after the renewal has a higher revision than the header.
+        // Create the header before renewing, so that any later revocation has a higher revision.
         const header = backend.header();
         const renewal = expiry.remainingMs(ID, { renew: true }).catch(toEtcdError);
         answered = answered.then(async () => {

@@ -1,9 +1,10 @@
 /**
- * The file format of bbolt, version 2 (github.com/etcd-io/bbolt), in which etcd stores its data. Integers are little-endian.
+ * The file format of bbolt, version 2 (github.com/etcd-io/bbolt), in which etcd stores its data. Integers are
+ * little-endian.
  *
  * A file consists of pages. Pages 0 and 1 are meta pages, and the one with the higher transaction id names the root
- * of a B+tree whose values are buckets. Each bucket is another B+tree. A node has a header, a table of elements, and then
- * their keys and values; it may overflow into the following pages.
+ * of a B+tree whose values are buckets. Each bucket is another B+tree. A node has a header, a table of elements, and
+ * then their keys and values; it may overflow into the following pages.
  */
 
 /** A key and its value in a bucket. */

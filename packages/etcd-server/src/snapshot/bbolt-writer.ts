@@ -1,6 +1,6 @@
 /**
- * Writes a bbolt file as a stream. Trees are built from the leaves up, so the root comes last. The meta pages come first
- * and name the root, so the layout is computed twice; this keeps only one key per leaf in memory.
+ * Writes a bbolt file as a stream. Trees are built from the leaves up, so the root comes last. The meta pages come
+ * first and name the root, so the layout is computed twice; this keeps only one key per leaf in memory.
  */
 import { setImmediate } from 'node:timers/promises';
 import {
@@ -98,7 +98,7 @@ function* layoutTree(
     );
     yield { id: next.id, pages, kind, entries };
     const firstKey = entries[0]?.[0] ?? '';
-    // Not from the pool of buffers, where they would keep the neighboring values alive.
+    // Avoid Node's buffer pool: a pooled id or key would keep the values in the same slab alive.
     id = Buffer.alloc(8);
     id.writeBigUInt64LE(BigInt(next.id));
     parents.push([Buffer.alloc(firstKey.length, firstKey), id]);

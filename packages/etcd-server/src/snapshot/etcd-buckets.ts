@@ -10,7 +10,10 @@ import type { Entry } from './bbolt-format.js';
 import type { BboltReader } from './bbolt-reader.js';
 import { type Buckets, sortedByKey } from './bbolt-writer.js';
 
-/** A revision is its number, `_`, and the position within its transaction, both big-endian. `t` follows for a tombstone. */
+/**
+ * Size of a revision key: the revision, `_`, and the position within the transaction. Both numbers are big-endian. The
+ * key of a tombstone has an additional `t` at the end.
+ */
 const revisionBytes = 17;
 const compactionKeys = ['finishedCompactRev', 'scheduledCompactRev'];
 
@@ -115,7 +118,7 @@ export function contentsOf(database: BboltReader): KvContents {
   };
 }
 
-/** Finds the last revision, and the existing keys whose lease is missing. etcd keeps such keys like keys without a lease. */
+/** Finds the last revision, and the existing keys whose lease is missing. etcd treats them as having no lease. */
 function survey(
   database: BboltReader,
   leases: ReadonlySet<bigint>,

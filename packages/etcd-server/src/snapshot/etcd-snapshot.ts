@@ -28,12 +28,12 @@ export class EtcdSnapshotError extends SynodError {
 }
 
 const checksumBytes = 32;
-/** The size of a database is a multiple of this, which shows whether a checksum follows. */
+/** The size of a database is a multiple of this, so the file size shows whether a checksum is appended. */
 const sectorBytes = 512;
 
 /**
- * Produces a snapshot from which etcd can start: keys with their history, leases, users and roles. It contains the state
- * at the time of the call. The work is done in short steps, between which the store can apply commands.
+ * Produces a snapshot from which etcd can start: keys with their history, leases, users and roles. It contains the
+ * state at the time of the call. The work is done in short steps, between which the store can apply commands.
  *
  * @param machine - The store.
  * @param signal - Stops the work.

@@ -53,7 +53,7 @@ export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Pro
         `${endpoint.url} already has ${count} keys: use an empty etcd, so that no data is overwritten`,
       );
     for (const batch of batchesWithoutLease(machine)) await put(etcd, batch);
-    // Last, because the time of a lease runs from its grant.
+    // Leases are copied last, because their TTL starts when they are granted.
     await copyLeases(machine, etcd);
   });
 }

@@ -8,15 +8,15 @@ export interface Subscriber {
   /** Called once per revision that changes keys of the interval. */
   onChanges(revision: number, changes: readonly Change[]): void;
   /**
-   * Called with the first revision that is not reported, because a snapshot has replaced the state, or because reporting
-   * it to all subscribers at once would take too long.
+   * Called with the first revision that is not reported, because a snapshot has replaced the state, or because
+   * reporting it to all subscribers at once would take too long.
    */
   onGap(revision: number): void;
 }
 
 /** Upper bound for the encoded size of an event without its keys and values. */
 export const eventOverheadBytes = 128;
-/** Size of the changes that all subscribers together get while one revision is applied. */
+/** Maximum total size of the changes reported for one revision. The remaining subscribers get `onGap` instead. */
 const reportedBytesMax = 16 * 2 ** 20;
 
 /** The subscribers of one node. */

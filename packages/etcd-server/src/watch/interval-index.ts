@@ -28,7 +28,8 @@ export class IntervalIndex<Item extends { readonly interval: KeyInterval }> {
   }
 
   /**
-   * Finds each item whose interval contains any of the keys, once. The time does not depend on how many it contains.
+   * Visits each item whose interval contains at least one of the keys. An item is visited once, at a cost that does not
+   * depend on the number of keys that match.
    *
    * @param keys - In ascending order.
    * @param visit - Gets the item, and the positions of its keys: `start` included, `end` excluded.

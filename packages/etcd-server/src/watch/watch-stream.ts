@@ -238,7 +238,7 @@ export class WatchStream implements Holder {
     let bytes = 0;
     let read = 0;
     for (const { revision, changes } of machine.changesSince(first)) {
-      // A large revision is read again for postponed watches, so the step grows with it.
+      // The limit grows with the size of the revision, because postponing a watch means reading the revision again.
       const bytesMax = bytes + queueBytesMax + 2 * eventOverheadBytes * changes.length;
       for (const [watch, select] of matchChanges(index, changes)) {
         if (revision < watch.nextRevision) continue;

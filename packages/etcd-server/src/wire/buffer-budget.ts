@@ -1,4 +1,4 @@
-/** Limits the memory that all calls together hold in one direction, for clients that send or read slowly. */
+/** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
 import { RpcError, status } from './rpc.js';
 
 /** A call that holds memory. */
@@ -7,7 +7,10 @@ export interface Holder {
   reset(): void;
 }
 
-/** Ends a call whose responses do not fit. Not "too many requests", which says that the request had no effect. */
+/**
+ * Ends a call whose responses do not fit. etcd's "too many requests" would wrongly tell the client that the request had
+ * no effect.
+ */
 export const tooManyResponses = new RpcError(
   status.unavailable,
   'the memory for unread responses is exhausted: try again in a moment',
@@ -33,7 +36,9 @@ export class BufferBudget {
     this.#bytesMax = bytesMax;
   }
 
-  /** Sets the number of bytes that a call holds. Returns false if there is no room even after resetting stalled calls. */
+  /**
+   * Sets the number of bytes that a call holds. Returns false if there is no room even after resetting stalled calls.
+   */
   hold(holder: Holder, wanted: number): boolean {
     if (wanted <= freeBytes) {
       this.release(holder);

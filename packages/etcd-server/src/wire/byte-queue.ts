@@ -6,7 +6,7 @@ const empty = Buffer.alloc(0);
 export class ByteQueue {
   /** The queued bytes. */
   bytes: Buffer = empty;
-  /** Own memory, in which `bytes` ends at `#end`. Empty while `bytes` is part of a chunk. */
+  /** The queue's own buffer; `bytes` ends at offset `#end` in it. Empty while `bytes` is part of a chunk. */
   #storage = empty;
   #end = 0;
 
@@ -34,7 +34,7 @@ export class ByteQueue {
     return bytes;
   }
 
-  /** Copies the rest of a chunk, which would keep the socket's whole read buffer alive. Returns the bytes of memory held. */
+  /** Copies the queued bytes, so that they do not keep the socket's read buffer alive. Returns the bytes allocated. */
   retain(): number {
     if (this.#storage === empty && this.bytes.length > 0) this.#move(this.bytes.length);
     return this.#storage.length;

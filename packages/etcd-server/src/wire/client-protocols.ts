@@ -21,9 +21,15 @@ export interface ClientProtocolsOptions extends Http2Options {
   readonly messageBytesMax?: number | undefined;
   /** Memory for requests that are being received or handled, in bytes. Default 128 MiB. */
   readonly requestsBytesMax?: number | undefined;
-  /** Memory for responses that clients have not read, in bytes. Two larger responses also fit. Default 512 MiB. */
+  /**
+   * Memory for responses that clients have not read, in bytes. A single call counts as at most half of this limit,
+   * however large its response is. Default 512 MiB.
+   */
   readonly responsesBytesMax?: number | undefined;
-  /** Called at the end of each gRPC or JSON call with its status code and error text. The code is 1 if the client has left. */
+  /**
+   * Called at the end of each gRPC or JSON call with its status code and error text. The code is 1 if the client has
+   * left.
+   */
   readonly onCall?: ((method: MethodName, code: number, message?: string) => void) | undefined;
 }
 
@@ -75,7 +81,9 @@ export class ClientProtocols {
     return this.#gateway.handle(request, response);
   }
 
-  /** Tells clients to use another node: ends streaming calls with `unavailable`, and sends GOAWAY. Unary calls complete. */
+  /**
+   * Tells clients to use another node: ends streaming calls with `unavailable`, and sends GOAWAY. Unary calls complete.
+   */
   drain(): void {
     this.#host.isDraining = true;
     this.#http2.drain();

@@ -36,7 +36,7 @@ export const payloadBytesMax = 16_384;
 /** Size of flow-control windows until the peer changes it. */
 export const defaultWindowBytes = 65_535;
 
-/** Unsent bytes from which streams stop sending data, and from which the connection also stops reading requests. */
+/** Limits on unsent bytes. At `fullBytes` streams stop sending; at `pauseBytes` the connection also stops reading. */
 const fullBytes = 256 * 1024;
 const pauseBytes = 4 * fullBytes;
 /** Sets the size of the peer's header table to 0 (RFC 7541 §6.3), which is valid whatever its settings are. */
@@ -99,8 +99,9 @@ export class FrameWriter {
   }
 
   /**
-   * Answers a ping after a short delay, or when the next one arrives. To estimate the bandwidth, gRPC clients send a ping
-   * after every response unless one is outstanding. Immediate answers would double the system calls of sequential calls.
+   * Answers a ping after a short delay, or when the next one arrives. To estimate the bandwidth, gRPC clients send a
+   * ping after every response unless one is outstanding. Immediate answers would double the system calls of sequential
+   * calls.
    */
   acknowledgePing(payload: Uint8Array): void {
     const answer = (): void => {

@@ -10,7 +10,10 @@ import type { CallHost, Route } from './server-call.js';
 
 /** Settings of HTTP/2 connections. */
 export interface Http2Options {
-  /** Maximum number of concurrent calls of a connection, and of all JSON requests. Further calls wait. Default: no limit. */
+  /**
+   * Maximum number of concurrent calls of a connection, and of all JSON requests. Further calls wait. Default: no
+   * limit.
+   */
   readonly streamsMax?: number | undefined;
   /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB, which is enough for about 120,000 calls. */
   readonly streamsBytesMax?: number | undefined;
@@ -18,7 +21,10 @@ export interface Http2Options {
   readonly authorize?:
     | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
     | undefined;
-  /** Called when an idle HTTP/2 connection opens a stream. The result is called when the connection is idle again. */
+  /**
+   * Called when an idle HTTP/2 connection opens a stream. It returns a function to call when the connection is idle
+   * again.
+   */
   readonly onActivity?: ((socket: Socket) => () => void) | undefined;
 }
 
@@ -96,7 +102,7 @@ export class Http2Server {
     call.start(stream);
   }
 
-  /** Closes the connection that uses the most memory if it uses far more than the one that asks. */
+  /** Closes the connection that uses the most memory if that is at least twice what `asking` would use. */
   #makeRoom(asking: Connection, bytes: number): boolean {
     let largest = asking;
     for (const connection of this.#connections) if (connection.bytes > largest.bytes) largest = connection;

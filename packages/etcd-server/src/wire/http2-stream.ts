@@ -57,7 +57,7 @@ export class Http2Stream extends EventEmitter {
     this.writableLength += bytes.length;
     this.#send();
     const waiting = this.#queue.at(-1);
-    // A small buffer is part of a shared pool, all of which it would keep alive.
+    // A small buffer is a slice of Node's buffer pool, and would keep the whole slab alive while it is queued.
     if (waiting !== undefined && waiting.size < Buffer.poolSize)
       waiting.bytes = new Uint8Array(waiting.bytes);
     this.#needsDrain ||= this.writableLength >= highWaterBytes;

@@ -108,7 +108,9 @@ export class JsonGateway {
     return true;
   }
 
-  /** A pipelined request starts in its turn: before that, Node.js would not report a disconnect to its response. */
+  /**
+   * Delays a pipelined request until its response has the socket. Before that, Node.js would not report a disconnect.
+   */
   #awaitTurn(route: Route, request: IncomingMessage, response: ServerResponse): void {
     const queue = this.#pipelined.get(request.socket) ?? new Set();
     this.#pipelined.set(request.socket, queue.add(request));

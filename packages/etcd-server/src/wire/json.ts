@@ -1,4 +1,6 @@
-/** The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values. */
+/**
+ * The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values.
+ */
 import {
   type Field,
   isOmitted,
@@ -17,7 +19,7 @@ interface Output {
 
 const textLengthMax = 64 * 1024;
 
-/** Encodes a message between two texts. */
+/** Encodes a message, with the prefix `before` and the suffix `after`. */
 export function encodeJson(type: MessageType, message: object, before = '', after = ''): string | Buffer {
   const output: Output = { text: before, earlier: [] };
   writeMessage(output, type, message as Message);
@@ -143,7 +145,10 @@ export class JsonScanner {
   #depth = 0;
   #isInString = false;
 
-  /** Returns the length of the first object, or 0 if it is incomplete: then pass the same bytes and more next time. */
+  /**
+   * Returns the length of the first object, or 0 if it is incomplete. After 0, call it again with the new bytes
+   * appended to the old ones.
+   */
   objectLength(bytes: Uint8Array): number {
     let offset = this.#offset;
     let isInString = this.#isInString;

@@ -174,7 +174,8 @@ export class MessageFactory {
   /**
    * Returns a message with default values.
    *
-   * @throws {@link RpcError} beyond the limits, which among valid requests only transactions can reach.
+   * @throws {@link RpcError} when there are too many messages or they are nested too deeply. The only valid requests
+   *   that can reach these limits are transactions.
    */
   create(type: MessageType, depth: number): Message {
     this.#count += 1;

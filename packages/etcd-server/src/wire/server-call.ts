@@ -1,4 +1,4 @@
-/** The course of a call, which gRPC and JSON share: requests, the handler, backpressure, deadline and cancellation. */
+/** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
 import type { EventEmitter } from 'node:events';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { ByteQueue } from './byte-queue.js';
@@ -84,7 +84,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   protected abstract frameLength(bytes: Buffer): number;
   /** Decodes a message and sets `requestBytes`. */
   protected abstract decode(frame: Buffer): object;
-  /** Returns the request, if any, that the bytes after the last complete message stand for. */
+  /** Decodes the bytes that remain after the last complete message; `undefined` if they contain no request. */
   protected abstract decodeRest(rest: Buffer): object | undefined;
   protected abstract encode(response: object): Buffer | string;
   /** Sends the headers of a stream, unless they have been sent. */
@@ -189,7 +189,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#listener = (this.route.handler as Streaming<object, object>)(this, this);
   }
 
-  /** Only streams and handlers that ask for the signal can wait indefinitely, so other calls save the cost of a timer. */
+  /** Starts the deadline timer. Only calls that can wait indefinitely need it: streams, and those that use `signal`. */
   #startDeadline(): void {
     if (this.#deadline !== undefined || this.#isEnded) return;
     const { timeoutMs } = this;

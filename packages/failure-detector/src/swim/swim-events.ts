@@ -87,8 +87,8 @@ export interface SwimEffects {
  */
 export type SwimInput =
   /**
-   * Time has passed. Step this at {@link SwimMember.wakeAtMs}, or a few times in each `pingTimeoutMs`. `pausedMs` is
-   * the length of a pause of this process that has just ended: all timeouts are extended by it.
+   * Time has passed. Pass this input at {@link SwimMember.wakeAtMs}, or a few times in each `pingTimeoutMs`. `pausedMs`
+   * is the length of a pause of this process that has just ended: all timeouts are extended by it.
    */
   | { readonly type: 'tick'; readonly now: number; readonly pausedMs?: number }
   /** A message was received. `address` is the sender's address for answers, if known. */

@@ -88,7 +88,7 @@ export class VersionLog {
         for (const segment of segments) {
           const lastRow = segment.search(columns.id, lastId);
           for (let row = 0; row <= lastRow; row++) {
-            // An expiry that is set later is above the current revision, and so above this compact revision.
+            // Later writes do not change this test: any expiry that they set is above `compactRevision`.
             if (segment.get(row, columns.expiry) > compactRevision) yield segment.read(row);
           }
         }

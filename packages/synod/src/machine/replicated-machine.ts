@@ -20,7 +20,7 @@ export interface MachineListener {
   opened(node: NodeId, token: string, session: number): void;
   /** A call was executed, or refused because its session was replaced (`undefined`). */
   answered(session: number, call: number, outcome: Outcome | undefined): void;
-  /** The state was replaced by a snapshot, so answers of earlier calls can be in it. */
+  /** The state was replaced by a snapshot, which may contain the outcomes of pending calls. */
   restored(): void;
   /** The handler of a timer threw. */
   timerFailed(error: SynodError): void;
@@ -49,7 +49,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     try {
       const { stamp, request } = decodeEntry(entry);
-      // Before any timer fires, so that the state is the one on which the leader has tried the migration.
+      // Upgrade before any timer fires, so that the migration gets the same state as in the leader's trial run.
       if (request.type === 'upgrade' && request.index === this.state.index)
         this.state.upgrade(request.version);
       const { uptimeMs } = this.state;

@@ -20,7 +20,10 @@ export interface FormatOptions {
 /** The `Content-Type` of formatted metrics. */
 export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** Returns the body of a response to Prometheus. Metrics without a value are left out; samples with equal labels are added. */
+/**
+ * Returns the body of a response to Prometheus. Metrics without a value are left out; samples with equal labels are
+ * added.
+ */
 export async function formatMetrics(
   values: MetricValues,
   { etcdNames = false }: FormatOptions = {},

@@ -99,7 +99,7 @@ export class ReplicaMeter {
     } else if (event.type === 'commitAdvanced') {
       this.#committed.set(event.from, atMs);
       this.#committed.set(event.to, atMs);
-      // A follower learns of a commit only with a later message, which no client of the leader waits for.
+      // Measured only on the leader. Followers learn of a commit later, so their times would overstate the latency.
       if (this.#replica.isLeader) observeBatch(this.#commit, this.#appended, event.from + 1, event.to, atMs);
     }
   }

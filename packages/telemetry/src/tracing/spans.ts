@@ -8,7 +8,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 
-/** Difference from the wall clock at which the times of spans are adjusted to it, in milliseconds. */
+/** Maximum drift of span times from the wall clock before they are resynchronized, in milliseconds. */
 const driftMsMax = 2;
 let originMs = performance.timeOrigin;
 
@@ -17,7 +17,7 @@ let originMs = performance.timeOrigin;
  *
  * @param name - Name of the span.
  * @param options - Its kind and attributes.
- * @param run - The function. Of an error only the code is recorded, because its message may contain a key.
+ * @param run - The function. If it throws, only the error code is recorded, because the message may contain a key.
  * @param parent - Context of the parent span. Default: the active one.
  */
 export function inSpan<Value>(

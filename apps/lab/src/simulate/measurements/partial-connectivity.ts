@@ -61,8 +61,8 @@ export const partialConnectivity: readonly PartialConnectivity[] = [
 /** Result of one run. Times are in ticks. */
 export interface PartialRun {
   /**
-   * Time from the failure of the links until the first command that was requested after it is committed; `undefined`
-   * when none is.
+   * Time from the link failure to the first commit of a new command (one requested after the failure); `undefined` if
+   * no new command is committed.
    */
   readonly recovery: number | undefined;
   /** The longest time without a committed command after the links failed. */
