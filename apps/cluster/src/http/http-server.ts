@@ -151,6 +151,11 @@ export class HttpServer {
     return this.#refusals.snapshot();
   }
 
+  /** Counts a request that another protocol on this port has refused. */
+  countRefusal(reason: string): void {
+    this.#refusals.count(reason);
+  }
+
   /** Returns `https` when the server has a certificate, otherwise `http`. */
   get scheme(): 'http' | 'https' {
     return this.#secure === undefined ? 'http' : 'https';

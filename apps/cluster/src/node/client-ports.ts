@@ -69,7 +69,7 @@ export class ClientPorts {
         try {
           access.checkToken(authorization);
         } catch (error) {
-          this.server.traffic.refusal('UNAUTHORIZED');
+          this.server.countRefusal('UNAUTHORIZED');
           throw new RpcError(status.unauthenticated, describeError(error));
         }
       },
@@ -77,7 +77,7 @@ export class ClientPorts {
       onCall: (method, code, message) => {
         etcd.metrics.countCall(method, code);
         const refusal = message === undefined ? undefined : refusalOf(code, message);
-        if (refusal !== undefined) this.server.traffic.refusal(refusal);
+        if (refusal !== undefined) this.server.countRefusal(refusal);
       },
     });
     for (const server of this.server.servers) this.#protocols.attach(server);
