@@ -26,6 +26,7 @@ const clusterFolders = [
   'backup',
   'node',
   'gateway',
+  'faults',
   'local',
   'offline',
   'etcd',

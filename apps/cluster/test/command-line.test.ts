@@ -87,7 +87,7 @@ describe('the command line', () => {
     ],
     [['up', '--tick-ms', '50', '--election-ticks', '4', '--heartbeat-ticks', '2'], 'at least 3 times'],
     [['node', '--id', 'n1'], '--client-listen'],
-    [['fault', 'explode', 'n1'], 'the action must be kill or restart'],
+    [['fault', 'explode', 'n1'], 'Allowed choices are kill, restart, pause'],
     [['get'], 'key'],
     [['dance'], "unknown command 'dance'"],
     [['get', 'a', '--endpoint', 'localhost'], 'it must be http:// or https://HOST:PORT'],

@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import type { MemberRequest } from '../members/member-request.js';
 import type { ExplainDocument } from '../rest/explain-documents.js';
+import { type ActiveFault, type Fault, parseFault } from '../rest/fault-documents.js';
 import { encodeKey } from '../rest/key-encoding.js';
 import type {
   ClusterDocument,
@@ -115,6 +116,22 @@ export class RestClient {
    */
   async fault(action: 'kill' | 'restart', node: string): Promise<void> {
     this.#document(await this.#send('POST', `/v1/faults/${encodeURIComponent(node)}/${action}`));
+  }
+
+  /**
+   * Lists the faults (`GET`), injects `fault` (`POST`), or heals all faults or the one with `id` (`DELETE`).
+   *
+   * @returns The faults that are active afterwards.
+   */
+  async faults(
+    method: 'GET' | 'POST' | 'DELETE',
+    { id, fault }: { readonly id?: string | undefined; readonly fault?: Fault } = {},
+  ): Promise<readonly ActiveFault[]> {
+    const target = id === undefined ? '/v1/faults' : `/v1/faults/${encodeURIComponent(id)}`;
+    const response = await this.#send(method, target, fault && Buffer.from(JSON.stringify(fault)));
+    const faults = fieldOf(this.#document(response), 'faults');
+    if (Array.isArray(faults)) return faults.map(parseFault);
+    throw this.#unexpectedResponse(200);
   }
 
   /**

@@ -1,7 +1,26 @@
-/** `synod fault`: kills or restarts a node for testing. */
-import { type Command, InvalidArgumentError } from 'commander';
+/** `synod fault`: injects and heals faults, for experiments. */
+import { InvalidArgumentError } from '@synod/core';
+import { Argument, type Command } from 'commander';
+import type { RestClient } from '../client/rest-client.js';
+import { type ActiveFault, faultTypes, parseFault } from '../rest/fault-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
+
+const examples = `
+Example:
+  $ synod fault kill n1              end the process with SIGKILL
+  $ synod fault restart n1           start it again
+  $ synod fault pause n1             stop the process with SIGSTOP
+  $ synod fault partition n1 n2      separate these nodes from all others
+  $ synod fault cut n1 n2            cut one link
+  $ synod fault cut-one-way n1 n2    lose what n1 sends to n2
+  $ synod fault delay n1 n2 200      add 200 ms in each direction
+  $ synod fault loss n1 n2 30        lose 30 % of the packets
+  $ synod fault slow-disk n1 300     add 300 ms to each sync
+  $ synod fault full-disk n1         fail writes with ENOSPC
+  $ synod fault clock n1 -60000      set the wall clock back by 60000 ms
+  $ synod fault list                 show the faults and their ids
+  $ synod fault heal pause-n1        end one fault; without an id, all`;
 
 /**
  * Adds the command.
@@ -12,22 +31,42 @@ export function addFaultCommand(program: Command): void {
   addEndpointFlags(
     program
       .command('fault')
-      .description('kill or restart a node of a cluster that was started with --allow-faults')
-      .argument('<action>', 'kill or restart', parseAction)
-      .argument('<node>', 'id of the node, such as n1'),
+      .description('inject or heal a fault in a cluster that was started with --allow-faults')
+      .addArgument(
+        new Argument('<action>', 'what to do').choices(['kill', 'restart', ...faultTypes, 'list', 'heal']),
+      )
+      .argument('[arguments...]', 'ids of nodes, then the amount if the fault has one'),
   )
-    .addHelpText('after', '\nExample:\n  $ synod fault kill n1\n  $ synod fault restart n1')
+    .addHelpText('after', examples)
     .action(fault);
 }
 
-type Action = 'kill' | 'restart';
-
-async function fault(action: Action, node: string, flags: EndpointFlags): Promise<void> {
-  await withClient(flags, (client) => client.fault(action, node));
-  printLine(action === 'kill' ? `killed ${node}` : `restarted ${node}`);
+async function fault(action: string, args: readonly string[], flags: EndpointFlags): Promise<void> {
+  if (action === 'kill' || action === 'restart') {
+    const [node] = args;
+    if (node === undefined || args.length > 1)
+      throw new InvalidArgumentError(`${action} needs the id of one node`);
+    await withClient(flags, (client) => client.fault(action, node));
+    printLine(action === 'kill' ? `killed ${node}` : `restarted ${node}`);
+    return;
+  }
+  const active = await withClient(flags, (client) => request(client, action, args));
+  for (const { id, description } of active) printLine(`${id}: ${description}`);
+  if (active.length === 0) printLine('no faults');
 }
 
-function parseAction(text: string): Action {
-  if (text === 'kill' || text === 'restart') return text;
-  throw new InvalidArgumentError('the action must be kill or restart.');
+async function request(
+  client: RestClient,
+  action: string,
+  args: readonly string[],
+): Promise<readonly ActiveFault[]> {
+  if (action === 'list') return await client.faults('GET');
+  if (action === 'heal') {
+    if (args.length > 1)
+      throw new InvalidArgumentError('heal needs the id of one fault, or none to heal all');
+    return await client.faults('DELETE', { id: args[0] });
+  }
+  const amount = Number(args.at(-1));
+  const fields = Number.isNaN(amount) ? { nodes: args } : { nodes: args.slice(0, -1), amount };
+  return await client.faults('POST', { fault: parseFault({ type: action, ...fields }) });
 }

@@ -49,10 +49,7 @@ const leaderTimeoutMs = 20_000;
  */
 export function addUpCommand(program: Command): void {
   addClusterFlags(program.command('up').description('run a whole cluster on this machine'))
-    .option(
-      '--allow-faults',
-      'allow synod fault and the dashboard to kill and restart nodes, for experiments',
-    )
+    .option('--allow-faults', 'allow synod fault and the dashboard to inject faults, for experiments')
     .addHelpText(
       'after',
       `
@@ -95,7 +92,7 @@ export function addClusterFlags(command: Command): Command {
  *
  * @param flags - Options from the command line.
  * @param data - Directory of the cluster.
- * @param allowFaults - Whether nodes can be killed through the gateway.
+ * @param allowFaults - Whether faults can be injected through the gateway.
  * @throws {@link InvalidArgumentError} naming the first invalid option.
  */
 export function readClusterOptions(

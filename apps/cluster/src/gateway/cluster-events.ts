@@ -10,6 +10,9 @@ import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { KnownNode } from './node-directory.js';
 
 const reconnectMs = 500;
+const clockErrorMsMax = 1_000;
+/** Time after connecting in which old events are expected, in milliseconds. */
+const replayMs = 1_000;
 /**
  * Time without data after which a connection counts as dead, in milliseconds. Longer than the heartbeat interval of a
  * stream.
@@ -21,6 +24,7 @@ export class NodeEventsFollower {
   readonly #node: KnownNode;
   readonly #feed: EventFeed;
   #lastId = 0;
+  #connectedAtMs = 0;
   #request: ClientRequest | undefined;
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
@@ -61,6 +65,7 @@ export class NodeEventsFollower {
       incoming.resume();
       return;
     }
+    this.#connectedAtMs = performance.now();
     const decoder = new EventStreamDecoder();
     incoming.setEncoding('utf8');
     incoming.on('data', (text: string) => {
@@ -72,7 +77,11 @@ export class NodeEventsFollower {
     if (!isEvent(document) || document.node !== this.#node.id) return;
     // The node sends only events after the last id. A smaller id means that the node restarted with its clock set back.
     this.#lastId = document.id;
-    this.#feed.publish({ node: document.node, timeMs: document.timeMs, event: document.event });
+    const { node, timeMs, event } = document;
+    const gatewayTimeMs = Date.now();
+    const aheadMs = timeMs - gatewayTimeMs;
+    const errorMs = performance.now() - this.#connectedAtMs < replayMs ? aheadMs : Math.abs(aheadMs);
+    this.#feed.publish({ node, timeMs, event, ...(errorMs > clockErrorMsMax ? { gatewayTimeMs } : {}) });
   }
 }
 

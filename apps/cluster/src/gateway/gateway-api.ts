@@ -14,7 +14,9 @@ import type { TrafficSignals } from '../rest/explain-documents.js';
 import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import type { CertificatesInUse } from '../security/certificates-in-use.js';
+import type { ClusterSamples } from './cluster-samples.js';
 import type { DashboardFiles } from './dashboard-files.js';
+import { faultRoutes } from './fault-routes.js';
 import { forwardBackup } from './forward-backup.js';
 import type { ForwardedRequest, ForwardedResponse, Forwarder } from './forwarder.js';
 import type { GatewayMetrics } from './gateway-metrics.js';
@@ -31,6 +33,8 @@ export interface GatewayParts extends GatewayOptions {
   readonly balancer: ReadBalancer;
   /** Forwards requests to nodes. */
   readonly forwarder: Forwarder;
+  /** Measurements of the last minutes. */
+  readonly samples: ClusterSamples;
   /** Events of all nodes. */
   readonly events: EventFeed;
   /** Metrics of the gateway. */
@@ -56,13 +60,14 @@ export interface GatewayParts extends GatewayOptions {
  */
 export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
   const read: HttpHandler = async (request) => {
-    const response = await parts.forwarder.read(await forwarded(request, false));
-    return forwardResponse(response);
+    const pending = parts.forwarder.read(await forwarded(request, false));
+    return forwardResponse(await parts.samples.measure('read', pending));
   };
   const write: HttpHandler = async (request) => {
     checkChange(parts, request);
     const repeatable = request.path === '/v1/sessions' || inSession(request);
-    return forwardResponse(await parts.forwarder.write(await forwarded(request, repeatable)));
+    const pending = parts.forwarder.write(await forwarded(request, repeatable));
+    return forwardResponse(await parts.samples.measure('write', pending));
   };
   const page: HttpHandler = ({ path }) => parts.dashboard.get(path) ?? noSuchPage(path);
   return [
@@ -93,6 +98,7 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
     { method: 'GET', path: '/v1/cluster', handler: () => json(clusterDocument(parts), 200, noStore) },
     explainRoute(() => observationOf(parts)),
     { method: 'GET', path: '/v1/cluster/log', handler: (request) => clusterLog(parts, request) },
+    { method: 'GET', path: '/v1/cluster/samples', handler: (request) => clusterSamples(parts, request) },
     {
       method: 'GET',
       path: '/v1/cluster/events',
@@ -107,7 +113,7 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
       path: '/metrics',
       handler: () => metricsAnswer(parts.metrics.values(clusterDocument(parts))),
     },
-    { method: 'POST', path: '/v1/faults/*', handler: (request) => fault(parts, request) },
+    ...faultRoutes(parts, (id) => knownNode(parts, id)),
     ...[...parts.dashboard.keys()].map((path): HttpRoute => ({ method: 'GET', path, handler: page })),
   ];
 }
@@ -198,6 +204,7 @@ function clusterDocument(parts: GatewayParts): ClusterDocument {
       strategies: readStrategies,
       certificates: parts.certificates.certificates(),
       faultsEnabled: faults !== undefined,
+      faults: faults?.active(),
       refusals: parts.refusals(),
       requests: { ...forwarder.counters },
     },
@@ -254,6 +261,11 @@ async function clusterLog(parts: GatewayParts, request: HttpRequest): Promise<Ht
   return forwardResponse({ ...response, node: node.id, attempts: 1 });
 }
 
+function clusterSamples({ samples }: GatewayParts, { query }: HttpRequest): HttpAnswer {
+  const sinceMs = parseInteger(Number(query.get('since') ?? 0), 'since', 0);
+  return json({ samples: samples.since(sinceMs) }, 200, noStore);
+}
+
 /** Changes the strategy by which reads are balanced. */
 async function setStrategy(parts: GatewayParts, request: HttpRequest): Promise<HttpAnswer> {
   checkOrigin(request);
@@ -271,23 +283,6 @@ async function setStrategy(parts: GatewayParts, request: HttpRequest): Promise<H
     event: { type: 'strategyChanged', strategy: parts.balancer.strategy },
   });
   return json({ strategy: parts.balancer.strategy }, 200, noStore);
-}
-
-async function fault(parts: GatewayParts, request: HttpRequest): Promise<HttpAnswer> {
-  checkChange(parts, request);
-  if (parts.faults === undefined) {
-    const message =
-      'fault injection is disabled: to enable it, start the cluster with `synod up --allow-faults`';
-    throw new RestError({ code: 'FAULTS_DISABLED', message });
-  }
-  const [id = '', action, ...more] = request.rest.split('/');
-  const node = knownNode(parts, id);
-  if ((action !== 'kill' && action !== 'restart') || more.length > 0) {
-    const message = 'a fault is POST /v1/faults/{node}/kill or POST /v1/faults/{node}/restart';
-    throw new RestError({ code: 'ROUTE_NOT_FOUND', message });
-  }
-  await parts.faults[action](node.id);
-  return json({ node: node.id, action, process: parts.processOf?.(node.id) });
 }
 
 function knownNode(parts: GatewayParts, id: string): KnownNode {

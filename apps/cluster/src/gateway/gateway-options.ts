@@ -2,6 +2,7 @@
 import type { NodeId } from '@synod/core';
 import type { NodeAddress } from '../addresses.js';
 import type { HttpLimits } from '../http/http-limits.js';
+import type { ActiveFault } from '../rest/fault-documents.js';
 import type { ProcessDocument } from '../rest/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './read-strategy.js';
@@ -12,6 +13,10 @@ export interface FaultControl {
   kill(id: NodeId): Promise<void>;
   /** Starts the process of a stopped node. */
   restart(id: NodeId): Promise<void>;
+  /** Returns the faults that have not been healed. */
+  active(): readonly ActiveFault[];
+  /** Replaces these faults. If one is not possible, throws and changes nothing. */
+  apply(faults: readonly ActiveFault[]): void;
 }
 
 /** Options of a gateway. */

@@ -489,7 +489,15 @@ describe('faults', () => {
   const recorded = (): { readonly faults: FaultControl; readonly done: string[] } => {
     const done: string[] = [];
     const record = (action: string) => async (id: string) => void done.push(`${action} ${id}`);
-    return { faults: { kill: record('kill'), restart: record('restart') }, done };
+    return {
+      faults: {
+        kill: record('kill'),
+        restart: record('restart'),
+        active: () => [],
+        apply: () => void done.push('apply'),
+      },
+      done,
+    };
   };
 
   it('are refused unless they are enabled', async () => {

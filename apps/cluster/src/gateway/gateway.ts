@@ -10,6 +10,7 @@ import { gatewayConnections } from '../http/file-descriptors.js';
 import { HttpServer } from '../http/http-server.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { NodeEventsFollower } from './cluster-events.js';
+import { ClusterSamples } from './cluster-samples.js';
 import { readDashboard } from './dashboard-files.js';
 import { Forwarder } from './forwarder.js';
 import { gatewayRoutes } from './gateway-api.js';
@@ -81,6 +82,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     },
     onLeader: (leader, term) => publish({ type: 'gatewayLeaderChanged', leader, term }),
   });
+  const samples = new ClusterSamples(directory, publish);
   const { tls, tokens } = options.security ?? {};
   const server: HttpServer = new HttpServer(
     gatewayRoutes({
@@ -88,6 +90,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       directory,
       balancer,
       forwarder: new Forwarder(directory, balancer),
+      samples,
       events,
       dashboard: await readDashboard(options.dashboardDirectory),
       startedMs,
@@ -117,6 +120,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       metrics.close();
       for (const follower of followers.values()) follower.close();
       await server.close();
+      samples.close();
       directory.close();
     },
   };

@@ -11,6 +11,8 @@ export interface FeedEvent {
   readonly node: NodeId;
   /** Time in milliseconds since 1970. */
   readonly timeMs: number;
+  /** See {@link EventDocument.gatewayTimeMs}. */
+  readonly gatewayTimeMs?: number;
   /** The event: plain data with a type. */
   readonly event: EventDocument['event'];
 }

@@ -14,7 +14,6 @@ import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-dire
 import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
 import type { RecordingPolicy } from '../node/node-recording.js';
 import type { StoreKind } from '../node/store-choice.js';
-import { RestError } from '../rest/rest-errors.js';
 import {
   type ClientPortFlags,
   type ClientSecurity,
@@ -25,6 +24,7 @@ import {
 } from '../security/security-options.js';
 import { version } from '../version.js';
 import { type ClusterPorts, choosePorts } from './free-ports.js';
+import { agentArguments, LocalFaults } from './local-faults.js';
 import { NodeProcess, type NodeProcessOptions } from './node-process.js';
 
 /** Options for certificates and tokens, as parsed from the command line. */
@@ -46,7 +46,7 @@ export interface LocalClusterOptions {
   readonly port: number;
   /** Whether no other port may be used instead. */
   readonly exactPort: boolean;
-  /** Whether nodes can be killed and restarted through the gateway. */
+  /** Whether faults can be injected through the gateway. */
   readonly allowFaults: boolean;
   /** Strategy by which reads are balanced. */
   readonly strategy: ReadStrategy;
@@ -104,11 +104,7 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
   const processes = new Map(
     identity.nodes.map((id) => [id, nodeProcess(id, options, identity, ports, clientUrls)]),
   );
-  const process = (id: NodeId): NodeProcess => {
-    const found = processes.get(id);
-    if (found !== undefined) return found;
-    throw new RestError({ code: 'NODE_NOT_FOUND', message: `unknown node ${id}` });
-  };
+  const faults = options.allowFaults ? new LocalFaults(processes, ports.peers, data) : undefined;
   const gateway = await startGateway({
     nodes: identity.nodes.map((id) => ({ id, url: clientUrls.get(id) ?? '' })),
     host,
@@ -119,11 +115,11 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
     nodeSecurity: clientSecurity,
     dashboardDirectory: fileURLToPath(new URL('./dashboard', import.meta.url)),
     processOf: (id) => processes.get(id)?.document(),
-    ...(options.allowFaults
-      ? { faults: { kill: (id) => kill(process(id)), restart: (id) => restart(process(id)) } }
-      : {}),
+    ...(faults === undefined ? {} : { faults }),
   });
   for (const node of processes.values()) node.start();
+  // Each process waits for its first list of faults.
+  faults?.apply([]);
   return {
     identity,
     gateway,
@@ -147,18 +143,6 @@ function definedFlags(flags: Readonly<Record<string, string | undefined>>): Read
   return Object.fromEntries(
     Object.entries(flags).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
-}
-
-async function kill(node: NodeProcess): Promise<void> {
-  if (!node.isAlive)
-    throw new RestError({ code: 'PROCESS_STATE', message: `node ${node.id} is already stopped` });
-  await node.kill();
-}
-
-async function restart(node: NodeProcess): Promise<void> {
-  if (node.isAlive)
-    throw new RestError({ code: 'PROCESS_STATE', message: `node ${node.id} is running: kill it first` });
-  node.start();
 }
 
 function nodeProcess(
@@ -208,6 +192,7 @@ function nodeProcess(
   return new NodeProcess({
     id,
     programArguments: [
+      ...(options.allowFaults ? agentArguments : []),
       // The build combines all source files into dist/main.js, so this is the path of the running program.
       fileURLToPath(new URL('./main.js', import.meta.url)),
       'node',

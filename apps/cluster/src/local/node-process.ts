@@ -5,6 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
+import type { NodeFaults } from '../faults/node-faults.js';
 import type { ProcessDocument } from '../rest/rest-documents.js';
 import { fieldOf } from '../rest/rest-errors.js';
 
@@ -43,6 +44,7 @@ export class NodeProcess {
   #exit: ProcessDocument['exit'];
   #report: NodeReport | undefined;
   #isStopRequested = false;
+  #isPaused = false;
 
   /** @param options - Options. */
   constructor(options: NodeProcessOptions) {
@@ -57,6 +59,11 @@ export class NodeProcess {
   /** Returns whether the process is running. */
   get isAlive(): boolean {
     return this.#child !== undefined;
+  }
+
+  /** Returns whether {@link setPaused} has paused the process. */
+  get isPaused(): boolean {
+    return this.#isPaused;
   }
 
   /** Returns the state of the process. */
@@ -95,6 +102,17 @@ export class NodeProcess {
     });
   }
 
+  /** Pauses or resumes the process, if it is running. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused !== this.#isPaused && this.#child?.kill(isPaused ? 'SIGSTOP' : 'SIGCONT'))
+      this.#isPaused = isPaused;
+  }
+
+  /** Sends faults to the agent in the process. Does nothing if the process has exited. */
+  send(faults: NodeFaults): void {
+    if (this.#child?.connected) this.#child.send(faults, () => {});
+  }
+
   /** Kills the process with SIGKILL, as a crash would. Resolves when it has exited. */
   async kill(): Promise<void> {
     this.#isStopRequested = true;
@@ -107,6 +125,7 @@ export class NodeProcess {
     this.#isStopRequested = true;
     const child = this.#child;
     if (child === undefined) return;
+    this.setPaused(false);
     child.kill('SIGTERM');
     const killTimer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
     await this.#exited;
@@ -128,6 +147,7 @@ export class NodeProcess {
   ): void {
     if (this.#child === undefined) return;
     this.#child = undefined;
+    this.#isPaused = false;
     this.#state = 'stopped';
     const message =
       problem ?? (this.#report?.type === 'failed' ? this.#report.message : exitMessage(code, signal));

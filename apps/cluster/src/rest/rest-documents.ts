@@ -4,6 +4,7 @@
  */
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
 import type { SignalsDocument } from './explain-documents.js';
+import type { ActiveFault } from './fault-documents.js';
 
 /** Response to a failed request, with any status. */
 export interface ErrorDocument {
@@ -293,6 +294,8 @@ export interface EventDocument {
   readonly id: number;
   /** Time in milliseconds since 1970, by the clock of the node. */
   readonly timeMs: number;
+  /** Time at which the gateway received the event, if the clock of the node seems to be wrong by more than a second. */
+  readonly gatewayTimeMs?: number;
   /** The node it happened on, or `gateway`. */
   readonly node: NodeId;
   /** The event: `type` and the fields of this type. */
@@ -340,6 +343,29 @@ export interface NodeViewDocument {
   readonly status?: NodeStatusDocument;
 }
 
+/** One second of `GET /v1/cluster/samples`. Reads, failures and latencies are those of this gateway's clients. */
+export interface SampleDocument {
+  /** End of the second in milliseconds since 1970. It does not jump with the wall clock. */
+  readonly timeMs: number;
+  readonly commitsPerSecond: number;
+  readonly readsPerSecond: number;
+  readonly failuresPerSecond: number;
+  /** Median latency of reads; absent without reads. */
+  readonly readMs?: number | undefined;
+  /** Median latency of writes; absent without writes. */
+  readonly writeMs?: number | undefined;
+  readonly writeP99Ms?: number | undefined;
+  readonly nodes: readonly {
+    readonly id: NodeId;
+    /** Number of reads that it answered. */
+    readonly reads: number;
+    /** Recent median time of its disk to make a write durable. */
+    readonly syncMs?: number | undefined;
+    /** Number of committed entries that it lacks; absent without a leader. */
+    readonly lagEntries?: number | undefined;
+  }[];
+}
+
 /** Response to `GET /v1/cluster` of the gateway. */
 export interface ClusterDocument {
   /** Name of the cluster; absent until a node has reported it. */
@@ -361,8 +387,10 @@ export interface ClusterDocument {
     readonly strategies: readonly string[];
     /** Certificates in use, on the gateway's port and for connections to nodes; empty without TLS. */
     readonly certificates: readonly CertificateDocument[];
-    /** Whether `POST /v1/faults/{node}/{kill|restart}` is enabled. */
+    /** Whether `/v1/faults` is enabled. */
     readonly faultsEnabled: boolean;
+    /** The injected faults that have not been healed. */
+    readonly faults?: readonly ActiveFault[] | undefined;
     /** Refused connections and requests of clients by reason. */
     readonly refusals: Readonly<Record<string, number>>;
     /** Requests from clients, retries, and requests that ended with an error of the gateway itself. */

@@ -1,0 +1,33 @@
+/**
+ * Applies faults inside a node's process. `synod up --allow-faults` preloads this file with `node --import` and sends it
+ * the faults over the IPC channel. It wraps the sockets, files and clock of Node.js, so the node has no code for injected
+ * faults and no route that causes them.
+ */
+import { wrapDisk } from './faulty-disk.js';
+import { wrapSockets } from './faulty-sockets.js';
+import type { NodeFaults } from './node-faults.js';
+
+const SystemDate = Date;
+let faults: NodeFaults;
+
+// Worker threads preload this file too, but have no IPC channel.
+if (process.send !== undefined) {
+  // The node starts only after the first message, because the faults of a machine outlast a restart.
+  await new Promise<void>((resolve) => {
+    process.on('message', (message: NodeFaults) => {
+      faults = message;
+      globalThis.Date = faults.clockOffsetMs === 0 ? SystemDate : shiftedDate(faults.clockOffsetMs);
+      resolve();
+    });
+  });
+  wrapSockets((port) => faults.links.find((link) => link.port === port));
+  await wrapDisk(() => faults);
+}
+
+function shiftedDate(offsetMs: number): DateConstructor {
+  const now = (): number => SystemDate.now() + offsetMs;
+  return new Proxy(SystemDate, {
+    get: (target, name) => (name === 'now' ? now : Reflect.get(target, name)),
+    construct: (target, args) => Reflect.construct(target, args.length === 0 ? [now()] : args),
+  });
+}

@@ -1,0 +1,53 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { ClusterSamples } from './cluster-samples.js';
+import type { ForwardedResponse } from './forwarder.js';
+import type { KnownNode } from './node-directory.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function start() {
+  const engine = { role: 'leader', commitIndex: 10, peers: [{ id: 'n2', matchIndex: 10 }] };
+  const nodes = [{ id: 'n1', status: { engine } }, { id: 'n2' }] as unknown as KnownNode[];
+  const publish = vi.fn();
+  const samples = new ClusterSamples({ nodes: () => nodes, leader: () => nodes[0] }, publish);
+  const request = (kind: 'read' | 'write', status: number, ms: number) =>
+    void samples.measure(
+      kind,
+      new Promise((resolve) => setTimeout(() => resolve({ status, node: 'n2' } as ForwardedResponse), ms)),
+    );
+  return { engine, nodes, publish, samples, request };
+}
+
+it('samples rates, latency, reads and lag each second, for five minutes', async () => {
+  const { engine, samples, request } = start();
+  await vi.advanceTimersByTimeAsync(1_000);
+  engine.commitIndex = 15;
+  request('read', 404, 4);
+  request('write', 503, 20);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(samples.since(samples.since(0)[0]?.timeMs ?? 0)).toMatchObject([
+    {
+      commitsPerSecond: 5,
+      failuresPerSecond: 1,
+      writeMs: expect.closeTo(20, 0),
+      nodes: [
+        { reads: 0, lagEntries: 0 },
+        { reads: 1, lagEntries: 5 },
+      ],
+    },
+    { commitsPerSecond: 0, failuresPerSecond: 0, writeMs: undefined },
+  ]);
+  vi.advanceTimersByTime(400_000);
+  expect(samples.since(0)).toHaveLength(300);
+});
+
+it('reports a write that waited for a former leader', async () => {
+  const { nodes, publish, request } = start();
+  request('write', 504, 5_500);
+  nodes.reverse();
+  await vi.advanceTimersByTimeAsync(8_000);
+  expect(publish.mock.calls).toEqual([
+    [{ type: 'writeDelayed', message: expect.stringMatching(/5\.5 s.*sent to n1/) }],
+  ]);
+});

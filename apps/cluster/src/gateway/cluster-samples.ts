@@ -1,0 +1,120 @@
+/** Measurements of the last five minutes, one sample per second, for the charts of the dashboard. */
+import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
+import type { NodeId } from '@synod/core';
+import type { EventDocument, SampleDocument } from '../rest/rest-documents.js';
+import type { ForwardedResponse } from './forwarder.js';
+import type { KnownNode, NodeDirectory } from './node-directory.js';
+
+const sampleMs = 1_000;
+const samplesMax = 300;
+const slowWriteMs = 1_000;
+
+/** Samples the requests of a gateway and the state of its nodes. */
+export class ClusterSamples {
+  readonly #directory: Pick<NodeDirectory, 'nodes' | 'leader'>;
+  readonly #publish: (event: EventDocument['event']) => void;
+  readonly #samples: SampleDocument[] = [];
+  readonly #timer = setInterval(() => this.#sample(), sampleMs).unref();
+  readonly #microseconds = { read: createHistogram({ figures: 2 }), write: createHistogram({ figures: 2 }) };
+  readonly #reads = new Map<NodeId, number>();
+  #failed = 0;
+  #sampledAtMs = performance.now();
+  #commitIndex: number | undefined;
+  /** The last write since the last sample that waited for a former leader. */
+  #slowWrite: string | undefined;
+
+  /**
+   * @param directory - The nodes.
+   * @param publish - Called at most once per second, if a write has waited for a former leader.
+   */
+  constructor(
+    directory: Pick<NodeDirectory, 'nodes' | 'leader'>,
+    publish: (event: EventDocument['event']) => void,
+  ) {
+    this.#directory = directory;
+    this.#publish = publish;
+  }
+
+  /** Measures a request that was just forwarded, and passes its result on. Failed requests count in the latency too. */
+  async measure(kind: 'read' | 'write', pending: Promise<ForwardedResponse>): Promise<ForwardedResponse> {
+    const startMs = performance.now();
+    const leader = this.#directory.leader();
+    let response: ForwardedResponse | undefined;
+    try {
+      response = await pending;
+      return response;
+    } finally {
+      const elapsedMs = performance.now() - startMs;
+      this.#microseconds[kind].record(Math.floor(elapsedMs * 1000) + 1);
+      if (response === undefined || response.status >= 500 || response.status === 429) this.#failed += 1;
+      else if (kind === 'read') this.#reads.set(response.node, (this.#reads.get(response.node) ?? 0) + 1);
+      if (
+        kind === 'write' &&
+        elapsedMs > slowWriteMs &&
+        leader !== undefined &&
+        leader !== this.#directory.leader()
+      )
+        this.#slowWrite = `a write waited ${(elapsedMs / 1000).toFixed(1)} s, because it was sent to ${leader.id}, which is no longer the leader`;
+    }
+  }
+
+  /** Returns the samples after a time, oldest first. */
+  since(timeMs: number): readonly SampleDocument[] {
+    return this.#samples.filter((sample) => sample.timeMs > timeMs);
+  }
+
+  /** Stops sampling. */
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  #sample(): void {
+    const nowMs = performance.now();
+    const rate = (count: number): number => Math.round((count * 10_000) / (nowMs - this.#sampledAtMs)) / 10;
+    const nodes = this.#directory.nodes();
+    const { read, write } = this.#microseconds;
+    const sample = {
+      timeMs: Math.round(performance.timeOrigin + nowMs),
+      commitsPerSecond: rate(this.#newCommits()),
+      readsPerSecond: rate(read.count),
+      failuresPerSecond: rate(this.#failed),
+      readMs: percentileMs(read, 50),
+      writeMs: percentileMs(write, 50),
+      writeP99Ms: percentileMs(write, 99),
+      nodes: nodes.map((node) => ({
+        id: node.id,
+        reads: this.#reads.get(node.id) ?? 0,
+        syncMs: node.reachable ? node.status?.signals?.disk.syncMs : undefined,
+        lagEntries: this.#lagOf(node),
+      })),
+    };
+    if (this.#samples.push(sample) > samplesMax) this.#samples.shift();
+    if (this.#slowWrite !== undefined) this.#publish({ type: 'writeDelayed', message: this.#slowWrite });
+    this.#slowWrite = undefined;
+    this.#sampledAtMs = nowMs;
+    this.#failed = 0;
+    this.#reads.clear();
+    read.reset();
+    write.reset();
+  }
+
+  #newCommits(): number {
+    const index = this.#directory.leader()?.status?.engine?.commitIndex;
+    if (index === undefined) return 0;
+    const before = this.#commitIndex ?? index;
+    this.#commitIndex = Math.max(before, index);
+    return this.#commitIndex - before;
+  }
+
+  /** The node's own status can be older than the leader's, and a new leader knows no match index yet, so both are used. */
+  #lagOf({ id, status }: KnownNode): number | undefined {
+    const leader = this.#directory.leader()?.status?.engine;
+    if (leader?.role !== 'leader') return undefined;
+    const matchIndex = leader.peers?.find((peer) => peer.id === id)?.matchIndex ?? 0;
+    return Math.max(0, leader.commitIndex - Math.max(matchIndex, status?.engine?.commitIndex ?? 0));
+  }
+}
+
+function percentileMs(microseconds: RecordableHistogram, percent: number): number | undefined {
+  return microseconds.count === 0 ? undefined : microseconds.percentile(percent) / 1000;
+}

@@ -1,0 +1,92 @@
+/** Routes of the gateway that inject and heal faults. The JSON documents are described in fault-documents.ts. */
+import type { NodeId } from '@synod/core';
+import { checkHost, checkOrigin } from '../http/client-origin.js';
+import type { EventFeed } from '../http/event-feed.js';
+import type { HttpRequest } from '../http/http-request.js';
+import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
+import { parseFault } from '../rest/fault-documents.js';
+import { parseJson, RestError } from '../rest/rest-errors.js';
+import type { FaultControl, GatewayOptions } from './gateway-options.js';
+
+type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'processOf'> & {
+  readonly events: EventFeed;
+};
+
+/**
+ * Returns the routes below `/v1/faults`.
+ *
+ * @param parts - Options and events of the gateway.
+ * @param checkNode - Throws for an id that is not a member.
+ */
+export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void): readonly HttpRoute[] {
+  return [
+    { method: 'GET', path: '/v1/faults', handler: (request) => list(authorize(parts, request)) },
+    { method: 'POST', path: '/v1/faults', handler: (request) => inject(parts, request) },
+    { method: 'DELETE', path: '/v1/faults', handler: (request) => heal(parts, request) },
+    { method: 'DELETE', path: '/v1/faults/*', handler: (request) => heal(parts, request, request.rest) },
+    { method: 'POST', path: '/v1/faults/*', handler: (request) => killOrRestart(parts, request, checkNode) },
+  ];
+}
+
+/** If the gateway has tokens, the HTTP server has checked them already. */
+function authorize({ faults, host, security }: FaultParts, request: HttpRequest): FaultControl {
+  checkOrigin(request);
+  if (faults === undefined) {
+    const message =
+      'fault injection is disabled: to enable it, start the cluster with `synod up --allow-faults`';
+    throw new RestError({ code: 'FAULTS_DISABLED', message });
+  }
+  checkHost(request, host);
+  if (security?.tokens !== undefined || /^(localhost|::1|127(\.\d+){3})$/.test(host)) return faults;
+  const message = `fault injection needs a token, because other machines can reach ${host}: start the cluster with --token-file`;
+  throw new RestError({ code: 'FAULTS_DISABLED', message });
+}
+
+function list(control: FaultControl): HttpAnswer {
+  return json({ faults: control.active() }, 200, { 'cache-control': 'no-store' });
+}
+
+async function inject(parts: FaultParts, request: HttpRequest): Promise<HttpAnswer> {
+  const control = authorize(parts, request);
+  const fault = parseFault(parseJson((await request.body()).toString('utf8')));
+  control.apply([...control.active().filter(({ id }) => id !== fault.id), fault]);
+  publish(parts, 'faultInjected', fault.description);
+  return list(control);
+}
+
+/** Without an id, heals all faults. */
+function heal(parts: FaultParts, request: HttpRequest, id?: string): HttpAnswer {
+  const control = authorize(parts, request);
+  const active = control.active();
+  const healed = active.filter((fault) => id === undefined || fault.id === id);
+  if (id !== undefined && healed.length === 0) {
+    const message = `no fault has the id ${id.slice(0, 64)}: synod fault list shows the ids`;
+    throw new RestError({ code: 'INVALID_ARGUMENT', message });
+  }
+  control.apply(active.filter((fault) => !healed.includes(fault)));
+  for (const { description } of healed) publish(parts, 'faultHealed', description);
+  return list(control);
+}
+
+async function killOrRestart(
+  parts: FaultParts,
+  request: HttpRequest,
+  checkNode: (id: NodeId) => void,
+): Promise<HttpAnswer> {
+  const control = authorize(parts, request);
+  const [node = '', action, ...more] = request.rest.split('/');
+  checkNode(node);
+  if ((action !== 'kill' && action !== 'restart') || more.length > 0) {
+    const message =
+      'unknown action: use POST /v1/faults, /v1/faults/{node}/kill or /v1/faults/{node}/restart';
+    throw new RestError({ code: 'ROUTE_NOT_FOUND', message });
+  }
+  const timeMs = Date.now();
+  await control[action](node);
+  publish(parts, action === 'kill' ? 'faultInjected' : 'faultHealed', `${node} killed`, timeMs);
+  return json({ node, action, process: parts.processOf?.(node) });
+}
+
+function publish({ events }: FaultParts, type: string, message: string, timeMs = Date.now()): void {
+  events.publish({ node: 'gateway', timeMs, event: { type, message } });
+}
