@@ -22,6 +22,7 @@ const skipped = isLong ? never : [...never, ...long];
 const onBothEngines = isLong
   ? 'cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,telemetry'
   : 'faults,graceful-stop';
+const dashboardOnBothEngines = ['apps/dashboard/test/{faults,members,real-cluster}.test.ts'];
 /** Settings of all projects that start processes. */
 const processes = {
   testTimeout: 120_000,
@@ -94,7 +95,10 @@ export default defineConfig({
           name: 'e2e-paxos',
           env: { SYNOD_ENGINE: 'paxos' },
           ...processes,
-          include: [`apps/cluster/test/{${onBothEngines}}.test.ts`],
+          include: [
+            `apps/cluster/test/{${onBothEngines}}.test.ts`,
+            ...(isLong ? dashboardOnBothEngines : []),
+          ],
           exclude: never,
         },
       },

@@ -50,6 +50,7 @@ export default defineConfig({
         text: 'Operate',
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
+          page('Dashboard and fault injection', '/guide/dashboard'),
           page('The command synod etcd', '/guide/etcd-command'),
           page('Troubleshooting', '/guide/troubleshooting'),
           page('Replace a node', '/guide/replace-a-node'),

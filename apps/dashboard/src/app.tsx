@@ -1,20 +1,26 @@
 /** Root component of the page: holds the state, updates it, and arranges the panels. */
 
 import { useEffect, useReducer } from 'preact/hooks';
+import { BalancerPanel } from './balancer-panel.js';
+import { ChartsPanel } from './charts-panel.js';
+import { ClientsPanel } from './clients-panel.js';
 import { ClusterFeed } from './cluster-feed.js';
 import { ClusterHeader } from './cluster-header.js';
+import type { ClusterView } from './cluster-view.js';
 import { type DashboardState, initialState, linkOf, reduce } from './dashboard-state.js';
 import { EventTimeline } from './event-timeline.js';
+import { FaultBar } from './fault-bar.js';
+import { type FaultControl, useFaultControl } from './fault-control.js';
 import { requestFault } from './gateway-requests.js';
 import { KeyBrowserButton } from './key-browser.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
 import { MembersButton } from './members-dialog.js';
+import { NetworkMap } from './network-map.js';
 import { NodeCard } from './node-card.js';
 import { pageTimeMs } from './page-time.js';
-import { StrategyChoice } from './strategy-choice.js';
-import { ThroughputChart } from './throughput-chart.js';
 import { TryBox } from './try-box.js';
+import { VerdictBanner } from './verdict-banner.js';
 
 /** The dashboard. */
 export function App() {
@@ -38,39 +44,49 @@ export function App() {
       <p class="visually-hidden" role="status" aria-live="polite">
         {state.announcement}
       </p>
-      <main>
-        <Nodes state={state} inject={(node, fault) => void inject(node, fault)} />
-        <div class="panels">
-          <div class="panel-column">
-            <TryBox onLatency={(sample) => dispatch({ type: 'requestSucceeded', sample })} />
-            <ThroughputChart commits={state.commits} latencies={state.latencies} />
-          </div>
-          <LogTailPanel log={state.log} />
-          <EventTimeline items={state.timeline} isStreamed={state.streaming} />
-        </div>
-      </main>
+      {state.cluster === undefined ? (
+        <main class="waiting">{state.problem ?? 'Connecting to the gateway…'}</main>
+      ) : (
+        <Panels state={state} cluster={state.cluster} inject={(node, fault) => void inject(node, fault)} />
+      )}
     </div>
   );
 }
 
-interface NodesProperties {
+interface PanelsProperties {
   readonly state: DashboardState;
+  readonly cluster: ClusterView;
   readonly inject: (node: string, fault: 'kill' | 'restart') => void;
 }
 
-function Nodes({ state, inject }: NodesProperties) {
-  const { cluster } = state;
-  if (cluster === undefined) {
-    return <p class="waiting">{state.problem ?? 'Connecting to the gateway…'}</p>;
-  }
+function Panels({ state, cluster, inject }: PanelsProperties) {
+  const { diagnosis, samples } = state;
+  const control = useFaultControl(cluster);
+  const local = cluster.nodes.filter(({ process }) => process !== undefined);
+  return (
+    <main class="panels">
+      <VerdictBanner diagnosis={diagnosis} />
+      <ClientsPanel />
+      <Nodes state={state} cluster={cluster} inject={inject} control={control} />
+      {cluster.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
+      <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
+      <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
+      <EventTimeline items={state.timeline} isStreamed={state.streaming} />
+      <BalancerPanel cluster={cluster} samples={samples} />
+      <TryBox verdict={diagnosis?.verdict} />
+      <LogTailPanel log={state.log} />
+    </main>
+  );
+}
+
+function Nodes({ state, cluster, inject, control }: PanelsProperties & { readonly control: FaultControl }) {
   const logWindow = logWindowOf(cluster.nodes);
   return (
-    <section aria-labelledby="nodes-title">
+    <section class="is-nodes" aria-labelledby="nodes-title">
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
         <MembersButton nodes={cluster.nodes} />
         <KeyBrowserButton />
-        <StrategyChoice cluster={cluster} />
         <LogLegend />
       </div>
       <ul class="nodes">
@@ -80,6 +96,8 @@ function Nodes({ state, inject }: NodesProperties) {
             node={node}
             cluster={cluster}
             logWindow={logWindow}
+            findings={state.diagnosis?.findings ?? []}
+            control={control}
             pendingFault={state.faultRequests.get(node.id)?.fault}
             faultError={state.faultErrors.get(node.id)}
             onFault={(fault) => inject(node.id, fault)}

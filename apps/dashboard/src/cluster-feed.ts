@@ -11,14 +11,19 @@ import {
   parseLogTail,
 } from './cluster-view.js';
 import type { DashboardAction } from './dashboard-state.js';
-import { describeEvent } from './describe-event.js';
+import { parseDiagnosis } from './diagnosis.js';
+import { EventBatch } from './event-batch.js';
 import { pageTimeMs } from './page-time.js';
+import { parseSamples } from './samples.js';
 
 const pollMs = 500;
 const hiddenPollMs = 5000;
 const pollTimeoutMs = 4000;
 const logEntries = 30;
 const logEveryMs = 1000;
+/** Short, because the log comes from a node, which may be paused, and the next poll waits for it. */
+const logTimeoutMs = 1000;
+const batchMs = 250;
 const streamRetryMs = 5000;
 
 /** Polls the cluster and its log, and follows its events, from {@link ClusterFeed.start} to {@link ClusterFeed.stop}. */
@@ -27,6 +32,9 @@ export class ClusterFeed {
   readonly #stopping = new AbortController();
   #stream: EventSource | undefined;
   #streamTimer: ReturnType<typeof setTimeout> | undefined;
+  readonly #batch = new EventBatch();
+  #batchTimer: ReturnType<typeof setInterval> | undefined;
+  #lastSampleMs = 0;
   #logReadAtMs = 0;
   #lastLogIndex: number | undefined;
 
@@ -39,6 +47,7 @@ export class ClusterFeed {
   start(): void {
     void this.#pollRepeatedly();
     this.#openStream();
+    this.#batchTimer = setInterval(() => this.#dispatchEvents(), batchMs);
   }
 
   /** Stops polling and closes the stream. No action is reported afterwards. */
@@ -46,6 +55,7 @@ export class ClusterFeed {
     this.#stopping.abort();
     this.#stream?.close();
     clearTimeout(this.#streamTimer);
+    clearInterval(this.#batchTimer);
   }
 
   async #pollRepeatedly(): Promise<void> {
@@ -69,7 +79,13 @@ export class ClusterFeed {
       });
       return;
     }
+    const diagnosis = parseDiagnosis((await this.#read('v1/explain')).json);
+    const samples = parseSamples((await this.#read(`v1/cluster/samples?since=${this.#lastSampleMs}`)).json);
+    if (this.#stopping.signal.aborted) return;
+    this.#lastSampleMs = samples.at(-1)?.timeMs ?? this.#lastSampleMs;
     this.#dispatch({ type: 'clusterRead', view, atMs: pageTimeMs() });
+    this.#dispatch({ type: 'diagnosisRead', diagnosis });
+    this.#dispatch({ type: 'samplesRead', samples });
     await this.#readLogIfCommitted(view);
   }
 
@@ -78,15 +94,18 @@ export class ClusterFeed {
     if (commitIndex === undefined || commitIndex === this.#lastLogIndex) return;
     if (pageTimeMs() - this.#logReadAtMs < logEveryMs) return;
     this.#logReadAtMs = pageTimeMs();
-    const response = await this.#read(`v1/cluster/log?last=${logEntries}`);
+    const response = await this.#read(`v1/cluster/log?last=${logEntries}`, logTimeoutMs);
     const tail = response.problem === undefined ? parseLogTail(response.json) : undefined;
     if (tail === undefined || this.#stopping.signal.aborted) return;
     this.#lastLogIndex = tail.entries[0]?.index;
     this.#dispatch({ type: 'logRead', tail });
   }
 
-  async #read(url: string): Promise<{ readonly json?: unknown; readonly problem?: string }> {
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(pollTimeoutMs)]);
+  async #read(
+    url: string,
+    timeoutMs = pollTimeoutMs,
+  ): Promise<{ readonly json?: unknown; readonly problem?: string }> {
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(timeoutMs)]);
     try {
       const fetched = await fetch(url, {
         signal,
@@ -115,11 +134,13 @@ export class ClusterFeed {
     };
   }
 
-  // Ignores events that have no description. Under load most events have none, and they must not cause a redraw.
   #receive(data: string): void {
     const event = parseFeedEvent(data);
-    if (event !== undefined && describeEvent(event) !== undefined) {
-      this.#dispatch({ type: 'eventArrived', event, atMs: pageTimeMs() });
-    }
+    if (event !== undefined) this.#batch.add(event);
+  }
+
+  #dispatchEvents(): void {
+    for (const counted of this.#batch.take())
+      this.#dispatch({ type: 'eventArrived', atMs: pageTimeMs(), ...counted });
   }
 }

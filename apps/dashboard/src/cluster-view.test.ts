@@ -62,7 +62,7 @@ describe('parseCluster', () => {
       state: 'running',
       pid: 4711,
       startedAtMs: 5000,
-      picks: 7,
+      links: [],
     });
     expect(view?.nodes[0]?.status).toMatchObject({
       role: 'leader',

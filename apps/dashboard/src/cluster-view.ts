@@ -10,6 +10,7 @@ import {
   type JsonRecord,
   milliseconds,
   parseJson,
+  quantity,
   record,
   records,
   text,
@@ -21,11 +22,19 @@ export interface ClusterView {
   readonly name: string | undefined;
   readonly engine: string | undefined;
   readonly faultsEnabled: boolean;
+  readonly faults: readonly FaultView[];
   /** Load balancing strategy that the gateway uses for reads. */
   readonly strategy: string | undefined;
   /** Strategies that the gateway offers. */
   readonly strategies: readonly string[];
   readonly nodes: readonly NodeView[];
+}
+
+/** An injected fault that has not been healed. */
+export interface FaultView {
+  readonly id: string;
+  readonly nodes: readonly string[];
+  readonly description: string;
 }
 
 /** State of one node, as reported by the gateway and by the node itself. */
@@ -41,8 +50,6 @@ export interface NodeView {
   readonly pid: number | undefined;
   /** Start time of its process. */
   readonly startedAtMs: number | undefined;
-  /** Number of requests that the gateway has sent to it. */
-  readonly picks: number | undefined;
   /** Health state in the gateway's load balancer; `undefined` when it is not reported. */
   readonly balance: BalanceState | undefined;
   /** Present only if the gateway started the nodes itself. */
@@ -51,6 +58,20 @@ export interface NodeView {
    * Last reported status of its engine. When `reachable` is false, it dates from before the node became unreachable.
    */
   readonly status: StatusView | undefined;
+  readonly links: readonly LinkView[];
+  /** Free space on the disk of its data directory. */
+  readonly freeBytes: number | undefined;
+}
+
+/** What a node measures on its link to a peer. */
+interface LinkView {
+  readonly peer: string | undefined;
+  readonly connected: boolean;
+  /** Time since the peer last answered. */
+  readonly silentMs: number;
+  readonly roundTripMs: number | undefined;
+  /** Share of the recent pings that were lost or late, from 0 to 1. */
+  readonly loss: number;
 }
 
 /** Lifecycle state of a node. */
@@ -116,6 +137,7 @@ export interface FeedEvent {
 
 const nodesMax = 64;
 const entriesMax = 200;
+const faultsMax = 256;
 const strategiesMax = 32;
 const roles: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
 const kinds: readonly (EntryKind | 'snapshot')[] = ['command', 'noop', 'membership', 'snapshot'];
@@ -138,10 +160,20 @@ export function parseCluster(json: unknown, atMs: number): ClusterView | undefin
     name: text(body, 'cluster', 60),
     engine: nodes.map(engineKind).find((kind) => kind !== undefined),
     faultsEnabled: flag(gateway, 'faultsEnabled') === true,
+    faults: parseFaults(gateway),
     strategy: text(gateway, 'strategy', 40),
     strategies: texts(gateway, 'strategies', strategiesMax, 40),
     nodes: nodes.flatMap((node) => parseNode(node, atMs)),
   };
+}
+
+/** Parses the field `faults` of a document. */
+export function parseFaults(document: JsonRecord): readonly FaultView[] {
+  return records(document, 'faults', faultsMax).map((fault) => ({
+    id: text(fault, 'id') ?? '',
+    nodes: texts(fault, 'nodes', nodesMax, 60),
+    description: text(fault, 'description') ?? 'unknown fault',
+  }));
 }
 
 /** Parses the response of `GET v1/cluster/log`. */
@@ -162,7 +194,7 @@ export function parseFeedEvent(message: string): FeedEvent | undefined {
   return {
     id: count(body, 'id'),
     node: text(body, 'node', 60),
-    timeMs: milliseconds(body, 'timeMs'),
+    timeMs: milliseconds(body, 'gatewayTimeMs') ?? milliseconds(body, 'timeMs'),
     type,
     details,
   };
@@ -200,6 +232,7 @@ function parseNode(node: JsonRecord, atMs: number): readonly NodeView[] {
   const status = record(node.status) ?? {};
   const engine = record(status.engine);
   const process = record(node.process);
+  const signals = record(status.signals) ?? {};
   const uptimeMs = milliseconds(status, 'uptimeMs');
   return [
     {
@@ -210,22 +243,33 @@ function parseNode(node: JsonRecord, atMs: number): readonly NodeView[] {
       problem: text(node, 'reason') ?? text(status, 'reason'),
       pid: (process && count(process, 'pid')) ?? count(status, 'pid'),
       startedAtMs: uptimeMs === undefined ? process && milliseconds(process, 'startedAtMs') : atMs - uptimeMs,
-      picks: count(node, 'picks'),
       balance: balanceStates.find((state) => state === record(node.balance)?.state),
       process: process && parseProcess(process),
-      status: engine && parseStatus(engine),
+      status: engine && parseStatus(engine, record(status.replica) ?? {}),
+      links: records(signals, 'peers', nodesMax).map(parseLink),
+      freeBytes: count(record(signals.disk) ?? {}, 'freeBytes'),
     },
   ];
+}
+
+function parseLink(link: JsonRecord): LinkView {
+  return {
+    peer: text(link, 'peer', 60),
+    connected: flag(link, 'connected') === true,
+    silentMs: milliseconds(link, 'silentMs') ?? 0,
+    roundTripMs: milliseconds(link, 'roundTripMs'),
+    loss: quantity(link, 'loss') ?? 0,
+  };
 }
 
 function parseProcess(process: JsonRecord): ProcessView | undefined {
   const state = processStates.find((known) => known === process.state);
   if (state === undefined) return undefined;
   const exit = record(process.exit);
-  return { state, exit: exit && (text(exit, 'message') ?? text(exit, 'signal')) };
+  return { state, exit: exit && (text(exit, 'message', 4000) ?? text(exit, 'signal')) };
 }
 
-function parseStatus(status: JsonRecord): StatusView {
+function parseStatus(status: JsonRecord, replica: JsonRecord): StatusView {
   const snapshot = record(status.snapshot);
   const commitIndex = count(status, 'commitIndex') ?? 0;
   return {
@@ -238,7 +282,8 @@ function parseStatus(status: JsonRecord): StatusView {
     lastIndex: count(status, 'lastIndex') ?? commitIndex,
     snapshotIndex: (snapshot && count(snapshot, 'index')) ?? 0,
     peers: records(status, 'peers', nodesMax).flatMap(parsePeer),
-    explanation: text(status, 'explanation'),
+    // The replica's explanation adds what the engine cannot know, such as a full disk.
+    explanation: text(replica, 'explanation') ?? text(status, 'explanation'),
   };
 }
 

@@ -33,7 +33,8 @@ function node(id: string, overrides: Partial<NodeView> = {}): NodeView {
     problem: undefined,
     pid: 1,
     startedAtMs: 0,
-    picks: 0,
+    links: [],
+    freeBytes: undefined,
     balance: undefined,
     process: { state: 'running', exit: undefined },
     status: status(id === 'n1' ? { role: 'leader' } : {}),
@@ -42,7 +43,15 @@ function node(id: string, overrides: Partial<NodeView> = {}): NodeView {
 }
 
 function cluster(...nodes: readonly NodeView[]): ClusterView {
-  return { name: 'demo', engine: 'raft', faultsEnabled: true, strategy: undefined, strategies: [], nodes };
+  return {
+    name: 'demo',
+    engine: 'raft',
+    faultsEnabled: true,
+    faults: [],
+    strategy: undefined,
+    strategies: [],
+    nodes,
+  };
 }
 
 function down(id: string): NodeView {

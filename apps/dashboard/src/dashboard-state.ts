@@ -2,17 +2,11 @@
  * State of the page, and the reducer that changes it. The reducer is pure: each action carries its time, so tests can
  * replay any sequence of actions.
  */
-import {
-  type ClusterView,
-  commitIndexOf,
-  type FeedEvent,
-  type LogTail,
-  leaderOf,
-  type NodeView,
-} from './cluster-view.js';
+import { type ClusterView, type FeedEvent, type LogTail, leaderOf, type NodeView } from './cluster-view.js';
 import { describeEvent, type Sentence } from './describe-event.js';
+import type { Diagnosis } from './diagnosis.js';
 import { formatTerm } from './format-term.js';
-import { type CommitSample, type LatencySample, withSample } from './throughput.js';
+import { type Sample, samplesMax } from './samples.js';
 import { type TimelineItem, withEvent } from './timeline.js';
 
 /** State of the connection to the gateway. */
@@ -41,8 +35,9 @@ export interface DashboardState {
   readonly streaming: boolean;
   readonly log: LogTail | undefined;
   readonly timeline: readonly TimelineItem[];
-  readonly commits: readonly CommitSample[];
-  readonly latencies: readonly LatencySample[];
+  /** `undefined` while the gateway gives none. */
+  readonly diagnosis: Diagnosis | undefined;
+  readonly samples: readonly Sample[];
   /** Requested faults, by node. */
   readonly faultRequests: ReadonlyMap<string, FaultRequest>;
   /** Error of the last request for a fault, by node. It is removed at the next request. */
@@ -58,8 +53,14 @@ export type DashboardAction =
   | { readonly type: 'logRead'; readonly tail: LogTail }
   | { readonly type: 'streamOpened' }
   | { readonly type: 'streamLost' }
-  | { readonly type: 'eventArrived'; readonly event: FeedEvent; readonly atMs: number }
-  | { readonly type: 'requestSucceeded'; readonly sample: LatencySample }
+  | {
+      readonly type: 'eventArrived';
+      readonly event: FeedEvent;
+      readonly atMs: number;
+      readonly count?: number;
+    }
+  | { readonly type: 'diagnosisRead'; readonly diagnosis: Diagnosis | undefined }
+  | { readonly type: 'samplesRead'; readonly samples: readonly Sample[] }
   | { readonly type: 'faultRequested'; readonly node: string; readonly request: FaultRequest }
   | { readonly type: 'faultRefused'; readonly node: string; readonly problem: string };
 
@@ -70,8 +71,8 @@ export const initialState: DashboardState = {
   streaming: false,
   log: undefined,
   timeline: [],
-  commits: [],
-  latencies: [],
+  diagnosis: undefined,
+  samples: [],
   faultRequests: new Map(),
   faultErrors: new Map(),
   announcement: '',
@@ -92,7 +93,7 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
     case 'clusterRead':
       return readCluster(state, action.view, action.atMs);
     case 'clusterLost':
-      return { ...state, problem: action.problem };
+      return { ...state, problem: action.problem, diagnosis: undefined };
     case 'logRead':
       return { ...state, log: action.tail };
     case 'streamOpened':
@@ -100,9 +101,11 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
     case 'streamLost':
       return { ...state, streaming: false };
     case 'eventArrived':
-      return addEvent(state, action.event, action.atMs);
-    case 'requestSucceeded':
-      return { ...state, latencies: withSample(state.latencies, action.sample) };
+      return addEvent(state, action.event, action.atMs, action.count);
+    case 'diagnosisRead':
+      return { ...state, diagnosis: action.diagnosis };
+    case 'samplesRead':
+      return { ...state, samples: [...state.samples, ...action.samples].slice(-samplesMax) };
     case 'faultRequested':
       return {
         ...state,
@@ -123,12 +126,10 @@ function readCluster(state: DashboardState, view: ClusterView, atMs: number): Da
   const cluster = { ...view, nodes: view.nodes.map((node) => withLastStatus(node, before)) };
   // While the event stream is open, the gateway reports these changes itself.
   const changes = before === undefined || state.streaming ? [] : observedChanges(before, cluster);
-  const commitIndex = commitIndexOf(cluster);
   return {
     ...state,
     cluster,
     problem: undefined,
-    commits: commitIndex === undefined ? state.commits : withSample(state.commits, { atMs, commitIndex }),
     timeline: changes.reduce(
       (items, { node, sentence }) => withEvent(items, node, atMs, sentence),
       state.timeline,
@@ -209,7 +210,7 @@ function announce(last: string, before: ClusterView | undefined, after: ClusterV
   return sentences.length === 0 ? last : sentences.join(' ');
 }
 
-function addEvent(state: DashboardState, event: FeedEvent, atMs: number): DashboardState {
+function addEvent(state: DashboardState, event: FeedEvent, atMs: number, count = 1): DashboardState {
   const sentence = describeEvent(event, state.cluster?.engine);
   if (sentence === undefined) return state;
   const timeline = withEvent(
@@ -217,6 +218,7 @@ function addEvent(state: DashboardState, event: FeedEvent, atMs: number): Dashbo
     sentence.about ?? event.node ?? 'gateway',
     event.timeMs ?? atMs,
     sentence,
+    count,
   );
   return timeline === state.timeline ? state : { ...state, timeline };
 }

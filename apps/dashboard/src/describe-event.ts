@@ -40,6 +40,8 @@ type Describe = (
 ) => Sentence | undefined;
 
 const ignored: Describe = () => undefined;
+const reportsProblem: Describe = (details) =>
+  warning('nodes', `reports: ${text(details, 'message') ?? 'a problem'}`);
 
 const engineEvents: Readonly<Record<EngineEventType, Describe>> = {
   roleChanged: describeRole,
@@ -165,6 +167,22 @@ const gatewayEvents: Readonly<Record<string, Describe>> = {
   nodeReturned: (details) => aboutPeer(details, info('nodes', 'gets trial reads again')),
   strategyChanged: (details) => info('nodes', `balances reads with ${name(details, 'strategy')}`),
   gatewayLeaderChanged: describeGatewayLeader,
+  writeDelayed: reportsProblem,
+  faultInjected: (details) => warning('nodes', `injects a fault${because(details)}`),
+  faultHealed: (details) => notice('nodes', `heals a fault${because(details)}`),
+};
+
+// Events of a node's own measurements. Each has a complete message.
+const signalEvents: Readonly<Record<string, Describe>> = {
+  processStalled: reportsProblem,
+  clockStepped: reportsProblem,
+  diskSlow: reportsProblem,
+  diskFast: (details) => notice('nodes', `reports${because(details)}`),
+  diskFilling: reportsProblem,
+  connectionFailed: reportsProblem,
+  clientsRefused: reportsProblem,
+  writesWait: reportsProblem,
+  waiting: reportsProblem,
 };
 
 const byType: ReadonlyMap<string, Describe> = new Map(
@@ -173,6 +191,7 @@ const byType: ReadonlyMap<string, Describe> = new Map(
     ...runtimeEvents,
     ...storageAndTransportEvents,
     ...gatewayEvents,
+    ...signalEvents,
   }),
 );
 

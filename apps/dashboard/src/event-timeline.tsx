@@ -1,7 +1,7 @@
 /** Panel with the events of the cluster and their reasons, newest first, with a filter by topic. */
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { type Topic, topics } from './describe-event.js';
-import { formatTimeOfDay } from './formatting.js';
+import { formatCount, formatTimeOfDay } from './formatting.js';
 import { ScrollBox } from './scroll-box.js';
 import type { TimelineItem } from './timeline.js';
 
@@ -23,7 +23,7 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
   }
 
   return (
-    <section class="panel" aria-labelledby="events-title">
+    <section class="panel is-events" aria-labelledby="events-title">
       <div class="panel-head">
         <h2 id="events-title">Events</h2>
         {!isStreamed && <span class="panel-note">no event stream: shows only changes found by polling</span>}
@@ -55,13 +55,26 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
 }
 
 function EventLine({ item }: { readonly item: TimelineItem }) {
-  return (
-    <li class={`event is-${item.sentence.severity} on-${item.sentence.topic}`}>
-      <time dateTime={new Date(item.timeMs).toISOString()}>{formatTimeOfDay(item.timeMs)}</time>
-      <p>
-        <b>{joinNames(item.nodes)}</b> {item.nodes.length > 1 ? item.sentence.pluralText : item.sentence.text}
-      </p>
-    </li>
+  const { sentence, timeMs, nodes, count } = item;
+  // Most lines do not change between two redraws.
+  return useMemo(
+    () => (
+      <li class={`event is-${sentence.severity} on-${sentence.topic}`}>
+        <time dateTime={new Date(timeMs).toISOString()}>
+          {formatTimeOfDay(timeMs)}
+          <small>.{String(Math.floor(timeMs % 1000)).padStart(3, '0')}</small>
+        </time>
+        <p>
+          <b>{joinNames(nodes)}</b> {nodes.length > 1 ? sentence.pluralText : sentence.text}{' '}
+          {count > 1 && (
+            <span class="repeats">
+              {formatCount(count)}× since {formatTimeOfDay(item.firstTimeMs)}
+            </span>
+          )}
+        </p>
+      </li>
+    ),
+    [item],
   );
 }
 

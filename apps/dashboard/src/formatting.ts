@@ -33,6 +33,12 @@ export function formatDuration(durationMs: number): string {
   return `${Math.floor(ms / dayMs)} d ${Math.floor((ms % dayMs) / hourMs)} h`;
 }
 
+/** Formats a size: `0 B`, `512 MB`, `1.5 GB`. */
+export function formatBytes(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${formatRate(bytes / 1000 ** power)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
+}
+
 /** Formats a time of day in the local time zone: `14:03:27`. */
 export function formatTimeOfDay(timeMs: number): string {
   const time = new Date(timeMs);

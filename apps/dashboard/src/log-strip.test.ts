@@ -35,7 +35,8 @@ describe('the log strip', () => {
     const rest = {
       pid: undefined,
       startedAtMs: undefined,
-      picks: undefined,
+      links: [],
+      freeBytes: undefined,
       balance: undefined,
       process: undefined,
     } as const;

@@ -1,19 +1,25 @@
 /**
- * Card of one node: its role and the reason for it, its log, the replication progress of its peers, and buttons to kill
- * and restart it.
+ * Card of one node: its role and the reason for it, its log, the replication progress of its peers, and buttons to pause,
+ * kill and restart it.
  */
 
 import { type ClusterView, leaderOf, type NodeView, type PeerView, type StatusView } from './cluster-view.js';
+import type { Finding } from './diagnosis.js';
+import type { FaultControl } from './fault-control.js';
 import { formatTerm } from './format-term.js';
-import { formatAmount, formatCount, formatDuration } from './formatting.js';
+import { formatBytes, formatCount, formatDuration } from './formatting.js';
+import { linkBetween } from './links.js';
 import { LogStrip, type LogWindow } from './log-strip.js';
 import { pageTimeMs } from './page-time.js';
-import { type DisplayedState, RoleMark, stateLabels } from './role-mark.js';
+import { displayedStateOf, RoleMark, stateLabels } from './role-mark.js';
+import { FindingBadge } from './verdict-banner.js';
 
 interface NodeCardProperties {
   readonly node: NodeView;
   readonly cluster: ClusterView;
   readonly logWindow: LogWindow;
+  readonly findings: readonly Finding[];
+  readonly control: FaultControl;
   /** Fault that was requested and whose effect is not visible yet. */
   readonly pendingFault: 'kill' | 'restart' | undefined;
   /** Error of the last request for a fault. */
@@ -26,12 +32,17 @@ export function NodeCard({
   node,
   cluster,
   logWindow,
+  findings,
+  control,
   pendingFault,
   faultError,
   onFault,
 }: NodeCardProperties) {
   const { status } = node;
-  const displayedState = displayedStateOf(node);
+  const displayedState = displayedStateOf(node, control.active, findings);
+  const ownFindings = findings.filter(
+    ({ nodes }) => node.reachable && nodes.length === 1 && nodes[0] === node.id,
+  );
   const isOutdated = displayedState === 'leader' && leaderOf(cluster)?.id !== node.id;
   return (
     <li
@@ -47,10 +58,13 @@ export function NodeCard({
             ? `Leader of an old ${cluster.engine === 'paxos' ? 'ballot' : 'term'}`
             : stateLabels[displayedState]}
         </span>
+        {ownFindings.map((finding) => (
+          <FindingBadge key={finding.code} finding={finding} />
+        ))}
         {status !== undefined && <span class="term">{formatTerm(cluster.engine, status.term)}</span>}
       </div>
-      <p class="why" title={explain(node)}>
-        {explain(node)}
+      <p class="why">
+        {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node)}
       </p>
       {status !== undefined && (
         <>
@@ -59,7 +73,7 @@ export function NodeCard({
           {/* Same height as on the leader's card, so that cards keep their size when the leader changes. */}
           <div class="peers-frame" style={{ '--rows': cluster.nodes.length - 1 }}>
             {displayedState === 'leader' ? (
-              <Peers status={status} />
+              <Peers node={node} status={status} cluster={cluster} />
             ) : (
               <Following node={node} cluster={cluster} />
             )}
@@ -69,7 +83,7 @@ export function NodeCard({
       <div class="node-foot">
         <span class="process">{describeProcess(node)}</span>
         {cluster.faultsEnabled && node.process !== undefined && (
-          <FaultButtons node={node} pendingFault={pendingFault} onFault={onFault} />
+          <FaultButtons node={node} control={control} pendingFault={pendingFault} onFault={onFault} />
         )}
       </div>
       {faultError !== undefined && (
@@ -79,13 +93,6 @@ export function NodeCard({
       )}
     </li>
   );
-}
-
-/** Returns the role or state that the node's mark shows. */
-function displayedStateOf(node: NodeView): DisplayedState {
-  if (!node.reachable) return node.process?.state === 'starting' ? 'starting' : 'down';
-  if (node.state === 'starting' || node.state === 'failed') return node.state;
-  return node.status?.role ?? 'unknown';
 }
 
 function explain(node: NodeView): string {
@@ -124,11 +131,23 @@ function Indexes({ status }: { readonly status: StatusView }) {
   );
 }
 
-function Peers({ status }: { readonly status: StatusView }) {
+function Peers({
+  node,
+  status,
+  cluster,
+}: Pick<NodeCardProperties, 'node' | 'cluster'> & { readonly status: StatusView }) {
+  const isCutOff = (id: string) =>
+    cluster.nodes.some((other) => other.id === id && linkBetween(node, other).quality === 'broken');
   return (
     <ul class="peers" aria-label="Replication progress of the peers">
       {status.peers.map((peer) => (
-        <PeerLine key={peer.id} label={peer.id} peer={peer} lastIndex={status.lastIndex} />
+        <PeerLine
+          key={peer.id}
+          label={peer.id}
+          peer={peer}
+          lastIndex={status.lastIndex}
+          isCutOff={isCutOff(peer.id)}
+        />
       ))}
     </ul>
   );
@@ -146,6 +165,7 @@ function Following({ node, cluster }: { readonly node: NodeView; readonly cluste
           label={describeRole(node, cluster.engine)}
           peer={progress}
           lastIndex={leader.status.lastIndex}
+          isCutOff={linkBetween(node, leader).quality === 'broken'}
           isBrief
         />
       ) : (
@@ -168,16 +188,18 @@ interface PeerLineProperties {
   readonly peer: PeerView;
   /** Last index of the leader's log. */
   readonly lastIndex: number;
+  /** Whether the link is broken, so that the leader's knowledge of the peer's log may be wrong. */
+  readonly isCutOff: boolean;
   /** Whether to omit the indexes. */
   readonly isBrief?: boolean;
 }
 
 // Shows how far a peer's log has come. The bar covers only the newest entries of the leader, so that a lag is visible
 // regardless of the length of the log.
-function PeerLine({ label, peer, lastIndex, isBrief = false }: PeerLineProperties) {
+function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLineProperties) {
   const behind = Math.max(0, lastIndex - peer.matchIndex);
   const span = Math.max(1, Math.min(barEntries, lastIndex));
-  const filled = Math.max(0, 1 - behind / span);
+  const filled = isCutOff ? 0 : Math.max(0, 1 - behind / span);
   const state = peer.state ?? 'state unknown';
   return (
     <li class="peer">
@@ -192,7 +214,7 @@ function PeerLine({ label, peer, lastIndex, isBrief = false }: PeerLinePropertie
         <rect class="peer-fill" width={filled * 100} height="6" rx="1" />
       </svg>
       <span class="peer-text">
-        {describeLag(peer, behind)}
+        {isCutOff ? 'not connected' : describeLag(peer, behind)}
         {!isBrief && (
           <span class="peer-more">
             {' '}
@@ -216,35 +238,33 @@ function describeProcess(node: NodeView): string {
   if (!node.reachable && node.process?.state !== 'starting') return node.url ?? '';
   const pid = node.pid === undefined ? [] : [`pid ${node.pid}`];
   const age = node.startedAtMs === undefined ? [] : [`up ${formatDuration(pageTimeMs() - node.startedAtMs)}`];
-  const picks = node.picks === undefined ? [] : [formatAmount(node.picks, 'request', 'requests')];
-  return [...pid, ...age, ...picks, ...describeBalancing(node)].join(' · ');
+  const disk = node.freeBytes === undefined ? [] : [`${formatBytes(node.freeBytes)} free`];
+  return [...pid, ...age, ...disk].join(' · ');
 }
 
-/** Mentions only states in which the node gets fewer reads than others, or none. */
-function describeBalancing({ balance }: NodeView): readonly string[] {
-  switch (balance) {
-    case 'starting':
-      return ['slow start'];
-    case 'trial':
-      return ['trial requests only'];
-    case 'ejected':
-      return ['ejected after failures'];
-    default:
-      return [];
-  }
-}
-
-interface FaultButtonsProperties {
-  readonly node: NodeView;
-  readonly pendingFault: 'kill' | 'restart' | undefined;
-  readonly onFault: (fault: 'kill' | 'restart') => void;
-}
+type FaultButtonsProperties = Pick<NodeCardProperties, 'node' | 'control' | 'pendingFault' | 'onFault'>;
 
 // A kill needs no confirmation, because the node can be restarted and no committed entry is lost.
-function FaultButtons({ node, pendingFault, onFault }: FaultButtonsProperties) {
+function FaultButtons({ node, control, pendingFault, onFault }: FaultButtonsProperties) {
   const isUp = node.process?.state !== 'stopped';
+  const pause = control.active.find(({ id }) => id === `pause-${node.id}`);
+  const pauseLabel = pause === undefined ? 'Pause' : 'Resume';
   return (
     <span class="switch">
+      <button
+        type="button"
+        class={pause === undefined ? '' : 'is-primary'}
+        disabled={!isUp}
+        aria-label={`${pauseLabel} ${node.id}`}
+        title="Stops or continues the process, like kill -STOP and kill -CONT."
+        onClick={() =>
+          void (pause === undefined
+            ? control.inject({ type: 'pause', nodes: [node.id] })
+            : control.heal(pause.id))
+        }
+      >
+        {pauseLabel}
+      </button>
       <button
         type="button"
         class="is-kill"

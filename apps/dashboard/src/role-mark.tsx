@@ -1,8 +1,10 @@
 /** Marks for the roles of nodes. The shapes differ, so that they can be distinguished without colour. */
 import type { Role } from '@synod/core';
+import type { FaultView, NodeView } from './cluster-view.js';
+import type { Finding } from './diagnosis.js';
 
 /** Role of a node, or the state of a node that does not take part. */
-export type DisplayedState = Role | 'starting' | 'failed' | 'down' | 'unknown';
+export type DisplayedState = Role | 'starting' | 'failed' | 'down' | 'paused' | 'silent' | 'unknown';
 
 /** Label for each role or state. */
 export const stateLabels: Readonly<Record<DisplayedState, string>> = {
@@ -14,8 +16,28 @@ export const stateLabels: Readonly<Record<DisplayedState, string>> = {
   starting: 'Starting',
   failed: 'Failed',
   down: 'Down',
+  paused: 'Paused',
+  silent: 'Not responding',
   unknown: 'Unknown',
 };
+
+/** Returns the role or state of a node. It is `down` or `paused` only if that is known, and otherwise `silent`. */
+export function displayedStateOf(
+  node: NodeView,
+  faults: readonly FaultView[],
+  findings: readonly Finding[],
+): DisplayedState {
+  const isFound = (...codes: string[]) =>
+    findings.some(({ code, nodes }) => codes.includes(code) && nodes.includes(node.id));
+  if (faults.some(({ id }) => id === `pause-${node.id}`)) return 'paused';
+  if (node.reachable)
+    return node.state === 'starting' || node.state === 'failed'
+      ? node.state
+      : (node.status?.role ?? 'unknown');
+  if (node.process?.state === 'starting') return 'starting';
+  if (node.process?.state === 'stopped' || isFound('NODE_DOWN', 'DATA_LOST')) return 'down';
+  return isFound('PROCESS_PAUSED') ? 'paused' : 'silent';
+}
 
 /** Mark for a role or state. It is hidden from screen readers, because the label is next to it. */
 export function RoleMark({ displayedState }: { readonly displayedState: DisplayedState }) {
@@ -46,6 +68,9 @@ function shapeOf(displayedState: DisplayedState) {
     case 'failed':
     case 'down':
       return <path class="mark-line" d="M8 8l16 16M24 8 8 24" />;
+    case 'paused':
+      return <path class="mark-solid" d="M8 6h6v20H8ZM18 6h6v20h-6Z" />;
+    case 'silent':
     case 'starting':
     case 'unknown':
       return <circle class="mark-line is-dashed" cx="16" cy="16" r="9.5" />;

@@ -1,60 +1,140 @@
 /**
- * Simulated client that repeatedly writes a key and reads it back, so that the page has latencies to show and the
- * effect of a failover is visible. It sends one request at a time, a few per second.
+ * Concurrent clients that write and read one key, and check after each response that their history is linearizable.
+ *
+ * They move to a new key after a fixed number of requests and delete the old one. So each history stays short, and a
+ * write with an unknown outcome cannot affect a later history.
  */
+import {
+  checkHistory,
+  type Operation,
+  type RegisterInput,
+  type RegisterValue,
+  register,
+  type Verdict,
+} from '@synod/linearizability';
+import type { KeyValueRequest, KeyValueResult } from './gateway-requests.js';
 
-import { requestKey } from './gateway-requests.js';
-import { pageTimeMs } from './page-time.js';
-import type { LatencySample } from './throughput.js';
-
-/** Statistics since the client was started. */
+/** Results since the clients were started. */
 export interface TrafficReport {
-  readonly succeeded: number;
-  readonly failed: number;
-  /** Longest time so far without a successful write. */
-  readonly longestGapMs: number;
+  succeeded: number;
+  failed: number;
+  /** Longest time without a successful write. */
+  longestGapMs: number;
+  /** The worst verdict of all histories. */
+  verdict: Verdict;
+  /** The first response that no order of the operations explains. */
+  violation?: string;
 }
 
+/** Options of {@link SteadyTraffic}. */
+export interface TrafficOptions {
+  readonly consistency: 'linearizable' | 'stale';
+  readonly request: (request: KeyValueRequest) => Promise<KeyValueResult>;
+  /** Called after each response. */
+  readonly onReport: (report: TrafficReport) => void;
+}
+
+/** The requests for one key. */
+interface Round {
+  readonly key: string;
+  readonly history: Map<number, Operation<RegisterInput, RegisterValue>>;
+  started: number;
+  pending: number;
+}
+
+/** A browser opens six connections to a host. The page needs the others while all clients wait. */
+const clients = 3;
 const pauseMs = 100;
-const keys = 8;
+const requestsPerKey = 100;
+const stepsMax = 50_000;
 
-/**
- * Writes and reads `demo/0` to `demo/7` in turn until it is stopped.
- *
- * @param signal - Stops the client.
- * @param onLatency - Called for each successful request.
- * @param report - Called with the statistics after each write and read.
- */
-export async function runSteadyTraffic(
-  signal: AbortSignal,
-  onLatency: (sample: LatencySample) => void,
-  report: (report: TrafficReport) => void,
-): Promise<void> {
-  let succeeded = 0;
-  let failed = 0;
-  let longestGapMs = 0;
-  let lastWriteMs = performance.now();
-  for (let turn = 0; !signal.aborted; turn += 1) {
-    const key = `demo/${turn % keys}`;
-    const isWritten = await attempt({ operation: 'put', key, value: String(turn) }, 'write');
-    longestGapMs = Math.max(longestGapMs, performance.now() - lastWriteMs);
-    if (isWritten) lastWriteMs = performance.now();
-    await attempt({ operation: 'get', key }, 'read');
-    if (!signal.aborted) report({ succeeded, failed, longestGapMs });
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+/** The clients. */
+export class SteadyTraffic {
+  readonly #options: TrafficOptions;
+  readonly #report: TrafficReport = { succeeded: 0, failed: 0, longestGapMs: 0, verdict: 'linearizable' };
+  #round = newRound();
+  #writtenAtMs = performance.now();
+
+  constructor(options: TrafficOptions) {
+    this.#options = options;
   }
 
-  async function attempt(
-    request: Parameters<typeof requestKey>[0],
-    kind: LatencySample['kind'],
-  ): Promise<boolean> {
-    const result = await requestKey(request);
-    if (result.type === 'problem') {
-      failed += 1;
-      return false;
-    }
-    succeeded += 1;
-    if (!signal.aborted) onLatency({ atMs: pageTimeMs(), kind, latencyMs: result.latencyMs });
-    return true;
+  /** Sends requests until the signal is aborted. Resolves when the last key is deleted. */
+  async run(signal: AbortSignal): Promise<void> {
+    const client = async (process: number): Promise<void> => {
+      for (let turn = process; !signal.aborted; turn += 1) {
+        await this.#send(process, turn % 3 === 0);
+        if (!signal.aborted) this.#options.onReport({ ...this.#report });
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      }
+    };
+    await Promise.all(Array.from({ length: clients }, (_, process) => client(process)));
+    await this.#options.request({ operation: 'delete', key: this.#round.key });
   }
+
+  async #send(process: number, isWrite: boolean): Promise<void> {
+    const { request, consistency } = this.#options;
+    const round = this.#round;
+    const { key, history } = round;
+    const id = ++round.started;
+    if (id === requestsPerKey) this.#round = newRound();
+    const value = String(id);
+    const input: RegisterInput = isWrite ? { type: 'write', value } : { type: 'read' };
+    const call = {
+      process,
+      input,
+      output: undefined,
+      calledAt: performance.now(),
+      returnedAt: Number.POSITIVE_INFINITY,
+    };
+    // Another client can read the value before the write returns.
+    if (isWrite) history.set(id, call);
+    round.pending += 1;
+    const result = await request(
+      isWrite ? { operation: 'put', key, value } : { operation: 'get', key, consistency },
+    );
+    round.pending -= 1;
+    if (result.type !== 'problem')
+      history.set(id, {
+        ...call,
+        output: result.type === 'done' ? result.value : null,
+        returnedAt: performance.now(),
+      });
+    else if (result.effect === 'none') history.delete(id);
+    this.#count(isWrite, result.type !== 'problem');
+    this.#check(round, result);
+    if (round !== this.#round && round.pending === 0) await request({ operation: 'delete', key });
+  }
+
+  #count(isWrite: boolean, hasSucceeded: boolean): void {
+    const report = this.#report;
+    report[hasSucceeded ? 'succeeded' : 'failed'] += 1;
+    report.longestGapMs = Math.max(report.longestGapMs, performance.now() - this.#writtenAtMs);
+    if (isWrite && hasSucceeded) this.#writtenAtMs = performance.now();
+  }
+
+  #check({ key, history }: Round, last: KeyValueResult): void {
+    const report = this.#report;
+    if (report.verdict === 'not linearizable') return;
+    const { verdict } = checkHistory(register(), [...history.values()], { stepsMax });
+    if (verdict !== 'linearizable') report.verdict = verdict;
+    if (verdict === 'not linearizable') report.violation = describeViolation(key, last);
+  }
+}
+
+function newRound(): Round {
+  return {
+    key: `demo/${Math.random().toString(36).slice(2, 10)}`,
+    history: new Map(),
+    started: 0,
+    pending: 0,
+  };
+}
+
+/** The history was linearizable before the last response, so that response shows the violation. */
+function describeViolation(key: string, last: KeyValueResult): string {
+  if (last.type === 'problem')
+    return `A write of ${key} was reported to have had no effect, but its value was read.`;
+  const value = last.type === 'done' ? `"${last.value}"` : '"not found"';
+  return `${last.node ?? 'A node'} answered ${value} for ${key}, which no order of the operations explains.`;
 }

@@ -38,6 +38,18 @@ describe('the timeline', () => {
     expect(new Set(items.map(({ id }) => id)).size).toBe(3);
   });
 
+  it('counts repeats in one line, at the time of the last one', () => {
+    const items = withEvent(withEvent([], 'n1', 1000, votes), 'n1', 2000, votes, 9);
+    expect(items).toMatchObject([{ firstTimeMs: 1000, timeMs: 2000, count: 10 }]);
+  });
+
+  it('keeps a rare event while similar ones fill the list', () => {
+    let items = withEvent([], 'n1', 0, follows);
+    for (let term = 1; term < 500; term += 1)
+      items = withEvent(items, 'n1', term, { ...votes, text: `votes in term ${term}` });
+    expect(items.at(-1)?.sentence).toBe(follows);
+  });
+
   it('removes the oldest events above the maximum', () => {
     let items: readonly TimelineItem[] = [];
     for (let at = 0; at < timelineItemsMax + 50; at += 1)

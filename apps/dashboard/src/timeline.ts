@@ -1,6 +1,6 @@
 /**
- * Bounded list of the newest events, newest first. If several nodes report the same event within a few seconds, they
- * share one line.
+ * Bounded list of the newest events, newest first. Repeats of an event are counted in one line, and so are reports of the
+ * same event by several nodes within a few seconds.
  */
 import type { Sentence } from './describe-event.js';
 
@@ -8,53 +8,77 @@ import type { Sentence } from './describe-event.js';
 export interface TimelineItem {
   /** Unique number of the line; increases in the order of arrival. */
   readonly id: number;
+  /** Time of the last repeat. */
   readonly timeMs: number;
+  readonly firstTimeMs: number;
+  readonly count: number;
   /** Nodes that reported the event, in the order of their reports. */
   readonly nodes: readonly string[];
   readonly sentence: Sentence;
+  /** The text without its numbers and its reason. */
+  readonly kind: string;
 }
 
 /** Maximum number of lines. */
 export const timelineItemsMax = 200;
 
 const combineWithinMs = 5000;
-const combineItemsMax = 20;
+const repeatWithinMs = 90_000;
 
 /**
  * Adds an event. If it is already in the timeline, nothing changes: a stream repeats its newest events after an
  * interruption.
  *
  * @param items - The current timeline; not modified.
+ * @param count - Number of times that the event occurred.
  */
 export function withEvent(
   items: readonly TimelineItem[],
   node: string,
   timeMs: number,
   sentence: Sentence,
+  count = 1,
 ): readonly TimelineItem[] {
-  if (
-    items.some((item) => item.timeMs === timeMs && isSameEvent(item, sentence) && item.nodes.includes(node))
-  )
-    return items;
+  const same = items.filter(
+    (item) => item.sentence.text === sentence.text && item.sentence.topic === sentence.topic,
+  );
+  const own = same.filter(({ nodes }) => nodes.includes(node));
+  if (own.some((item) => item.firstTimeMs <= timeMs && timeMs <= item.timeMs)) return items;
   const combined =
-    sentence.pluralText === undefined ? undefined : items.slice(0, combineItemsMax).find(isCombinable);
+    sentence.pluralText === undefined
+      ? undefined
+      : same.find((item) => Math.abs(item.timeMs - timeMs) <= combineWithinMs);
   if (combined !== undefined) {
     if (combined.nodes.includes(node)) return items;
     return items.map((item) => (item === combined ? { ...item, nodes: [...item.nodes, node] } : item));
   }
-  const id = items.reduce((greatest, item) => Math.max(greatest, item.id), 0) + 1;
-  const later = items.findIndex((item) => item.timeMs <= timeMs);
-  const at = later === -1 ? items.length : later;
-  return [...items.slice(0, at), { id, timeMs, nodes: [node], sentence }, ...items.slice(at)].slice(
-    0,
-    timelineItemsMax,
+  const repeated = own.find(
+    (item) => item.nodes.length === 1 && timeMs > item.timeMs && timeMs - item.timeMs <= repeatWithinMs,
   );
-
-  function isCombinable(item: TimelineItem): boolean {
-    return isSameEvent(item, sentence) && Math.abs(item.timeMs - timeMs) <= combineWithinMs;
-  }
+  if (repeated !== undefined)
+    return insert(items, { ...repeated, timeMs, count: repeated.count + count }, repeated);
+  const id = items.reduce((greatest, item) => Math.max(greatest, item.id), 0) + 1;
+  const kind = sentence.text.replace(/\d+|:.*/g, '');
+  const added = { id, timeMs, firstTimeMs: timeMs, count, nodes: [node], sentence, kind };
+  return insert(items, added, items.length < timelineItemsMax ? undefined : oldestOfCommonestKind(items));
 }
 
-function isSameEvent(item: TimelineItem, sentence: Sentence): boolean {
-  return item.sentence.text === sentence.text && item.sentence.topic === sentence.topic;
+function insert(
+  items: readonly TimelineItem[],
+  added: TimelineItem,
+  removed: TimelineItem | undefined,
+): readonly TimelineItem[] {
+  return [added, ...items.filter((item) => item !== removed)].sort((a, b) => b.timeMs - a.timeMs);
+}
+
+/** Removing this line, and not the oldest of all, keeps a cause in the list while its consequences repeat. */
+function oldestOfCommonestKind(items: readonly TimelineItem[]): TimelineItem | undefined {
+  const counts = new Map<string, number>();
+  let found: TimelineItem | undefined;
+  for (const item of items) {
+    const count = (counts.get(item.kind) ?? 0) + 1;
+    counts.set(item.kind, count);
+    if (found === undefined || count >= (counts.get(found.kind) ?? 0)) found = item;
+  }
+  return found;
 }

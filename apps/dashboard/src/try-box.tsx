@@ -1,5 +1,6 @@
-/** Panel for requests to the cluster: puts, gets or deletes a key and shows the result, or runs a simulated client. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+/** Panel for requests to the cluster: puts, gets or deletes a key and shows the result. */
+import { useEffect, useState } from 'preact/hooks';
+import type { Diagnosis } from './diagnosis.js';
 import { formatCount, formatLatency, shorten } from './formatting.js';
 import {
   type KeyValueResult,
@@ -8,22 +9,24 @@ import {
   type RequestProblem,
   requestKey,
 } from './gateway-requests.js';
-import { pageTimeMs } from './page-time.js';
-import { runSteadyTraffic, type TrafficReport } from './steady-traffic.js';
-import type { LatencySample } from './throughput.js';
 
 interface TryBoxProperties {
-  /** Called with the latency of each successful request. */
-  readonly onLatency: (sample: LatencySample) => void;
+  readonly verdict: Diagnosis['verdict'] | undefined;
 }
 
 /** Panel for requests to the cluster. */
-export function TryBox({ onLatency }: TryBoxProperties) {
+export function TryBox({ verdict }: TryBoxProperties) {
   const [key, setKey] = useState('colour');
   const [value, setValue] = useState('teal');
   const [isStale, setStale] = useState(false);
   const [running, setRunning] = useState<Operation>();
   const [result, setResult] = useState<KeyValueResult>();
+
+  // An error no longer applies when the cluster has recovered, unless the request may have taken effect.
+  useEffect(() => {
+    if (verdict === 'healthy' || verdict === 'degraded')
+      setResult((last) => (last?.type === 'problem' && last.effect === 'none' ? undefined : last));
+  }, [verdict]);
 
   async function run(operation: Operation): Promise<void> {
     if (running !== undefined) return;
@@ -32,16 +35,12 @@ export function TryBox({ onLatency }: TryBoxProperties) {
     const received = await requestKey({ operation, key, value, consistency });
     setRunning(undefined);
     setResult(received);
-    if (received.type === 'problem') return;
-    const kind = operation === 'get' ? 'read' : 'write';
-    onLatency({ atMs: pageTimeMs(), kind, latencyMs: received.latencyMs });
   }
 
   return (
     <section class="panel is-try" aria-labelledby="try-title">
       <div class="panel-head">
         <h2 id="try-title">Try it</h2>
-        <SteadyTraffic onLatency={onLatency} />
       </div>
       <form
         class="try"
@@ -155,34 +154,4 @@ function Problem({ problem }: { readonly problem: RequestProblem }) {
       </p>
     </>
   );
-}
-
-function SteadyTraffic({ onLatency }: TryBoxProperties) {
-  const [isOn, setOn] = useState(false);
-  const [report, setReport] = useState<TrafficReport>();
-  const callback = useRef(onLatency);
-  callback.current = onLatency;
-
-  useEffect(() => {
-    if (!isOn) return;
-    const stopping = new AbortController();
-    void runSteadyTraffic(stopping.signal, (sample) => callback.current(sample), setReport);
-    return () => stopping.abort();
-  }, [isOn]);
-
-  return (
-    <label
-      class="check is-traffic"
-      title="Writes and reads the keys demo/0 to demo/7, a few times per second."
-    >
-      {report !== undefined && <span class="traffic-report">{describeTraffic(report)}</span>}
-      <input type="checkbox" checked={isOn} onInput={(event) => setOn(event.currentTarget.checked)} />
-      steady traffic
-    </label>
-  );
-}
-
-function describeTraffic(report: TrafficReport): string {
-  const failed = report.failed === 0 ? '' : ` · ${formatCount(report.failed)} failed`;
-  return `${formatCount(report.succeeded)} ok${failed} · longest gap ${formatLatency(report.longestGapMs)}`;
 }

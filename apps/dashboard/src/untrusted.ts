@@ -52,6 +52,12 @@ export function milliseconds(from: JsonRecord, name: string): number | undefined
   return typeof value === 'number' && value >= 0 && value < 1e15 ? value : undefined;
 }
 
+/** Reads a finite number of 0 or more. */
+export function quantity(from: JsonRecord, name: string): number | undefined {
+  const value = from[name];
+  return typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value : undefined;
+}
+
 /** Reads a boolean. */
 export function flag(from: JsonRecord, name: string): boolean | undefined {
   const value = from[name];

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 import { FakeGateway } from './fake-gateway.js';
 
@@ -86,6 +87,40 @@ describe('the page', () => {
     await expect.poll(() => choice.inputValue()).toBe('peak-ewma');
   });
 
+  it("shows the gateway's samples in the charts and as shares of the reads", async () => {
+    const page = await open();
+    await page.getByText('commits 42').waitFor();
+    expect((await page.locator('.chart-legend li:first-child').allTextContents()).slice(1)).toEqual([
+      'write 2.50 ms',
+      'n1 1.25 ms',
+      'n1 7',
+    ]);
+    expect(await page.locator('.shares li').allTextContents()).toEqual(['n175 %', 'n225 %', 'n30 %']);
+  });
+
+  it('shows findings and events on the first screen of a phone, and passes the checks of axe', async () => {
+    const finding = {
+      code: 'DISK_FULL',
+      nodes: ['n1'],
+      sinceMs: 1000,
+      cause: 'It is full.',
+      effect: 'It stores nothing.',
+      next: 'df -h',
+      evidence: [{ node: 'n1', fact: '0 B free' }],
+    };
+    gateway.diagnosis = { verdict: 'degraded', timeMs: 13_000, findings: [finding] };
+    const page = await open({ viewport: { width: 360, height: 700 } });
+    await card(page, 'n1').getByText('disk full').waitFor();
+    await page.getByText('It is full. for 12 s').press('Enter');
+    expect(await page.locator('[data-finding] dd').allInnerTexts()).toEqual([
+      'It stores nothing.',
+      'n1: 0 B free',
+      'df -h',
+    ]);
+    expect((await page.getByRole('heading', { name: 'Events' }).boundingBox())?.y).toBeLessThan(500);
+    expect(await accessibilityProblems(page)).toEqual([]);
+  });
+
   it('transfers less than 100 kB', () => {
     const dist = fileURLToPath(new URL('../dist', import.meta.url));
     const files = fs
@@ -109,7 +144,7 @@ describe('the page', () => {
     const page = await context.newPage();
     await page.goto(url);
     await card(page, 'n1').waitFor();
-    await page.locator('.uplot canvas').waitFor();
+    await page.locator('.uplot canvas').first().waitFor();
   });
 
   it.each([360, 400, 800, 1280, 1920])(
@@ -179,7 +214,8 @@ describe('requests to the cluster', () => {
     expect(gateway.values.get('k')).toBe('v');
   });
 
-  it('show the error code, whether the request had an effect, and what to do', async () => {
+  it('show the error code, whether the request had an effect, and what to do, until the cluster recovers', async () => {
+    gateway.diagnosis = { verdict: 'unavailable' };
     gateway.keyProblem = {
       status: 503,
       error: {
@@ -193,16 +229,15 @@ describe('requests to the cluster', () => {
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('NO_LEADER there is no leader').waitFor();
     await page.getByText(/The request had no effect\. An election is in progress/).waitFor();
+    gateway.diagnosis = { verdict: 'healthy' };
+    await page.getByText('NO_LEADER').waitFor({ state: 'detached' });
   });
 
   it('are sent repeatedly while steady traffic is enabled', async () => {
     const page = await open();
     await page.getByLabel('steady traffic').check();
     await page.getByText(/\d+ ok · longest gap/).waitFor();
-    await page
-      .locator('.chart-legend')
-      .getByText(/write \d/)
-      .waitFor();
+    await page.getByRole('heading', { name: 'Linearizable', exact: true }).waitFor();
     await page.getByLabel('steady traffic').uncheck();
     // Requests in flight may still arrive. After that, there must be none.
     await page.waitForTimeout(300);
@@ -240,11 +275,23 @@ describe('faults', () => {
     expect(await page.locator('[data-state="leader"]').count()).toBe(1);
   });
 
+  it('are sent from the form, and a refusal is shown', async () => {
+    const page = await open();
+    await page.getByLabel('Kind of fault').selectOption('Lossy link');
+    await page.getByLabel('First node').selectOption('n2');
+    await page.getByLabel('Amount').fill('25');
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').getByText('PROCESS_STATE: not now').waitFor();
+    expect(gateway.faults).toEqual(['{"type":"loss","nodes":["n2","n1"],"amount":25}']);
+  });
+
   it('are available only if the gateway allows them', async () => {
     gateway.faultsEnabled = false;
     const page = await open();
     await card(page, 'n2').waitFor();
-    expect(await page.getByRole('button', { name: /Kill|Restart/ }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: /Kill|Restart|Pause|Partition|Inject|Heal/ }).count()).toBe(
+      0,
+    );
   });
 });
 
@@ -276,6 +323,30 @@ describe('events', () => {
     await page.getByText('becomes leader').waitFor({ state: 'detached' });
     expect(await page.locator('.event').count()).toBe(1);
   });
+
+  it.runIf(process.env.SYNOD_LONG)(
+    'leave the page responsive and the cause visible at 5,000 a second',
+    async () => {
+      const page = await open();
+      await page.getByText('Live').waitFor();
+      const session = await page.context().newCDPSession(page);
+      // CPU time of the page's thread, which does not depend on the load of the machine.
+      await session.send('Performance.enable', { timeDomain: 'threadTicks' });
+      gateway.sendEvent('n1', { type: 'storageFull' });
+      const startMs = performance.now();
+      for (let sent = 0; sent < 50_000; await page.waitForTimeout(10)) {
+        for (; sent < Math.min(50_000, 5 * (performance.now() - startMs)); sent += 2) {
+          gateway.sendEvent('n1', { type: 'payloadDropped', peer: 'n2' }, 1_000_000 + sent);
+          gateway.sendEvent('n3', { type: 'campaignStarted', term: sent });
+        }
+      }
+      await page.getByText('25,000× since').waitFor({ state: 'attached' });
+      const { metrics } = await session.send('Performance.getMetrics');
+      expect(metrics.find(({ name }) => name === 'TaskDuration')?.value).toBeLessThan(3);
+      expect(await page.getByText('its disk is full').count()).toBe(1);
+      expect(problems).toEqual([]);
+    },
+  );
 
   it('are derived from polling if there is no event stream', async () => {
     gateway.offersEvents = false;
@@ -316,6 +387,7 @@ describe('a failing gateway', () => {
     await page.getByText('Live').waitFor();
     await gateway.stop();
     await page.getByText('Disconnected').waitFor();
+    await page.getByRole('heading', { name: 'Unknown' }).waitFor();
     expect(await page.locator('[data-node]').count()).toBe(3);
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('GATEWAY_UNREACHABLE').waitFor();

@@ -46,9 +46,12 @@ export class FakeGateway {
   keyProblem: { readonly status: number; readonly error: unknown } | undefined;
   /** If set, the response body of GET /v1/cluster. */
   clusterText: string | undefined;
+  /** Response of GET /v1/explain. */
+  diagnosis: unknown = { verdict: 'healthy', summary: 'No fault was found.' };
   revision = 1;
 
   readonly #server = http.createServer((request, response) => void this.#handle(request, response));
+  readonly #startedAtMs = Date.now();
   readonly #streams = new Set<http.ServerResponse>();
   #eventId = 0;
 
@@ -85,11 +88,20 @@ export class FakeGateway {
   }
 
   async #handle(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-    const { pathname } = new URL(request.url ?? '/', 'http://gateway');
+    const { pathname, searchParams } = new URL(request.url ?? '/', 'http://gateway');
     const body = await bodyOf(request);
     if (pathname === '/v1/cluster') return this.#sendCluster(response);
     if (pathname === '/v1/cluster/log')
       return sendJson(response, 200, { node: this.nodes[0]?.id, entries: this.entries });
+    if (pathname === '/v1/explain') return sendJson(response, 200, this.diagnosis);
+    if (pathname === '/v1/cluster/samples')
+      return sendJson(response, 200, {
+        samples: samplesAfter(Number(searchParams.get('since')) || this.#startedAtMs - 200_000),
+      });
+    if (pathname === '/v1/faults') {
+      this.faults.push(body);
+      return sendJson(response, 409, { error: { code: 'PROCESS_STATE', message: 'not now' } });
+    }
     if (pathname === '/v1/cluster/events') return this.#openStream(response);
     if (pathname.startsWith('/v1/kv/'))
       return this.#handleKeyRequest(request.method ?? 'GET', pathname, body, response);
@@ -227,6 +239,18 @@ function nodeDocument(node: FakeNode, at: number, all: readonly FakeNode[]): unk
     process: node.isUp ? running : stopped,
     status: { id: node.id, cluster: 'demo', pid: 4711 + at, uptimeMs: 1000, state: 'running', engine },
   };
+}
+
+function samplesAfter(sinceMs: number): readonly unknown[] {
+  return Array.from({ length: Math.floor((Date.now() - sinceMs) / 1000) }, (_, at) => ({
+    timeMs: sinceMs + 1000 * (at + 1),
+    commitsPerSecond: 42,
+    writeMs: 2.5,
+    nodes: [
+      { id: 'n1', reads: 3, syncMs: 1.25, lagEntries: 7 },
+      { id: 'n2', reads: 1 },
+    ],
+  }));
 }
 
 function sendJson(response: http.ServerResponse, status: number, document: unknown): void {

@@ -2,7 +2,10 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';
+import { dragToSide } from './page-actions.js';
 import { type StartedCluster, startCluster } from './started-cluster.js';
+
+const term = process.env.SYNOD_ENGINE === 'paxos' ? 'ballot' : 'term';
 
 let browser: Browser;
 let cluster: StartedCluster;
@@ -40,11 +43,11 @@ describe('the dashboard of a real cluster', () => {
     const id = await leader();
     expect(await page.locator('[data-node]').count()).toBe(3);
     expect(await page.locator('[data-state="leader"]').count()).toBe(1);
-    await page.getByText(`Leader ${id}, term`).waitFor();
+    await page.getByText(`Leader ${id}, ${term}`).waitFor();
     const peers = page.locator('[data-state="leader"] .peer').filter({ hasText: 'up to date · replicate' });
     await peers.nth(1).waitFor();
     expect(await peers.count()).toBe(2);
-    await page.getByText(`becomes leader of term`).waitFor();
+    await page.getByText(`becomes leader of ${term}`).waitFor();
   });
 
   it('puts and gets a key, and shows its entry in the committed log', async () => {
@@ -85,6 +88,14 @@ describe('the dashboard of a real cluster', () => {
     await expectRows('Versions', /done/, /deleted/, /<b>queued/);
     await page.getByRole('button', { name: 'Back' }).click();
     await page.getByRole('button', { name: 'Close' }).click();
+  });
+
+  it('partitions the leader by dragging, and heals that with the keyboard', async () => {
+    const isolated = await leader();
+    await dragToSide(page, isolated);
+    await page.locator(`[data-state="leader"]:not([data-node="${isolated}"])`).waitFor();
+    await page.getByRole('button', { name: `Partition ${isolated}`, pressed: true }).press('Space');
+    await page.locator(`[data-node="${isolated}"][data-state="follower"]`).getByText('up to date').waitFor();
   });
 
   it('kills the leader and shows the new one, which still has the key', async () => {

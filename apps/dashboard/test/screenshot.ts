@@ -1,13 +1,13 @@
-// Takes the screenshots for the README: a real cluster under steady traffic, a few seconds after its leader was killed
-// and a new one was elected. 1280 by 800 pixels, in the light and the dark colour scheme.
+// Takes the screenshots for the README, in the light and the dark colour scheme: a real cluster under steady traffic whose
+// leader has a slow disk for a while and is then partitioned from the others.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from './browser.js';
+import { dragToSide, inject } from './page-actions.js';
 import { startCluster } from './started-cluster.js';
 
-const trafficMs = 60_000;
-const afterElectionMs = 800;
+const phaseMs = 12_000;
 const bytesMax = 300_000;
 
 /**
@@ -22,14 +22,11 @@ export async function takeScreenshots(folder: string): Promise<void> {
     throw error;
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, deviceScaleFactor: 1 });
+    const page = await browser.newPage({ viewport: { width: 1440, height: 866 }, deviceScaleFactor: 1 });
     await page.goto(cluster.url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
-    await page.waitForTimeout(trafficMs);
-    await killLeader(page);
-    await page.getByRole('button', { name: 'Put' }).click();
-    await page.getByText(/revision [\d,]+ · answered by/).waitFor();
+    await injectFaults(page);
     await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur());
     fs.mkdirSync(folder, { recursive: true });
     await saveScreenshot(page, path.join(folder, 'dashboard.png'));
@@ -41,11 +38,15 @@ export async function takeScreenshots(folder: string): Promise<void> {
   }
 }
 
-async function killLeader(page: Page): Promise<void> {
-  const id = await page.locator('[data-state="leader"]').getAttribute('data-node');
-  await page.getByRole('button', { name: `Kill ${id}` }).click();
-  await page.locator(`[data-state="leader"]:not([data-node="${id}"])`).waitFor();
-  await page.waitForTimeout(afterElectionMs);
+async function injectFaults(page: Page): Promise<void> {
+  await page.waitForTimeout(2 * phaseMs);
+  const leader = (await page.locator('[data-state="leader"]').getAttribute('data-node')) ?? '';
+  await inject(page, 'Slow disk', [leader], 30);
+  await page.waitForTimeout(phaseMs);
+  await page.getByRole('button', { name: 'Heal all' }).click();
+  await page.waitForTimeout(phaseMs);
+  await dragToSide(page, leader);
+  await page.waitForTimeout(phaseMs);
 }
 
 async function saveScreenshot(page: Page, file: string): Promise<void> {

@@ -1,0 +1,108 @@
+/** Form that injects faults of links, disks and clocks, and the list of the active faults with buttons that heal them. */
+import { useState } from 'preact/hooks';
+import type { FaultControl } from './fault-control.js';
+
+interface FaultKind {
+  readonly type: string;
+  readonly label: string;
+  /** The words before the first node and, for a link, before the second. */
+  readonly words: readonly [string, string?];
+  /** Unit and initial value of the amount, if the fault has one. */
+  readonly amount?: { readonly unit: string; readonly initial: number };
+}
+
+const between = ['between', 'and'] as const;
+const kinds: readonly [FaultKind, ...FaultKind[]] = [
+  { type: 'delay', label: 'Slow link', words: between, amount: { unit: 'ms', initial: 100 } },
+  { type: 'loss', label: 'Lossy link', words: between, amount: { unit: '%', initial: 40 } },
+  { type: 'cut', label: 'Cut link', words: between },
+  { type: 'cut-one-way', label: 'Cut one way', words: ['from', 'to'] },
+  { type: 'slow-disk', label: 'Slow disk', words: ['on'], amount: { unit: 'ms', initial: 200 } },
+  { type: 'full-disk', label: 'Full disk', words: ['on'] },
+  { type: 'clock', label: 'Clock skew', words: ['on'], amount: { unit: 'ms', initial: 60_000 } },
+];
+
+interface FaultBarProperties {
+  /** The nodes whose processes the gateway runs. */
+  readonly nodes: readonly string[];
+  readonly control: FaultControl;
+}
+
+/** The bar with the faults. */
+export function FaultBar({ nodes, control }: FaultBarProperties) {
+  const { active, problem, heal } = control;
+  return (
+    <section class="panel is-faults" aria-labelledby="faults-title">
+      <h2 id="faults-title">Faults</h2>
+      <FaultForm nodes={nodes} control={control} />
+      <div class="active-faults">
+        {active.map(({ id, description }) => (
+          <button
+            key={id}
+            type="button"
+            class="fault tone-warning"
+            aria-label={`Heal: ${description}`}
+            title="Heals this fault."
+            onClick={() => void heal(id)}
+          >
+            {description} <span aria-hidden="true">×</span>
+          </button>
+        ))}
+        <button type="button" class="is-primary" disabled={active.length === 0} onClick={() => void heal()}>
+          Heal all
+        </button>
+      </div>
+      {problem !== undefined && (
+        <p class="refusal" role="alert">
+          {problem}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function FaultForm({ nodes, control }: FaultBarProperties) {
+  const [{ type, words, amount }, setKind] = useState(kinds[0]);
+  const [chosen, setChosen] = useState<string>();
+  const first = nodes.find((id) => id === chosen) ?? nodes[0];
+  const options = (ids: readonly string[]) => ids.map((id) => <option key={id}>{id}</option>);
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        const form = new FormData(event.currentTarget);
+        void control.inject({
+          type,
+          nodes: form.getAll('node').map(String),
+          amount: amount && Number(form.get('amount')),
+        });
+      }}
+    >
+      <select
+        aria-label="Kind of fault"
+        onChange={(event) => setKind(kinds[event.currentTarget.selectedIndex] ?? kinds[0])}
+      >
+        {options(kinds.map(({ label }) => label))}
+      </select>
+      {words[0]}
+      <select name="node" aria-label="First node" onChange={(event) => setChosen(event.currentTarget.value)}>
+        {options(nodes)}
+      </select>
+      {words[1]}
+      {words[1] !== undefined && (
+        <select key={first} name="node" aria-label="Second node">
+          {options(nodes.filter((id) => id !== first))}
+        </select>
+      )}
+      {amount !== undefined && (
+        <label key={type}>
+          <span class="visually-hidden">Amount in</span>
+          <input name="amount" type="number" required defaultValue={String(amount.initial)} /> {amount.unit}
+        </label>
+      )}
+      <button type="submit" class="is-kill">
+        Inject
+      </button>
+    </form>
+  );
+}

@@ -1,0 +1,154 @@
+// Injects every fault from the page into a real cluster, and waits until the page shows what the nodes
+// have measured. Takes minutes, so it needs SYNOD_LONG. With SYNOD_INCIDENTS_DIR, it saves a screenshot of each fault.
+import * as path from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { accessibilityProblems } from './accessibility.js';
+import { launchBrowser } from './browser.js';
+import { dragToSide, inject } from './page-actions.js';
+import { type StartedCluster, startCluster } from './started-cluster.js';
+
+let browser: Browser;
+let cluster: StartedCluster;
+let page: Page;
+const engine = process.env.SYNOD_ENGINE ?? 'raft';
+const errors: Error[] = [];
+
+const button = (name: string) => page.getByRole('button', { name, exact: true });
+const card = (id: string) => page.locator(`[data-node="${id}"]`);
+const appears = (selector: string, hasText: string | RegExp = '') =>
+  page.locator(selector, { hasText }).first().waitFor({ state: 'attached' });
+const found = (code: string, id: string) => appears(`[data-finding="${code}"] b`, id);
+const nodeWith = async (state: string) =>
+  (await page.locator(`[data-state="${state}"]`).first().getAttribute('data-node')) ?? '';
+
+describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine}`, () => {
+  beforeAll(async () => {
+    cluster = await startCluster();
+    browser = await launchBrowser();
+    page = await browser.newPage({
+      viewport: { width: 1440, height: 1100 },
+      reducedMotion: 'reduce',
+      hasTouch: true,
+    });
+    page.setDefaultTimeout(45_000);
+    page.on('pageerror', (error) => errors.push(error));
+    await page.goto(cluster.url);
+    await page.getByLabel('steady traffic').check();
+    await appears('[data-verdict="healthy"]');
+  });
+
+  afterEach(async ({ task }) => {
+    const directory = process.env.SYNOD_INCIDENTS_DIR;
+    if (directory)
+      await page.screenshot({
+        path: path.join(directory, `${engine}-${task.name.replace(/\W+/g, '-')}.png`),
+      });
+    if (await button('Heal all').isEnabled()) await button('Heal all').click();
+    await appears('[data-verdict="healthy"]');
+    await appears('[data-history="linearizable"]');
+    expect(errors.splice(0)).toEqual([]);
+  });
+
+  afterAll(async () => {
+    await browser?.close();
+    await cluster?.stop();
+  });
+
+  it('paused leader', async () => {
+    const id = await nodeWith('leader');
+    await button(`Pause ${id}`).click();
+    await appears(`[data-node="${id}"][data-state="paused"]`);
+    await found('PROCESS_PAUSED', id);
+    await appears(`[data-state="leader"]:not([data-node="${id}"])`);
+    await button(`Resume ${id}`).click();
+    await found('PROCESS_STALLED', id);
+  });
+
+  it('slow link', async () => {
+    await inject(page, 'Slow link', ['n1', 'n2']);
+    await found('LINK_SLOW', 'n1 and n2');
+    await appears('[data-link="n1–n2"]', /[2-9]\d\d ms/);
+    await button('Heal: link n1–n2 delayed by 100 ms').click();
+    await appears('.event', 'heals a fault: link n1–n2');
+  });
+
+  it('lossy link', async () => {
+    await inject(page, 'Lossy link', ['n1', 'n3'], 60);
+    await appears('[data-link="n1–n3"]', '% loss');
+  });
+
+  it('cut links', async () => {
+    await inject(page, 'Cut link', ['n1', 'n2']);
+    await inject(page, 'Cut one way', ['n3', 'n2']);
+    await appears('[data-link="n1–n2"]', 'no link');
+    await appears('[data-link="n2–n3"]', 'no link');
+    await appears('[data-link="n1–n3"]', ' ms');
+    await appears('[data-finding] b', 'n2');
+  });
+
+  it('disks and clock', async () => {
+    await inject(page, 'Slow disk', ['n1']);
+    await inject(page, 'Clock skew', ['n2']);
+    await found('DISK_SLOW', 'n1');
+    await appears('[data-chart="Disk sync"] li', /n1 [2-9]\d\d ms/);
+    await found('CLOCK_STEPPED', 'n2');
+    await inject(page, 'Full disk', ['n3']);
+    await found('DISK_FULL', 'n3');
+    await card('n3').getByText('The disk is full').waitFor();
+    // The events of n2 are sorted by the gateway's clock.
+    expect(
+      Date.parse((await page.locator('.event time').first().getAttribute('datetime')) ?? ''),
+    ).toBeLessThan(Date.now());
+    await page.getByText('Questions and answers').click();
+    await page.locator('[data-finding="DISK_FULL"] summary').click();
+    for (const colorScheme of ['dark', 'light'] as const) {
+      await page.emulateMedia({ colorScheme });
+      expect(await accessibilityProblems(page)).toEqual([]);
+    }
+    await page.getByText('Questions and answers').click();
+  });
+
+  it('lost majority', async () => {
+    await button('Kill n1').click();
+    await button('Partition n2').tap();
+    await found('NODE_DOWN', 'n1');
+    await appears('[data-verdict="unavailable"]');
+    await appears('.shares li', /n1.*not used/);
+    expect(await accessibilityProblems(page)).toEqual([]);
+    await button('Restart n1').click();
+    await appears('[data-verdict="degraded"]');
+    await appears('[data-link="n1–n3"]', ' ms');
+    await appears('[data-link="n1–n2"]', 'no link');
+  });
+
+  it('stale reads in a partition, and a reload', async () => {
+    const id = await nodeWith('follower');
+    await dragToSide(page, id);
+    await page.getByLabel('with stale reads').check();
+    await appears('[data-history="not linearizable"]', 'which no order of the operations explains');
+    await appears('[data-chart="Lag"] li', new RegExp(`${id} [1-9]\\d`));
+    const points = async () => Number(await page.locator('[data-chart="Lag"]').getAttribute('data-points'));
+    const before = await points();
+    await page.reload();
+    expect(await points()).toBeGreaterThanOrEqual(before);
+    await button(`Partition ${id}`).dragTo(page.locator('.map'), { force: true });
+    await appears('.map-side', 'Drag a node');
+    await page.getByLabel('steady traffic').check();
+  });
+
+  it('charts, balancer and dialogs', async () => {
+    await page.getByLabel('Time span').selectOption('last 5 minutes');
+    await page.locator('[data-chart="Lag"] .u-over').hover();
+    await appears('[data-chart="Latency"] figcaption', /at \d\d:/);
+    await page.getByLabel('load balancing of reads').selectOption('least-request');
+    await appears('.event', 'balances reads with least-request');
+    await appears('.shares li', /n2[1-9]\d* %/);
+    for (const name of ['Members', 'Keys']) {
+      await page.getByRole('button', { name }).click();
+      await appears('dialog tbody tr');
+      expect(await accessibilityProblems(page)).toEqual([]);
+      await page.keyboard.press('Escape');
+    }
+  });
+});
