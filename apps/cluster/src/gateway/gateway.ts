@@ -5,7 +5,7 @@
  */
 import type { NodeId } from '@synod/core';
 import { reachableHost, urlOf } from '../addresses.js';
-import { EventFeed } from '../http/event-feed.js';
+import { EventFeed, type FeedEvent } from '../http/event-feed.js';
 import { gatewayConnections } from '../http/file-descriptors.js';
 import { HttpServer } from '../http/http-server.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
@@ -49,15 +49,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     events.publish({ node: 'gateway', timeMs: Date.now(), event });
   const certificates = new CertificatesInUse(publish);
   const connections = gatewayConnections(options.nodes.length);
-  const ids = options.nodes.map(({ id }) => id);
   const metrics = new GatewayMetrics();
-  const balancer = new ReadBalancer(ids, options.strategy, (event) => {
-    if (event.type === 'ejected') {
-      metrics.countEjection(event.id);
-      publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
-    }
-    if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
-  });
+  const balancer = createBalancer(options, metrics, publish);
   const followers = new Map<NodeId, NodeEventsFollower>();
   const follow = (node: KnownNode): void => {
     const follower = new NodeEventsFollower(node, events);
@@ -124,4 +117,19 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       directory.close();
     },
   };
+}
+
+function createBalancer(
+  options: GatewayOptions,
+  metrics: GatewayMetrics,
+  publish: (event: FeedEvent['event']) => void,
+): ReadBalancer {
+  const ids = options.nodes.map(({ id }) => id);
+  return new ReadBalancer(ids, options.strategy, (event) => {
+    if (event.type === 'ejected') {
+      metrics.countEjection(event.id);
+      publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
+    }
+    if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
+  });
 }
