@@ -2,7 +2,8 @@
 import { InvalidArgumentError } from '@synod/core';
 import type { MemberRequest } from '../members/member-request.js';
 import type { ExplainDocument } from '../rest/explain-documents.js';
-import { type ActiveFault, type Fault, parseFault } from '../rest/fault-documents.js';
+import type { ActiveFault, Fault } from '../rest/fault-documents.js';
+import { parseFault } from '../rest/fault-kinds.js';
 import { encodeKey } from '../rest/key-encoding.js';
 import type {
   ClusterDocument,
