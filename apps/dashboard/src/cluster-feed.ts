@@ -47,7 +47,6 @@ export class ClusterFeed {
   start(): void {
     void this.#pollRepeatedly();
     this.#openStream();
-    this.#batchTimer = setInterval(() => this.#dispatchEvents(), batchMs);
   }
 
   /** Stops polling and closes the stream. No action is reported afterwards. */
@@ -86,6 +85,8 @@ export class ClusterFeed {
     this.#dispatch({ type: 'clusterRead', view, atMs: pageTimeMs() });
     this.#dispatch({ type: 'diagnosisRead', diagnosis });
     this.#dispatch({ type: 'samplesRead', samples });
+    // Events wait for the first response, because their texts depend on the engine.
+    this.#batchTimer ??= setInterval(() => this.#dispatchEvents(), batchMs);
     await this.#readLogIfCommitted(view);
   }
 

@@ -182,7 +182,8 @@ const signalEvents: Readonly<Record<string, Describe>> = {
   connectionFailed: reportsProblem,
   clientsRefused: reportsProblem,
   writesWait: reportsProblem,
-  waiting: reportsProblem,
+  // It repeats the node's card and the findings.
+  waiting: ignored,
 };
 
 const byType: ReadonlyMap<string, Describe> = new Map(

@@ -22,7 +22,7 @@ export async function takeScreenshots(folder: string): Promise<void> {
     throw error;
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 866 }, deviceScaleFactor: 1 });
+    const page = await browser.newPage({ viewport: { width: 1440, height: 862 }, deviceScaleFactor: 1 });
     await page.goto(cluster.url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
