@@ -266,7 +266,8 @@ function parseProcess(process: JsonRecord): ProcessView | undefined {
   const state = processStates.find((known) => known === process.state);
   if (state === undefined) return undefined;
   const exit = record(process.exit);
-  return { state, exit: exit && (text(exit, 'message', 4000) ?? text(exit, 'signal')) };
+  // The first line has the error and the advice. Causes or a stack trace follow it.
+  return { state, exit: exit && (text(exit, 'message', 4000)?.split('\n')[0] ?? text(exit, 'signal')) };
 }
 
 function parseStatus(status: JsonRecord, replica: JsonRecord): StatusView {

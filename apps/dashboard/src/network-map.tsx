@@ -47,7 +47,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
     <section class="panel is-network" aria-labelledby="network-title">
       <div class="panel-head">
         <h2 id="network-title">Network</h2>
-        <span class="panel-note">round trip and loss of the last 10 pings</span>
+        <span class="panel-note">round trip and loss of 10 pings</span>
       </div>
       <div class="map">
         {cluster.faultsEnabled && (
