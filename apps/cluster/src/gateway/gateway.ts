@@ -5,11 +5,12 @@
  */
 import type { NodeId } from '@synod/core';
 import { reachableHost, urlOf } from '../addresses.js';
-import { EventFeed } from '../http/event-feed.js';
+import { EventFeed, type FeedEvent } from '../http/event-feed.js';
 import { gatewayConnections } from '../http/file-descriptors.js';
 import { HttpServer } from '../http/http-server.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { NodeEventsFollower } from './cluster-events.js';
+import { ClusterSamples } from './cluster-samples.js';
 import { readDashboard } from './dashboard-files.js';
 import { Forwarder } from './forwarder.js';
 import { gatewayRoutes } from './gateway-api.js';
@@ -48,15 +49,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     events.publish({ node: 'gateway', timeMs: Date.now(), event });
   const certificates = new CertificatesInUse(publish);
   const connections = gatewayConnections(options.nodes.length);
-  const ids = options.nodes.map(({ id }) => id);
   const metrics = new GatewayMetrics();
-  const balancer = new ReadBalancer(ids, options.strategy, (event) => {
-    if (event.type === 'ejected') {
-      metrics.countEjection(event.id);
-      publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
-    }
-    if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
-  });
+  const balancer = createBalancer(options, metrics, publish);
   const followers = new Map<NodeId, NodeEventsFollower>();
   const follow = (node: KnownNode): void => {
     const follower = new NodeEventsFollower(node, events);
@@ -81,6 +75,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     },
     onLeader: (leader, term) => publish({ type: 'gatewayLeaderChanged', leader, term }),
   });
+  const samples = new ClusterSamples(directory, publish);
   const { tls, tokens } = options.security ?? {};
   const server: HttpServer = new HttpServer(
     gatewayRoutes({
@@ -88,6 +83,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       directory,
       balancer,
       forwarder: new Forwarder(directory, balancer),
+      samples,
       events,
       dashboard: await readDashboard(options.dashboardDirectory),
       startedMs,
@@ -117,7 +113,23 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       metrics.close();
       for (const follower of followers.values()) follower.close();
       await server.close();
+      samples.close();
       directory.close();
     },
   };
+}
+
+function createBalancer(
+  options: GatewayOptions,
+  metrics: GatewayMetrics,
+  publish: (event: FeedEvent['event']) => void,
+): ReadBalancer {
+  const ids = options.nodes.map(({ id }) => id);
+  return new ReadBalancer(ids, options.strategy, (event) => {
+    if (event.type === 'ejected') {
+      metrics.countEjection(event.id);
+      publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
+    }
+    if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
+  });
 }
