@@ -78,11 +78,12 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
 /** Places the nodes on an ellipse, and the partitioned ones in a column beside it. */
 function arrange({ nodes, faultsEnabled }: ClusterView, partitioned: readonly string[]): readonly Place[] {
   const width = faultsEnabled ? boundary : 100;
-  return nodes.map((node, at) => {
+  const others = nodes.filter(({ id }) => !partitioned.includes(id));
+  return nodes.map((node) => {
     const row = partitioned.indexOf(node.id);
     if (row >= 0) return { node, x: (boundary + 100) / 2, y: 5 + (90 * (row + 0.5)) / partitioned.length };
-    const angle = (2 * Math.PI * at) / nodes.length;
-    const isTriangle = nodes.length === 3;
+    const angle = (2 * Math.PI * others.indexOf(node)) / others.length;
+    const isTriangle = others.length === 3;
     return {
       node,
       x: width * (0.5 + 0.38 * Math.sin(angle)),
