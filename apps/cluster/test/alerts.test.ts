@@ -121,7 +121,10 @@ describe.skipIf(isSkipped)('alerts of synod etcd', () => {
     );
     url = at(0);
     prometheus = await startPrometheus([at(0), at(1)]);
-    const writer = setInterval(() => call('deleterange', { key: 'A'.repeat(1000) }).catch(() => {}), 200);
+    const writer = setInterval(
+      () => void call('deleterange', { key: 'A'.repeat(1000) }).catch(() => {}),
+      200,
+    );
     return async () => {
       clearInterval(writer);
       for (const { child } of members) child.kill('SIGKILL');

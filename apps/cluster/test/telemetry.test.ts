@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, request } from 'node:http';
+import { createServer, type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -25,15 +25,7 @@ interface Span extends Attributed {
 
 const spans: (Span & { pid: unknown })[] = [];
 let protobuf = '';
-const collector = createServer(async (request, response) => {
-  const body = await text(request);
-  response.end();
-  if (request.headers['content-type'] === 'application/x-protobuf') protobuf += body;
-  else
-    for (const { resource, scopeSpans } of JSON.parse(body).resourceSpans)
-      for (const span of scopeSpans[0].spans)
-        spans.push({ ...span, pid: attribute(resource, 'process.pid') });
-});
+const collector = createServer((incoming, response) => void collect(incoming).finally(() => response.end()));
 const ids = ['n1', 'n2', 'n3'];
 const patience = { timeout: 20_000 };
 let cluster: ClusterProcess;
@@ -157,6 +149,17 @@ it.skipIf(spawnSync('promtool', ['--version']).error)('passes promtool check met
     expect(checked).toMatchObject({ status: 0, stderr: '' });
   }
 });
+
+async function collect(incoming: IncomingMessage): Promise<void> {
+  // An exiting process may abort its last export.
+  const body = await text(incoming).catch(() => undefined);
+  if (body === undefined) return;
+  if (incoming.headers['content-type'] === 'application/x-protobuf') protobuf += body;
+  else
+    for (const { resource, scopeSpans } of JSON.parse(body).resourceSpans)
+      for (const span of scopeSpans[0].spans)
+        spans.push({ ...span, pid: attribute(resource, 'process.pid') });
+}
 
 function put(env: NodeJS.ProcessEnv) {
   const args = ['put', 'secret-key', 'secret-value', '--endpoint', cluster.gatewayUrl];
