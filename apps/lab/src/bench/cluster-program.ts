@@ -43,7 +43,7 @@ export class RunningCluster {
 
   /** Starts a cluster in a directory, on free ports, and waits until it has a leader. */
   static async start(directory: string, flags: readonly string[] = []): Promise<RunningCluster> {
-    const args = ['up', '--nodes', '3', '--port', '0', '--data', directory, '--allow-faults', ...flags];
+    const args = ['up', '--nodes', '3', '--port', '0', '--data', directory, ...flags];
     const up = spawn(process.execPath, [programFile(), ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, NO_COLOR: '1' },

@@ -33,7 +33,7 @@ const giveUpMs = 30_000;
  */
 export async function measureFailover(rounds: number, directory = tmpdir()): Promise<Failover> {
   const folder = await mkdtemp(path.join(directory, 'failover-'));
-  const cluster = await RunningCluster.start(folder);
+  const cluster = await RunningCluster.start(folder, ['--allow-faults']);
   try {
     const direct: number[] = [];
     const throughGateway: number[] = [];
