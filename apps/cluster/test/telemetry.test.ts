@@ -99,7 +99,11 @@ it('marks and counts a refused proposal', async () => {
   const before = await currentValue(followerUrl, 'synod_server_proposals_failed_total');
   // Not `fetch`, which repeats a request after the status 421.
   await once(
-    request(`${followerUrl}/v1/kv/a`, { method: 'PUT', headers }, (response) => response.resume()).end(),
+    request(
+      `${followerUrl}/v1/kv/a`,
+      { method: 'PUT', headers: { ...headers, 'synod-leader-only': 'true' } },
+      (response) => response.resume(),
+    ).end(),
     'close',
   );
   const span = await waitFor('the span', () => received().find(({ name }) => name === 'synod.propose'));

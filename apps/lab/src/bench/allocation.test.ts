@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { allocatedBytes } from './allocation.js';
 
+/** No other code uses these names. If it stored a fraction under one, V8 would allocate that field separately. */
 interface Quad {
-  readonly first: number;
-  readonly second: number;
-  readonly third: number;
-  readonly fourth: number;
+  readonly quad1: number;
+  readonly quad2: number;
+  readonly quad3: number;
+  readonly quad4: number;
 }
 
 /** Three words of header and one word for each field, on a 64-bit machine without pointer compression. */
@@ -13,12 +14,12 @@ const bytesOfQuad = 7 * 8;
 
 function makeQuads(count: number, kept: Quad[]): void {
   for (let number = 0; number < count; number++)
-    kept[number % kept.length] = { first: number, second: 1, third: 2, fourth: 3 };
+    kept[number % kept.length] = { quad1: number, quad2: 1, quad3: 2, quad4: 3 };
 }
 
 describe('allocatedBytes', () => {
   it('counts correctly with and without garbage collections in between', () => {
-    const kept = Array.from({ length: 1000 }, () => ({ first: 0, second: 1, third: 2, fourth: 3 }));
+    const kept = Array.from({ length: 1000 }, () => ({ quad1: 0, quad2: 1, quad3: 2, quad4: 3 }));
     makeQuads(100_000, kept);
     for (const count of [100_000, 2_000_000]) {
       const bytes = allocatedBytes(() => makeQuads(count, kept));
