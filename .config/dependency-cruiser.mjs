@@ -127,6 +127,6 @@ export default {
       conditionNames: ['@synod/source', 'import', 'node', 'default', 'types'],
       extensions: ['.ts', '.tsx', '.mts', '.js', '.mjs', '.json'],
     },
-    tsConfig: { fileName: path.join(root, 'tsconfig.json') },
+    tsConfig: { fileName: path.join(root, 'packages/tsconfig.json') },
   },
 };
