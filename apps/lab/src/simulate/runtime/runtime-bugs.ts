@@ -96,11 +96,14 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'if (askedMs > this.#freshMs) this.#freshMs = askedMs;',
     to: 'if (askedMs > this.#freshMs) this.#freshMs = this.#clock.now() + 50;',
   }),
-  inRuntime('sleeps-with-one', 'makes a leader quiescent once one member has agreed', {
-    file: 'replica/quiescence.ts',
-    from: 'if (pause.awaited.size > 0) return;',
-    to: '',
-  }),
+  atRecovery(
+    ['kill', 'isolate', 'pause', 'slowDisk'],
+    inRuntime('sleeps-with-one', 'makes a leader quiescent once one member has agreed', {
+      file: 'replica/quiescence.ts',
+      from: 'if (pause.awaited.size > 0) return;',
+      to: '',
+    }),
+  ),
   inRuntime('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
     file: 'replica/admission.ts',
     from: "if (known === hello.incarnation) return 'accept';",
