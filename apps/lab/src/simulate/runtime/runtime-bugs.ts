@@ -131,11 +131,23 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'this.#hooks.ended(peer, delivered);',
     to: 'if (delivered) this.#hooks.ended(peer, delivered);',
   }),
-  inRuntime('failed-snapshot-keeps-awake', 'keeps a group active after a snapshot failed on a full disk', {
-    file: 'replica/group-replica.ts',
-    from: 'this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);',
-    to: 'this.#taker.failure !== undefined;',
-  }),
+  atRecovery(
+    ['fullDisk', 'fullDisks'],
+    inRuntime(
+      'failed-snapshot-keeps-awake',
+      'keeps a group active after a snapshot failed on a full disk',
+      {
+        file: 'replica/group-replica.ts',
+        from: 'this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);',
+        to: 'this.#taker.failure !== undefined;',
+      },
+      {
+        file: 'replica/group-replica.ts',
+        from: 'if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;',
+        to: '',
+      },
+    ),
+  ),
   {
     ...atRecovery(
       ['brokenSnapshot'],
