@@ -1,22 +1,22 @@
 /**
- * Admission: the rule that keeps a node that has lost its disk from voting again. With its disk, the node has lost the
- * votes and promises that it gave (Paxos Made Live §5.1), and no protocol tolerates a voter that forgets them.
+ * Admission: the rule that keeps a node that has lost its disk from voting again. Such a node has also lost the votes
+ * and promises that it gave (Paxos Made Live §5.1), and no protocol tolerates a voter that forgets them.
  *
- * Each storage gets a random incarnation when it is created, and each node durably records the incarnations of its
- * peers. A node with a new storage is not admitted: it neither votes nor acknowledges until enough peers have recorded
- * its incarnation. Let N be the number of voters and m = floor(N / 2) + 1 a majority of them. The node must be accepted
- * by min(m, N - 1) other voters.
+ * When a storage is created, it gets a random id, called its incarnation, and each node durably records the
+ * incarnations of its peers. A node with a new storage is not admitted: it neither votes nor acknowledges until enough
+ * peers have recorded its incarnation. Let N be the number of voters and m = floor(N / 2) + 1 a majority of them. The
+ * node must be accepted by min(m, N - 1) other voters.
  *
  * Why this is enough: suppose that an earlier incarnation of the node was admitted. Then at least min(m, N - 1) of its
- * N - 1 peers recorded it. Since 2 * min(m, N - 1) > N - 1, any two sets of this size intersect, so at least one peer
- * that the new incarnation needs remembers the earlier one and refuses. Two incarnations of a node are therefore never
- * both admitted, as long as the peers keep their records. An incarnation that was never admitted gave no vote that
- * could be forgotten.
+ * N - 1 peers recorded it. Since 2 * min(m, N - 1) > N - 1, any two sets of this size intersect, so every set of peers
+ * that could admit the new incarnation contains a peer that remembers the earlier one. That peer refuses the new one.
+ * Two incarnations of a node are therefore never both admitted, as long as the peers keep their records. An incarnation
+ * that was never admitted gave no vote that could be forgotten.
  *
  * When members change, nodes that remember an incarnation may leave, and nodes that have never met the others may join.
  * Therefore, before the voters change, a majority of the new voters must record the incarnations of all new voters
- * (`ReplicaHost.recordPeer`). Then at most N - m of the N new voters do not know a given member. That is fewer than the
- * min(m, N - 1) voters that a new incarnation of this member would need.
+ * (`ReplicaHost.recordPeer`). Then at most N - m of the N new voters lack a record of any given member's incarnation.
+ * That is fewer than the min(m, N - 1) voters that a new incarnation of this member would need.
  */
 import {
   type HelloRefusal,
@@ -29,7 +29,7 @@ import {
 import type { AdmissionStatus } from './host.js';
 
 /**
- * Returns how many other voters must have recorded a new node's incarnation before it takes part.
+ * Returns how many other voters must have recorded a new node's incarnation before the node may take part in consensus.
  *
  * @param others - Number of voters other than the node itself.
  * @param isVoter - Whether the node is a voter too.
@@ -64,7 +64,7 @@ export class Admission {
   readonly #id: NodeId;
   #others: ReadonlySet<NodeId> = new Set();
   #acceptancesNeeded = 0;
-  /** Index of the entry that contains the voters; below 0 while they are not known. */
+  /** Index of the membership entry from which the voters were taken; negative while the voters are unknown. */
   #votersIndex = -1;
   readonly #acceptances = new Set<NodeId>();
   readonly #refusals = new Map<NodeId, HelloRefusal>();
@@ -91,7 +91,8 @@ export class Admission {
    * current ones.
    *
    * @param voters - Voters as a peer knows them.
-   * @param index - Index of the entry that contains them. Older voters than the known ones are ignored.
+   * @param index - Index of the entry that contains them. The call is ignored if the voters of a later entry are
+   * already known.
    */
   votersAre(voters: readonly NodeId[], index: LogIndex): void {
     if (index <= this.#votersIndex) return;
@@ -100,7 +101,7 @@ export class Admission {
     this.#acceptancesNeeded = acceptancesNeeded(this.#others.size, voters.includes(this.#id));
   }
 
-  /** Whether this node takes part. */
+  /** Whether this node has been admitted, and so may take part in consensus. */
   get admitted(): boolean {
     return this.#admitted;
   }

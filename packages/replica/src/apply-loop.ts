@@ -26,7 +26,7 @@ type ApplyItem =
   | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
   | { readonly type: 'install'; readonly meta: SnapshotMeta };
 
-/** Size up to which a snapshot is cheap enough to be taken at any configured interval. */
+/** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
 const cheapSnapshotBytes = 8 * 1024 * 1024;
 
 /** Estimated memory of a log entry without its command, in bytes. */
@@ -87,7 +87,7 @@ export class ApplyLoop<Result> {
   #entriesSinceSnapshot = 0;
   /** Bytes of commands since the last snapshot. */
   #bytesSinceSnapshot = 0;
-  /** The same two numbers at the start of the snapshot in progress. */
+  /** Values of `#entriesSinceSnapshot` and `#bytesSinceSnapshot` when the current snapshot was started. */
   #entriesInSnapshot = 0;
   #bytesInSnapshot = 0;
 
@@ -147,14 +147,15 @@ export class ApplyLoop<Result> {
    * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
    *
    * @param interval - Number of entries and bytes between two snapshots.
-   * @param times - Factor for both numbers. The threshold for a large state is at most doubled, to limit the memory.
+   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
+   * size. That minimum is multiplied by at most 2, to bound the memory that the log uses.
    */
   isSnapshotDue(
     { snapshotEveryEntries: entries, snapshotEveryBytes: bytes }: Required<SnapshotInterval>,
     times = 1,
   ): boolean {
-    // At a fixed interval, the total cost of a growing state would be quadratic. So the log must also have reached half
-    // the size of the last snapshot (Raft dissertation §5.1.2).
+    // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
+    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
     const logBytes = this.#bytesSinceSnapshot + this.#entriesSinceSnapshot * entryOverheadBytes;
     if (2 * logBytes < Math.min(times, 2) * (this.#hooks.snapshotBytes() - cheapSnapshotBytes)) return false;
     return this.#entriesSinceSnapshot >= times * entries || this.#bytesSinceSnapshot >= times * bytes;
@@ -168,7 +169,10 @@ export class ApplyLoop<Result> {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /** Records that this snapshot was not stored, so that the entries it covered count again. */
+  /**
+   * Records that the snapshot that was started last was not stored. The entries that it would have covered count
+   * towards the next snapshot.
+   */
   snapshotNotStored(): void {
     this.#entriesSinceSnapshot += this.#entriesInSnapshot;
     this.#bytesSinceSnapshot += this.#bytesInSnapshot;
@@ -245,7 +249,8 @@ export class ApplyLoop<Result> {
         this.#apply(entry);
         // The state machine has closed the replica during the call.
         if (this.#isStopped) return false;
-        // After every entry, because the results of a slice stay in memory together, and slow ones tend to be large.
+        // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
+        // to have large results.
         if (this.#clock.now() >= endMs) left = 0;
       }
       this.#queue.shift();

@@ -1,6 +1,6 @@
 /**
- * Pending calls by number, each with a deadline and an optional abort signal. Deadlines are counted in ticks and
- * grouped by tick, so a call needs neither a timer nor a closure.
+ * A table of pending calls, indexed by call number, each with a deadline and an optional abort signal. Deadlines are
+ * counted in ticks and grouped by tick, so a call needs neither a timer nor a closure.
  */
 import { describeValue, InvalidArgumentError, parseObject } from '@synod/core';
 import type { CallOptions } from './replica.js';
@@ -23,8 +23,8 @@ export interface CallEnds<Call> {
 export type CallEnd = { readonly type: 'timeout' } | { readonly type: 'abort'; readonly reason: unknown };
 
 /**
- * Maximum number of ticks ahead for which a deadline is registered; a later deadline is registered again at that tick.
- * This limits the number of entries for calls that have ended early.
+ * A call is scheduled for expiry at most this many ticks ahead. If its deadline is later, the call is scheduled again
+ * when that tick arrives. This bounds how long the ids of finished calls stay in memory.
  */
 const ticksAheadMax = 1000;
 
@@ -43,7 +43,9 @@ export class CallTable<Call extends PendingCall> {
   readonly #signalOf = new Map<number, AbortSignal>();
   readonly #watched = new Map<AbortSignal, WatchedSignal>();
   readonly #dueAt = new Map<number, number[]>();
-  /** Calls whose deadline is later than the tick at which they are registered, with their deadline. */
+  /**
+   * Actual deadlines of the calls that expire more than `ticksAheadMax` ticks after they were scheduled, by call id.
+   */
   readonly #later = new Map<number, number>();
   #tick = 0;
   #lastId = 0;
@@ -137,7 +139,10 @@ export class CallTable<Call extends PendingCall> {
     call?.reject(this.#ends.errorOf(call, end));
   }
 
-  /** Entries of answered calls remain until their tick, so calls are never registered far ahead. */
+  /**
+   * Schedules the expiry of a call, at most `ticksAheadMax` ticks ahead. The id stays in `#dueAt` until that tick, even
+   * if the call is answered earlier.
+   */
   #expireAt(dueTick: number, id: number): void {
     const tick = Math.min(dueTick, this.#tick + ticksAheadMax);
     if (tick < dueTick) this.#later.set(id, dueTick);

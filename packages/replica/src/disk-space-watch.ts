@@ -1,7 +1,8 @@
 /**
- * Handles a full disk. Saves that the engines have already requested wait in the storage or use its reserve. Proposals
- * are refused before they reach an engine, a leader transfers its leadership to a node that has space, and snapshots
- * are taken so that the log can be shortened. Reads still work. When there is space again, normal operation resumes.
+ * Handles a full disk. Saves that the engines have already requested either use the disk space that the storage has
+ * reserved for this case, or wait. Proposals are refused before they reach an engine, a leader transfers its leadership
+ * to a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
+ * space again, normal operation resumes.
  */
 import type { Clock, GroupId, NodeId, NodeStorage } from '@synod/core';
 import type { RuntimeEvent } from './events.js';

@@ -1,6 +1,7 @@
 /**
  * Runs an engine. Inputs are passed to the engine as they arrive. Once per turn of the event loop the effects are taken
- * and executed. This also batches: everything that arrived during one turn shares one save and one payload per peer.
+ * and executed. This batches the work: everything that arrived during one turn shares one save and one payload per
+ * peer.
  *
  * Several saves can be in flight, up to a limit. The storage makes them durable in order, and waiting saves share
  * syncs. While the limit is reached, no effects are taken. A stalled disk therefore also stops the messages of this
@@ -27,13 +28,16 @@ import type { EventStream } from './event-stream.js';
 import type { ReplicaSettings } from './limits.js';
 import type { PeerOutbox } from './peer-outbox.js';
 
-/** Maximum size of entries, in bytes, in saves that wait for disk space. Above it, no more effects are taken. */
+/**
+ * Limit for the total size of the entries in saves that are waiting for disk space, in bytes. While it is exceeded, the
+ * driver takes no more effects from the engine.
+ */
 const heldBytesMax = 32 * 1024 * 1024;
 
 /** Functions of the replica that the driver calls. */
 export interface TurnHooks<Message extends EngineMessage>
   extends Pick<EffectHandlers<Message>, 'sendSnapshot' | 'install' | 'apply' | 'answer'> {
-  /** Steps the queued calls. Called once per turn, before the effects are taken. */
+  /** Passes the queued calls to the engine. Called once per turn, before the effects are taken. */
   readonly submit: () => void;
   /** Processes the refusals and events of effects that were executed. */
   readonly report: (effects: Effects<Message>) => void;
@@ -50,8 +54,8 @@ export interface DriverParts<Message extends EngineMessage> {
   /** State of the disk space; `undefined` if the storage does not report it. */
   readonly space: StorageSpace | undefined;
   /**
-   * Added to the first save. It is then durable before any message that relies on it is sent, and needs no sync of its
-   * own.
+   * Identity of the group, which is written as part of the first save. This makes it durable before any message that
+   * relies on it is sent, without an extra sync.
    */
   readonly identityToRecord?: GroupIdentity | undefined;
   readonly outbox: PeerOutbox<Message>;
@@ -157,9 +161,9 @@ export class EngineDriver<Message extends EngineMessage> {
   }
 
   /**
-   * Reports all the time that has passed to the engine. This matters after the process was paused, when the next tick
-   * is not due yet. A pause after this call is harmless, because whatever the engine then answers was true before the
-   * pause.
+   * Brings the engine's tick count up to date with the clock. After a process pause, the engine could otherwise serve a
+   * read from an expired lease before the tick timer fires. A pause after this call is harmless: the read had already
+   * been requested when the lease was found to be valid.
    */
   reportTime(): void {
     if (this.#ticksPassed() > this.#ticksReported) this.tick();
@@ -187,7 +191,8 @@ export class EngineDriver<Message extends EngineMessage> {
    * Returns whether a peer's payload can be accepted.
    *
    * @param bytes - Size of the payload.
-   * @returns `false` when effects wait for the disk and too many bytes have arrived since.
+   * @returns `false` when the engine's effects are blocked by the disk and too many bytes have arrived since they
+   * became blocked.
    */
   canAccept(bytes: number): boolean {
     if (this.#mayTakeEffects()) return true;
@@ -254,7 +259,7 @@ export class EngineDriver<Message extends EngineMessage> {
   }
 
   #saved(save: PendingSave<Message>, write: DurableWrite, startedMs: number): void {
-    // The storage has failed since.
+    // The storage failed while this save was in flight.
     if (this.#savesInFlight === 0) return;
     this.#savesInFlight--;
     this.#saveCount++;

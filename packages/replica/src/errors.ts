@@ -74,7 +74,7 @@ export class UnsupportedError extends SynodError {
 
 /**
  * It is unknown whether the command takes effect, and this node cannot find out. Propose it again only if the state
- * machine detects repeated commands, by a client session or a condition in the command.
+ * machine detects repeated commands, for example through a client session or a condition in the command.
  */
 export class OutcomeUnknownError extends SynodError {
   /**
@@ -201,7 +201,7 @@ export class StateDivergedError extends SynodError {
   }
 }
 
-/** Option that can differ between a node's storage and its configuration. */
+/** An option whose configured value must match the value recorded in the node's storage. */
 export type IdentityOption = 'id' | 'membershipIds' | 'clusterId' | 'engine' | 'stateMachine.settings';
 
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
@@ -267,7 +267,7 @@ export class GradualChangeError extends SynodError {
   readonly step: ChangeStep;
   /** Nodes that were added. They are learners now and stay so until the members are changed again. */
   readonly added: readonly NodeId[];
-  /** Index of the entry with the members before this step, if known. */
+  /** Log index of the membership that was in effect before this step, if known. */
   readonly membershipIndex: LogIndex | undefined;
 
   /**

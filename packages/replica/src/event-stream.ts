@@ -23,7 +23,7 @@ export class EventStream {
     this.#clock = clock;
   }
 
-  /** Whether there are listeners. Hot paths create no events otherwise. */
+  /** Whether there are listeners. If there are none, hot paths skip creating events. */
   get isHeard(): boolean {
     return this.#listeners.size > 0;
   }
@@ -31,7 +31,7 @@ export class EventStream {
   /** Subscribes to all events, or to those of one group. */
   subscribe(listener: HostEventListener, group?: GroupId): () => void {
     parseFunction(listener, 'listener');
-    // A new function for each subscription, so that the same listener can subscribe twice.
+    // Create a new function for each subscription, so that the same listener can subscribe twice.
     const own: HostEventListener = (event) =>
       group === undefined || event.group === group ? listener(event) : undefined;
     this.#listeners.add(own);

@@ -1,4 +1,7 @@
-/** Events of the runtime. They are in the same stream as the engine's events, with time, node and group. */
+/**
+ * Events of the runtime. They are delivered in the same stream as the engine's events, each with its time, node and
+ * group.
+ */
 import type { EngineEvent, GroupId, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
 
 /** Event of the runtime. */
@@ -85,14 +88,16 @@ export type RuntimeEvent =
   | { readonly type: 'peerUp'; readonly peer: NodeId }
   /** The connection to a peer was lost. */
   | { readonly type: 'peerDown'; readonly peer: NodeId; readonly reason: string }
-  /** A peer has recorded this node's incarnation; `acceptances` of the `needed` peers have done so. */
+  /**
+   * A peer has recorded this node's incarnation. So far `acceptances` peers have done so, and `needed` are required.
+   */
   | {
       readonly type: 'acceptedByPeer';
       readonly peer: NodeId;
       readonly acceptances: number;
       readonly needed: number;
     }
-  /** This node was admitted, which is durable, and takes part from now on. */
+  /** This node has durably recorded its admission and takes part in consensus from now on. */
   | { readonly type: 'admitted' }
   /** A peer refused this node. */
   | { readonly type: 'refusedByPeer'; readonly peer: NodeId; readonly refusal: HelloRefusal }

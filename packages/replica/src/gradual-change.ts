@@ -72,7 +72,7 @@ export async function changeMembershipWhenCaughtUp(
 class GradualChange {
   /** Learners that this change has added. */
   added: readonly NodeId[] = [];
-  /** Index of the entry with the members that this change found or created. */
+  /** Log index of the membership that this change last read or committed. */
   membershipIndex: LogIndex | undefined;
   readonly #replica: Replica<unknown>;
   readonly #target: Membership;
@@ -83,7 +83,7 @@ class GradualChange {
   readonly #endMs: number;
   readonly #ifMembershipIndex: LogIndex | undefined;
   #hasAdded = false;
-  /** Reason that the engine gave when it last answered that the change is too early; empty if it did not. */
+  /** Reason that the engine gave when it last refused the change as not yet possible; empty if it never has. */
   #tooEarly = '';
 
   constructor(replica: Replica<unknown>, target: Membership, options: GradualChangeOptions) {
@@ -124,7 +124,8 @@ class GradualChange {
 
   async #reachTarget(): Promise<void> {
     const { membership, commitIndex, membershipIndex = 0 } = this.#replica.status().engine;
-    // Only the leader knows that there is no later change. Another node learns this from the refusal of the change.
+    // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
+    // membership matches the target, and the engine then refuses it.
     const isKnown = this.#replica.isLeader && membershipIndex <= commitIndex;
     if (isKnown && membershipIndex === this.membershipIndex && matches(membership, this.#target)) return;
     await this.#change(this.#target);

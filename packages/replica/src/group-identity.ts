@@ -1,4 +1,7 @@
-/** Identity of a group's log. It is compared with the configuration at each start and recorded with the first save. */
+/**
+ * Identity of a group's log: the engine that wrote it, the lease duration and the settings of the state machine. It is
+ * compared with the configuration at each start and recorded with the first save.
+ */
 import type {
   ConsensusEngine,
   EngineKind,
@@ -15,13 +18,17 @@ import type { SharedSettings } from './host-payload.js';
 /** Maximum number of settings of a state machine. */
 const machineSettingsMax = 64;
 
-/** Longest text of settings that is recorded unchanged. A longer one is hashed, so that it fits into every save. */
+/**
+ * Maximum length of a settings string that is stored verbatim. A longer string is hashed, so that it fits into any
+ * save.
+ */
 const settingsLengthMax = 200;
 
 /**
  * Checks that the engine is of the kind that wrote the log.
  *
- * @param recorded - Identity in the storage; `undefined` for a new group, or a log that is older than this record.
+ * @param recorded - Identity in the storage; `undefined` for a new group, or for a log in an older format that has no
+ * identity.
  * @param engine - Kind of the configured engine, if known.
  * @throws IdentityMismatchError when they differ.
  */
@@ -102,7 +109,7 @@ export function digestOf(machine: StateMachine<unknown>): (() => string | undefi
     try {
       const digest: unknown = machine.digest?.();
       if (isDigest(digest)) return shortened(String(digest), digestLengthMax);
-      // A promise that rejects would end the process.
+      // If the digest is a promise, its rejection must be handled, or it would terminate the process.
       describeAsyncValue(digest);
     } catch {}
     return undefined;

@@ -51,7 +51,8 @@ export interface GroupParts<Message extends EngineMessage, Result> {
   readonly defer: Defer;
   readonly tickMs: number;
   /**
-   * Number of ticks for which the replica must not take part yet, because an earlier process promised a longer lease.
+   * Number of ticks that the replica must wait before it takes part, because the node may have granted a longer lease
+   * before it restarted.
    */
   readonly ticksToWait: number;
   readonly events: EventStream;

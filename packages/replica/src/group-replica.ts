@@ -65,8 +65,8 @@ export interface CurrentMembership {
 }
 
 /**
- * While snapshots fail, proposals are accepted until the log has this many times the entries or bytes after which a
- * snapshot is due.
+ * Bounds the log while snapshots keep failing: proposals are refused once the entries or bytes since the last snapshot
+ * reach this multiple of the snapshot interval.
  */
 const overdueFactorMax = 10;
 
@@ -196,8 +196,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
     const { failure } = this.#taker;
     const isDue = failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts, overdueFactorMax);
-    // On a full disk, snapshots can fail until commands that free space have made the state smaller. So these commands
-    // are accepted; the storage's reserve limits them.
+    // On a full disk, snapshots may keep failing until the state shrinks. Commands that free space are therefore still
+    // accepted. The storage's reserved disk space limits how many of them can be written.
     if (isDue && !(options?.freesSpace === true && this.#parts.space?.isFull === true)) {
       const reason = `the log has reached its maximum size without a snapshot, and snapshots fail: ${failure}`;
       return Promise.reject(new OverloadedError(reason));
@@ -346,14 +346,14 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#sender.tick();
     this.#receiver.tick();
     this.#skips.tick();
-    // For a snapshot that has failed, or that became due while the previous one was written.
+    // Retry a failed snapshot, or start one that became due while the previous one was being written.
     this.#snapshotIfDue();
     this.#driver.tick();
   }
 
   /**
-   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, the count
-   * starts again.
+   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, also resets
+   * the count of idle ticks.
    */
   hasIdled(ticks: number): boolean {
     if (this.#idleTicks < ticks || !this.isLeader) return false;
@@ -365,7 +365,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   idlePosition(): IdlePosition | undefined {
     if (this.#state !== 'running' || !this.#driver.isQuiet || !this.#applyLoop.isIdle) return undefined;
     const calls = this.#proposals.pending + this.#reads.pending + this.#leader.pending;
-    // A failed snapshot does not count as pending until the next one is due.
+    // A failed snapshot counts as pending work only if a snapshot is due, because only then is it retried.
     const isRetryDue = this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);
     const isSnapshotOpen = this.#taker.isBusy || isRetryDue;
     const isMoving = isSnapshotOpen || this.#sender.isBusy || !this.#receiver.isIdle;
@@ -387,14 +387,18 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (this.#state === 'running' && this.#diverged === undefined) this.#taker.takeNewest(this.#applyLoop);
   }
 
-  /** Forgets a failed snapshot that was only meant to free space, because no retry would clear the failure. */
+  /**
+   * Called when the disk has space again. Clears the last snapshot failure if no snapshot is due. Such a snapshot was
+   * attempted only to free space and is not retried, so the failure would otherwise stay in the status.
+   */
   spaceAvailable(): void {
     if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
   }
 
   /** Processes a payload from a peer. The bytes are valid only during the call. */
   receive(from: NodeId, payload: Uint8Array): void {
-    // While quiescence is only offered, answers to earlier messages still arrive and must not cancel the offer.
+    // While the leader waits for the members to agree to quiesce, responses to its earlier messages can still arrive.
+    // They must not wake the replica.
     if (this.#quiescence === 'quiescent') this.#wakeFor(`${from} sent a message`, from);
     this.#intake.receive(from, payload);
   }
@@ -448,7 +452,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         this.#reads.submit<Message>((input) => this.#parts.engine.step(input));
       },
       sendSnapshot: (offer) => {
-        // The stored snapshot may have been taken after the state diverged.
+        // A diverged replica sends no snapshot, because the stored one may have been taken after the state diverged.
         if (this.#diverged === undefined) this.#sender.send(offer);
         else this.#driver.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
       },
@@ -488,7 +492,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #applied(from: LogIndex, to: LogIndex): void {
     if (this.#parts.events.isHeard) this.#parts.events.emit(this.group, { type: 'applied', from, to });
     this.#driver.step({ type: 'applied', through: to });
-    // A restored snapshot can be newer than the one that the engine knows.
+    // Use the index of the apply loop instead of `to`: a restored snapshot can be newer than the engine knows.
     this.#check.applied(this.#applyLoop.index);
     this.#snapshotIfDue();
   }
@@ -503,8 +507,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   /**
-   * Handles a difference between the states of members. If this replica is wrong, it must neither answer reads, nor
-   * lead, nor send snapshots.
+   * Handles a difference between the states of members. If this replica is one that has diverged, it must neither
+   * answer reads, nor lead, nor send snapshots.
    */
   #stateDiffers({ index, differing, isOwn }: StateDifference): void {
     this.#parts.events.emit(this.group, { type: 'stateDiverged', index, differing });
@@ -513,7 +517,10 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#reads.endAll(this.#diverged);
   }
 
-  /** A diverged replica can still win elections, and as leader it would refuse all writes of the group. */
+  /**
+   * Transfers the leadership away from a diverged replica. Such a replica can still win elections, and as leader it
+   * would refuse all writes of the group.
+   */
   #transferIfDiverged(): void {
     if (this.#diverged === undefined || !this.isLeader) this.#divergedLeaderTicks = 0;
     else if (this.#divergedLeaderTicks++ % transferRetryTicks === 0)

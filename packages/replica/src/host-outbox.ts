@@ -3,7 +3,7 @@ import type { ByteWriter, NodeId, Transport } from '@synod/core';
 import { type HostMessage, hostGroup, writeHostMessage } from './host-payload.js';
 import { PayloadWriters } from './peer-outbox.js';
 
-/** Size in bytes from which a payload is sent without waiting for more messages. */
+/** Once a payload reaches this size in bytes, it is sent without waiting for more messages. */
 const payloadBytesGoal = 256 * 1024;
 
 /** Outgoing messages of one host. */

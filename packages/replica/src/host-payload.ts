@@ -73,20 +73,26 @@ export type HostMessage =
   | { readonly type: 'groups'; readonly settings: SharedSettings; readonly groups: readonly GroupId[] }
   /** Asks the peer to send its identity and groups again. */
   | { readonly type: 'ask' }
-  /** Tells the peer that another process runs under its id too, on a copy of its directory. */
+  /**
+   * Tells the peer that a second process is running with the peer's node id, on a copy of the peer's data directory.
+   */
   | { readonly type: 'copied' }
   /** Message of a replica about its state. */
   | { readonly type: 'state'; readonly group: GroupId; readonly content: StateMessage }
-  /** Heartbeat of the host, with a summary of the quiescent groups that it leads and of which the peer is a member. */
+  /**
+   * Heartbeat between hosts. Carries a summary of the quiescent groups in which the sender is the leader and the
+   * receiver is a member.
+   */
   | { readonly type: 'pulse'; readonly led: GroupsSummary }
   /** The leader's host proposes that a group becomes quiescent. */
   | ({ readonly type: 'offer' } & GroupPosition)
-  /** The peer's replica is idle at the same position and is now quiescent. */
+  /** Accepts an offer: the sender's replica is idle at the offered position and is now quiescent. */
   | ({ readonly type: 'agree' } & GroupPosition)
-  /** The group is not quiescent here and must not be on the peer. */
+  /** The group is active on the sender, so the receiver must wake its replica too. */
   | { readonly type: 'wake'; readonly group: GroupId }
   /**
-   * All groups in a range of group numbers that are quiescent here and led by the peer. Sent when the summaries differ.
+   * Lists the groups that are quiescent on the sender and led by the receiver, within a range of group numbers. Sent
+   * when the summaries of the two hosts differ.
    */
   | {
       readonly type: 'rollCall';

@@ -33,17 +33,17 @@ export interface HostOptions {
   /** Clock. Default: that of the runtime. */
   readonly clock?: Clock;
   /**
-   * Defers a turn until the other inputs that are ready have been read. Default: `setImmediate`, or the closest
-   * replacement.
+   * Schedules the execution of the engines' effects to run after pending I/O has been processed. Default:
+   * `setImmediate`, or the closest replacement.
    */
   readonly defer?: Defer;
   /** Length of a tick in milliseconds. Must be the same on all nodes if leases are enabled. Default 50. */
   readonly tickMs?: number;
   /**
-   * Number of ticks with nothing but heartbeats after which a group becomes quiescent: its engine gets no ticks, and so
-   * sends no heartbeats, until something happens. This removes almost all of the cost of idle groups and is useful from
-   * some dozens of groups. All members must be reachable and agree, so set the same value on all nodes. At most 100
-   * 000. Default 0: never.
+   * A group becomes quiescent after this many ticks in which it has exchanged only heartbeats. Its engine then gets no
+   * ticks, and so sends no heartbeats, until a call or message wakes it. This removes almost all of the cost of idle
+   * groups and is useful with a few dozen groups or more. All members must be reachable and agree, so set the same
+   * value on all nodes. At most 100 000. Default 0: never.
    */
   readonly quiesceAfterTicks?: number;
   /**
@@ -62,7 +62,10 @@ export interface HostOptions {
 export interface AdmissionStatus {
   /** Whether the node takes part. */
   readonly admitted: boolean;
-  /** Peers that have recorded its incarnation, as far as known since the process started; ascending. */
+  /**
+   * Peers that have confirmed, since this process started, that they have recorded this node's incarnation. Sorted in
+   * ascending order.
+   */
   readonly acceptedBy: readonly NodeId[];
   /** Number of such peers that it needs before it takes part for the first time. */
   readonly acceptancesNeeded: number;
@@ -104,7 +107,7 @@ export interface ReplicaHost {
   /** Resolves when this node takes part; rejects when it never will, with the reason. */
   readonly admitted: Promise<void>;
   /**
-   * Never resolves. Rejects when the host or the first of its groups stops because of an error, with the
+   * Never resolves. Rejects when the host or any of its groups stops because of an error, with the
    * {@link IncarnationLostError} or {@link ReplicaFailedError}.
    */
   readonly failed: Promise<never>;
@@ -122,9 +125,9 @@ export interface ReplicaHost {
   openGroup<Message extends EngineMessage, Result>(options: GroupOptions<Message, Result>): Replica<Result>;
 
   /**
-   * Durably records the incarnation of a peer before the two have connected. Before the voters change, a majority of the
-   * new voters must have recorded the incarnation of every new voter. Otherwise nodes that have never met a voter could
-   * admit it after it has lost its disk.
+   * Durably records the incarnation of a peer even if that peer has never connected to this node. Before the voters
+   * change, a majority of the new voters must have recorded the incarnation of every new voter. Otherwise nodes that
+   * have never met a voter could admit it after it has lost its disk.
    *
    * @param peer - The peer and its incarnation, from a node that has recorded it.
    * @returns `undefined` when it is recorded, or `INCARNATION_LOST` when another incarnation of the peer is known here.

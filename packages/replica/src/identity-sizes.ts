@@ -45,6 +45,6 @@ export function idsFit(ids: readonly NodeId[], payloadBytesMax: number): boolean
 function settingsBytes(settings: SharedSettings): number {
   const writer = new ByteWriter();
   writeHostMessage(writer, { type: 'groups', settings, groups: [] });
-  // A larger number of groups needs more bytes than the 0 written here.
+  // Leave room for the group count, which takes more bytes in a real message than the count of 0 encoded here.
   return writer.length + groupBytes;
 }

@@ -12,8 +12,8 @@ export interface IdlePosition {
 }
 
 /**
- * Quiescence state: the replica gets ticks (`active`), gets none while the members are asked to agree (`offering`), or
- * is quiescent (`quiescent`).
+ * Quiescence state of a replica. An `active` replica gets ticks. An `offering` replica is a leader that gets no ticks
+ * while it waits for the members to agree to quiesce. A `quiescent` replica gets no ticks until it is woken.
  */
 export type QuiescenceState = 'active' | 'offering' | 'quiescent';
 
@@ -30,8 +30,9 @@ export interface PausableReplica {
  * Returns the log position of an idle engine, otherwise `undefined`. An engine is idle if every committed entry is
  * durable and applied. For a leader, this must hold on every member.
  *
- * @remarks A follower may have entries that the leader does not know, such as a vote that a failed Paxos leader got from no
- * other node. Nothing waits for them: the next leader decides on them.
+ * @remarks A follower may have entries that the leader does not know, such as a value that only this follower accepted
+ * before a Paxos leader failed. Such entries do not keep the group from being idle: a later leader decides their
+ * outcome.
  * @param status - Status of the engine.
  * @param appliedIndex - Index of the last entry that the state machine has applied.
  */

@@ -8,7 +8,7 @@ import type { CallOptions } from './replica.js';
 
 interface LeaderCall {
   readonly what: string;
-  /** Whether it waits for a different node to become leader. */
+  /** Whether the call waits for a different node to become leader. */
   readonly isTransfer: boolean;
   readonly resolve: (leader: NodeId) => void;
   readonly reject: (error: Error) => void;

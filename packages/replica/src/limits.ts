@@ -19,15 +19,16 @@ import {
 /** Limits of one replica. All have defaults. */
 export interface ReplicaLimits {
   /**
-   * Maximum size of a command in bytes: 1 to what transport and storage support. The engine gets the same limit, so set
-   * it only here. Default 2 MiB, or less if transport, storage or `pendingBytesMax` require it.
+   * Maximum size of a command in bytes, from 1 up to the largest size that both transport and storage support. The
+   * engine gets the same limit, so set it only here. Default 2 MiB, or less if transport, storage or `pendingBytesMax`
+   * require it.
    */
   readonly commandBytesMax?: number;
   /** Maximum number of pending proposals. Default 16 384. */
   readonly pendingProposalsMax?: number;
   /**
-   * Maximum total size of pending proposals in bytes. Each counts its command plus 32 bytes. Must allow at least one
-   * command of the maximum size. Default 64 MiB, or more if one command requires it.
+   * Maximum total size of pending proposals in bytes. Each proposal counts as the size of its command plus 32 bytes.
+   * Must allow at least one command of the maximum size. Default 64 MiB, or more if one command requires it.
    */
   readonly pendingBytesMax?: number;
   /** Maximum number of pending reads. Default 65 536. */
@@ -37,11 +38,14 @@ export interface ReplicaLimits {
   /** Maximum number of saves in flight. While it is reached, the engine's effects wait. Default 16. */
   readonly savesInFlightMax?: number;
   /**
-   * Maximum size of peers' payloads, in bytes, that are accepted while effects wait; further payloads are dropped.
-   * Default 64 MiB.
+   * Maximum number of payload bytes that are accepted from peers while the engine's effects are blocked by the disk.
+   * Further payloads are dropped. Default 64 MiB.
    */
   readonly stalledBytesMax?: number;
-  /** Size in bytes from which the messages to a peer are sent without waiting for more. Default 1 MiB. */
+  /**
+   * Once the pending messages to a peer reach this size in bytes, they are sent without waiting for more. Default 1
+   * MiB.
+   */
   readonly payloadBytesGoal?: number;
   /** Maximum number of entries to apply before yielding to the event loop. Default 1000. */
   readonly applyEntriesMax?: number;
@@ -86,11 +90,11 @@ const noExternalLimits: ExternalLimits = {
   writeBytesMax: Number.MAX_SAFE_INTEGER,
 };
 
-/** Maximum size of a payload in addition to the entries, votes or snapshot bytes in it. */
+/** Maximum overhead of a payload in bytes: its size without the entries, votes or snapshot bytes in it. */
 const payloadHeadBytes = 128;
-/** Maximum size of a write in addition to its entries: the engine's hard state and the fields of the record. */
+/** Maximum overhead of a write in bytes: the engine's hard state and the fields of the record. */
 const writeHeadBytes = 2 * kibibyte;
-/** Maximum size of a payload that an engine needs even without proposals. */
+/** The transport must accept payloads of at least this size, because an engine needs them even without proposals. */
 const payloadBytesMin = 768;
 
 /**

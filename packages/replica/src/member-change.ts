@@ -35,7 +35,7 @@ export interface MemberChangeOptions {
    * @returns Whether it has done so. With `false`, it is tried again.
    */
   record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean>;
-  /** Index of the entry with the members from which the change was planned. Later changes are never undone. */
+  /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */
   readonly membershipIndex: LogIndex;
   /** Time limit in milliseconds. */
   readonly timeoutMs: number;

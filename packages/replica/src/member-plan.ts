@@ -23,7 +23,10 @@ export interface MemberUpdate {
 
 /** A change of members, for {@link changeMembers}. */
 export interface MemberPlan {
-  /** The current members, and the new node as a learner if there is one. Absent if nothing has to be added first. */
+  /**
+   * Intermediate membership: the current members plus the new node as a learner. Absent if no node has to be added
+   * first.
+   */
   readonly first?: Membership;
   /** The requested members. */
   readonly last: Membership;

@@ -17,15 +17,15 @@ export const payloadKinds = {
   /** The receiver already has a part from an earlier transfer: {@link SnapshotResume}. */
   snapshotResume: 5,
   /**
-   * That part belongs to another snapshot, so the transfer must start from the beginning. Contains the number of the
-   * transfer.
+   * The part that the receiver already has belongs to another snapshot, so the transfer must start from the beginning.
+   * Contains the number of the transfer.
    */
   snapshotRestart: 6,
   /** Checksum of the whole snapshot: {@link SnapshotSeal}. Receivers that do not know this kind ignore it. */
   snapshotSeal: 7,
   /** Asks whether a command is skipped. Contains index, term, and whether a majority has already agreed. */
   skipQuestion: 8,
-  /** Answers this question. Contains the index, and whether the sender skips the command too or has applied it. */
+  /** Answers a `skipQuestion`. Contains the index, and whether the sender skips the command too or has applied it. */
   skipAnswer: 9,
 } as const;
 

@@ -1,10 +1,10 @@
 /**
- * Checks whether two hosts may work together. When they connect, each introduces itself: it sends the founding members
+ * Checks whether two hosts may work together. When they connect, each sends an introduction with the founding members
  * of its cluster and, for each open group, the settings that all replicas must share. Payloads of a group are dropped
  * until its settings on both sides are known to be equal. So nodes that were founded separately, run different engines
  * or measure leases differently never count each other's votes. Both sides make the same comparison, so neither needs
- * to send a refusal. The exception is two processes with the same node id: only their peers can detect this, and must
- * tell them.
+ * to send a refusal. The exception is two processes with the same node id: only their peers can detect this, so the
+ * peers notify both processes.
  *
  * An introduction can be lost like any other payload. A host therefore asks again for missing ones.
  */
@@ -69,8 +69,8 @@ class Peer {
 
 /**
  * Distinguishes a restart of a node from two processes that run under its id on copies of one directory. After a
- * restart, the earlier process never sends anything again. So if a process returns after another one has appeared, both
- * are running. A single late introduction is tolerated.
+ * restart, the earlier process never sends anything again. So if an earlier process sends introductions again after a
+ * later one has appeared, both are running. A single late introduction is tolerated.
  */
 class PeerProcesses {
   readonly #seen: number[] = [];
@@ -199,10 +199,12 @@ export class PeerIdentities {
     const { process, founders, voters: currentVoters, transport } = this.#parts;
     const { payloadBytesMax } = transport;
     const own = founders() ?? [];
-    // Such a list does not fit into an entry either, so `openGroup` fails and reports the reason.
+    // A list of founding members that is too long for this message does not fit into a log entry either, so `openGroup`
+    // fails and reports the reason.
     if (!idsFit(own, payloadBytesMax)) return;
     const { ids, index } = currentVoters();
-    // Only a joining node needs the founding members, and it can learn them from another peer or from the log.
+    // Omit the current voters if they do not fit. Only a joining node needs them, and it can learn them from another
+    // peer or from the log.
     const voters = idsFit(ids, payloadBytesMax) ? ids : [];
     this.#outbox.add(to, { type: 'node', version: hostVersion, process, founders: own, voters, index });
     const groupsOf = new Map<SharedSettings, GroupId[]>();

@@ -88,7 +88,10 @@ export class PeerOutbox<Message extends EngineMessage> {
     else this.#dropped(peer);
   }
 
-  /** Sends the earlier messages in a payload of their own, because the last message does not fit into the same one. */
+  /**
+   * Sends the messages before the last one as a separate payload, because the last one would make the payload too
+   * large.
+   */
   #flushBefore(peer: NodeId, writer: ByteWriter, start: number): void {
     const last = writer.view().slice(start);
     writer.truncate(start);

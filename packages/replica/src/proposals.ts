@@ -1,7 +1,8 @@
 /**
- * Proposals of a replica. They are queued until the next turn passes them to the engine in one input, and then pending
- * until their entry is applied here or the engine refuses them. A proposal that times out or is aborted while queued
- * has no effect. Once it is pending, its outcome is unknown.
+ * Proposals of a replica. A proposal is first queued. In the next turn of the event loop, all queued proposals are
+ * passed to the engine as one input. A proposal is then pending until its entry is applied here or the engine refuses
+ * it. A proposal that times out or is aborted while queued has no effect. If that happens while it is pending, its
+ * outcome is unknown.
  */
 
 import {
@@ -205,7 +206,7 @@ export class Proposals<Result> {
 
   #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {
     const { commandBytesMax, pendingProposalsMax, pendingBytesMax } = this.#settings;
-    // A proposal must be refused here at the latest, because an entry cannot be withdrawn once the engine has it.
+    // This is the last chance to refuse a proposal, because an entry cannot be withdrawn once the engine has it.
     if (!hasSpaceFor(this.#space, freesSpace ? 'commandsThatFreeSpace' : 'commands'))
       return new StorageFullError('a proposal');
     if (bytes > commandBytesMax) {

@@ -15,7 +15,7 @@
  * Liveness depends on two mechanisms. Everything that reaches a quiescent replica wakes it first: a call, a peer's
  * message, or the loss of the leader's host. And hosts regularly send each other a heartbeat (pulse) with a summary of
  * the quiescent groups that they lead. If the summaries differ for long, the hosts compare the groups one by one and
- * wake those on which they disagree. So any message between hosts can be lost.
+ * wake those on which they disagree. The protocol therefore tolerates the loss of any message between hosts.
  */
 import {
   type Defer,
@@ -35,7 +35,10 @@ import { PeerHost, pulseTicks } from './peer-host.js';
 /** Number of ticks that a leader's host waits for the members to agree: much less than an election timeout. */
 const offerTicksMax = 4;
 
-/** Maximum number of groups in one message of the comparison, and the maximum size of each in bytes. */
+/**
+ * Maximum number of groups that one message lists when hosts compare their quiescent groups, and the maximum number of
+ * bytes per group.
+ */
 const rollCallGroupsMax = 10_000;
 const rollCallGroupBytes = 16;
 

@@ -3,9 +3,10 @@
  * has applied all entries up to the barrier (Raft §8; dissertation §6.4).
  *
  * Each confirmed barrier also shows how fresh the local state is: it contains everything that was committed before the
- * barrier was requested. Reads with bounded staleness use this. The age is measured on one clock and from the request,
- * not from the answer. So neither slow messages nor those of a deposed leader can make an old state look fresh.
- * Heartbeats are not used, because their age is unknown here.
+ * barrier was requested. Reads with bounded staleness use this. The age of the state is measured on this node's clock,
+ * from the time at which the barrier was requested rather than confirmed. So neither slow messages nor those of a
+ * deposed leader can make an old state look fresh. Heartbeats are not used, because the receiver cannot tell how long
+ * ago they were sent.
  */
 import {
   type Clock,
@@ -64,7 +65,10 @@ export class Reads {
   #lastContext = 0;
   /** The local state contains everything that was committed up to this time. */
   #freshMs = Number.NEGATIVE_INFINITY;
-  /** Set while leases are not trusted: the last barrier that was requested while they still were. */
+  /**
+   * The last barrier that was requested before `distrustLease` was called. Leases are not used until a later barrier is
+   * confirmed, which resets this field to `undefined`.
+   */
   #distrustedSince: ReadContext | undefined;
   /** Number of reads accepted so far. */
   #count = 0;
@@ -146,7 +150,7 @@ export class Reads {
     });
   }
 
-  /** Whether a queued read depends on the engine knowing the current time. */
+  /** Whether a lease read is queued. Such a read is only safe if the engine knows the current time. */
   get trustsTime(): boolean {
     return this.#queued.lease.length > 0;
   }
@@ -224,8 +228,8 @@ export class Reads {
 }
 
 /**
- * Runs a query. It must be synchronous: code that runs later would read a state that no barrier covers, or parts of two
- * states.
+ * Runs a query. It must be synchronous: code after an `await` could see a later state than the code before it, or a
+ * state that no read barrier covers.
  */
 function answerOf<Value>(query: () => Value): Value {
   const value = query();

@@ -103,8 +103,8 @@ interface HostedReplica extends PausableReplica, DiskSpaceUser {
   start(): void;
   tick(): void;
   /**
-   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, the count
-   * starts again.
+   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, also resets
+   * the count of idle ticks.
    */
   hasIdled(ticks: number): boolean;
   receive(from: NodeId, payload: Uint8Array): void;
@@ -143,7 +143,10 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #identities: PeerIdentities;
   /** Settings of open groups. Groups with equal settings share one object. */
   readonly #settings = new Map<string, SharedSettings>();
-  /** Peer incarnations that are being saved. Prevents two concurrent connections from each recording one. */
+  /**
+   * Peer incarnations that are being saved. Prevents two concurrent connections of the same peer from recording
+   * different incarnations.
+   */
   readonly #recording = new Map<NodeId, Promise<void>>();
   #state: HostStatus['state'] = 'running';
   #failure: SynodError | undefined;
@@ -325,8 +328,8 @@ class Host implements ReplicaHost, TransportHandler {
   async admit(hello: PeerHello): Promise<HelloRefusal | undefined> {
     const pendingRecord = () => this.#recording.get(hello.id);
     for (let record = pendingRecord(); record !== undefined; record = pendingRecord()) await record;
-    // There must be no `await` between here and the new record: otherwise two connections of one peer could both find
-    // it unknown.
+    // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
+    // could both find that no incarnation is recorded.
     const { incarnations } = this.#storage;
     const answer = answerHello(hello, incarnations.known(hello.id));
     if (answer === 'accept') return undefined;
@@ -425,7 +428,10 @@ class Host implements ReplicaHost, TransportHandler {
     else if (this.#quiesceAfterTicks > 0 && this.#admission.admitted) this.#quiescence.receive(from, message);
   }
 
-  /** A storage in an older format has no identity. It gets the identity of the first node that starts on it. */
+  /**
+   * Records this node's identity in a storage whose older format lacks it. The first node that starts on such a storage
+   * becomes its owner.
+   */
   async #adoptStorage(): Promise<void> {
     const { incarnations } = this.#storage;
     const identity = this.#founding?.identity;
@@ -506,7 +512,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#storage.incarnations.admit(this.#founding.identity).then(
       () => this.#admittedNow(),
       (cause: unknown) => {
-        // Tried again at the next tick.
+        // Recording the admission is retried at the next tick.
         this.#isAdmitting = false;
         if (!isStorageFull(cause)) this.#fail(cause);
       },

@@ -91,8 +91,8 @@ export interface BoundedAnswer<Value> {
   /** Result of the query. */
   readonly value: Value;
   /**
-   * Maximum staleness in milliseconds: the answer reflects every command that was answered on any node at least this
-   * long before the call. 0 for a linearizable answer; `Infinity` when this node has never confirmed its state.
+   * Maximum staleness in milliseconds: the answer reflects every command that completed on any node at least this long
+   * before the call. 0 for a linearizable answer; `Infinity` when this node has never completed a read barrier.
    */
   readonly stalenessMs: number;
   /** Index of the last log entry that the answer reflects. */
@@ -107,9 +107,9 @@ export interface ChangeOptions extends CallOptions {
    */
   readonly admitLagging?: boolean;
   /**
-   * Makes the change only if the current members are in the entry at this index. Read `membershipIndex` and the members
-   * from the same engine status, and only when that index is committed. If two operators change the members at the same
-   * time, the second then does not undo the change of the first.
+   * Makes the change conditional: it is made only if the current membership was set by the log entry at this index.
+   * This keeps two operators who change the members at the same time from undoing each other's change. Take
+   * `membershipIndex` and the members from the same engine status, and only once that index is committed.
    */
   readonly ifMembershipIndex?: LogIndex;
 }
@@ -146,8 +146,8 @@ export interface ReplicaStatus {
   /** Index of the last entry that the state machine has applied. */
   readonly appliedIndex: LogIndex;
   /**
-   * Metadata of a snapshot of the state machine taken at this moment, for backups that are taken in the query of a
-   * read. Absent while the state is being replaced by a snapshot.
+   * Metadata that a snapshot of the state machine would have if it were taken now. A backup uses it when it copies the
+   * state inside the query function of a read. Absent while a snapshot is being restored.
    */
   readonly applied: SnapshotMeta | undefined;
   /**
@@ -248,8 +248,8 @@ export interface Replica<Result> {
    * {@link SupersededError}, {@link NotAdmittedError}, {@link ClosedError}, {@link ReplicaFailedError}, and, before the
    * command was passed to the engine, {@link TimedOutError} and {@link AbortedError}: the command never takes effect,
    * unless `effect` of the error says otherwise.
-   * @throws {@link OutcomeUnknownError} when the call timed out, was aborted or ended by a shutdown after that: the
-   * command may take effect.
+   * @throws {@link OutcomeUnknownError} when the call times out, is aborted or is ended by a shutdown after the command
+   * was passed to the engine: the command may take effect.
    *
    * @example
    * ```ts
@@ -334,9 +334,9 @@ export interface Replica<Result> {
 
   /**
    * Makes this node forget its leader before it notices the missing heartbeats, so that it can vote for a candidate
-   * immediately. The term does not change. For operators and failure detectors that know of the failure on a quorum of
-   * nodes. It has no effect on a leader, nor in a group with leases. If the leader is still alive, this node follows it
-   * again after the next heartbeat.
+   * immediately. The term does not change. Intended for operators and failure detectors that know that the leader has
+   * failed. Call it on a quorum of nodes. It has no effect on a leader, nor in a group with leases. If the leader is
+   * still alive, this node follows it again after the next heartbeat.
    */
   forgetLeader(): void;
 

@@ -37,7 +37,7 @@ export class SendRate {
     return this.#left > 0;
   }
 
-  /** Returns bytes that were not sent after all. */
+  /** Puts tokens back into the bucket, for bytes that were not sent after all. */
   giveBack(bytes: number): void {
     this.#left += bytes;
   }

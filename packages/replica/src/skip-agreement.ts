@@ -1,14 +1,15 @@
 /**
- * Ensures that a command is skipped on all nodes or on none. An operator lists the commands at which every node stops.
- * A node that reaches such a command asks the others before it skips it:
+ * Ensures that a command is skipped on all nodes or on none. An operator lists the commands that make the state machine
+ * throw on every node. A node that reaches such a command asks the others before it skips it:
  *
  * - A node that has the command on its own list agrees.
- * - A node that has applied the command objects. The state of the asking node would diverge, so that node stops
- *   instead.
+ * - A node that has applied the command objects. The state of the asking node would diverge, so the asking node stops
+ *   instead of skipping.
  * - Other nodes do not answer yet.
  *
- * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered,
- * and a node that has applied the command by then stops.
+ * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered.
+ * If one of them has applied the command in the meantime, it stops, because its state differs from that of the
+ * majority.
  */
 import {
   type ByteReader,

@@ -3,8 +3,8 @@
  * one. The engine message that offered the snapshot is passed to the engine only when the snapshot is durable.
  *
  * When a transfer ends early, the received part is kept for a while. If the same snapshot is offered again, by the same
- * node or another, this node sends the checksum of its part. The sender compares it with its own bytes and continues
- * after this part. A snapshot that was received in several transfers is stored only if the checksum of the whole is
+ * node or another, this node sends the checksum of its part. If the checksum matches the sender's bytes, the sender
+ * skips this part. A snapshot that was received in several transfers is stored only if the checksum of the whole is
  * correct, too.
  */
 import {
@@ -37,7 +37,9 @@ const unwrittenBytesMax = 8 * 1024 * 1024;
 /** Time after which a transfer without messages is abandoned, as a multiple of the sender's retry interval. */
 const silentRetriesMax = 10;
 
-/** Time for which the part of an ended transfer is kept, as a multiple of the sender's retry interval. */
+/**
+ * Time for which the received part of an interrupted transfer is kept, as a multiple of the sender's retry interval.
+ */
 const keptRetriesMax = 100;
 
 /**
@@ -76,8 +78,8 @@ interface Incoming<Message extends EngineMessage> {
    */
   needsSeal: boolean;
   /**
-   * Number of offers since this node reported its existing part; `undefined` if there is none or the sender has
-   * continued after it.
+   * Number of times that the sender has repeated its offer since this node asked to resume the transfer. `undefined` if
+   * there is nothing to resume, or once the sender has resumed.
    */
   resumeOffers: number | undefined;
   silentTicks: number;
@@ -231,7 +233,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     this.#then(incoming, () => this.#advanced(incoming));
   }
 
-  /** Processes the answer that the existing part does not belong to the sender's snapshot. */
+  /** Processes the sender's request to restart, which means that the bytes kept here belong to a different snapshot. */
   restart(peer: NodeId, transfer: number): void {
     const incoming = this.#incoming;
     if (incoming === undefined || incoming.peer !== peer || incoming.transfer !== transfer) return;

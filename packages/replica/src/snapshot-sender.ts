@@ -129,7 +129,8 @@ export class SnapshotSender<Message extends EngineMessage> {
     }
     if (offset > transfer.read)
       return this.#end(peer, false, 'the peer acknowledged bytes that were never sent');
-    // The peer had abandoned this transfer, and took the repeated offer for a new one. The engine offers it again.
+    // The peer had abandoned this transfer and treated the repeated offer as a new one. End the transfer; the engine
+    // will offer the snapshot again.
     if (transfer.retries > 0 && offset < transfer.acknowledged)
       return this.#end(peer, false, 'the peer no longer has the bytes that it acknowledged');
     if (!transfer.isWanted || offset > transfer.acknowledged) {
@@ -335,7 +336,7 @@ export class SnapshotSender<Message extends EngineMessage> {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined) return;
     this.#transfers.delete(peer);
-    // The reader is only closed, so a failure has no consequences.
+    // An error while closing a reader has no consequences, so it is ignored.
     transfer.reader.close().catch(() => undefined);
   }
 }

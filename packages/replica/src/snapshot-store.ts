@@ -65,7 +65,7 @@ export class SnapshotStore {
   /**
    * Restores a state machine from the stored snapshot.
    *
-   * @param meta - Snapshot that the stored one must cover at least.
+   * @param meta - The requested snapshot. The stored snapshot must be this one or a newer one.
    * @param isWanted - Returns whether to continue; called after each chunk.
    * @returns Metadata and size of the stored snapshot.
    */

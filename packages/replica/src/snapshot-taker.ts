@@ -23,8 +23,9 @@ const retryDelayMsMax = 10_000;
 const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAILED'];
 
 /**
- * Minimum and maximum number of bytes that are collected before they are written. Each slice takes several turns of the
- * event loop, so slices grow with the snapshot: with small ones, a busy node's log would grow faster than it is written.
+ * Minimum and maximum number of bytes in a slice, the part of a snapshot that is buffered and then written at once.
+ * Writing a slice takes several turns of the event loop, so larger snapshots use larger slices. Otherwise the log of a
+ * busy node would grow faster than the snapshot is written.
  */
 const sliceBytes = 64 * 1024;
 const sliceBytesMax = 1024 * 1024;
@@ -105,8 +106,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Takes a snapshot for a peer that needs one that is not stored yet, if that is possible now. Otherwise nothing
-   * happens, because the peer asks again.
+   * Takes a snapshot because a peer needs a newer one than is stored. Does nothing if no snapshot can be started now;
+   * the request will be repeated.
    *
    * @param index - Index that the snapshot must cover.
    * @param applied - Current state, and whether it can be read.
@@ -137,7 +138,7 @@ export class SnapshotTaker {
   /**
    * Restores the state machine from the stored snapshot. A snapshot that is in progress is abandoned.
    *
-   * @param meta - Snapshot that the stored one must cover at least.
+   * @param meta - The requested snapshot. The stored snapshot must be this one or a newer one.
    * @param isWanted - Returns whether to continue; called after each chunk.
    * @returns Metadata of the stored snapshot.
    */

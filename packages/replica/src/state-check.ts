@@ -1,8 +1,8 @@
 /**
- * Compares the states of a group's replicas while they run. The leader regularly names its last index. Each member
- * computes the digest of its state at this index and sends it to all others. A replica that differs from the majority,
- * or from the leader if there is no majority, must not answer. A bug, damaged memory or a nondeterministic state
- * machine has changed its state, so neither its reads nor its snapshots can be trusted.
+ * Compares the states of a group's replicas while they run. The leader periodically announces its last log index. Each
+ * member computes the digest of its state at this index and sends it to all others. A replica that differs from the
+ * majority, or from the leader if there is no majority, must stop serving requests. A bug, damaged memory or a
+ * nondeterministic state machine has changed its state, so neither its reads nor its snapshots can be trusted.
  */
 import type { LogIndex, NodeId } from '@synod/core';
 import type { StateMessage } from './host-payload.js';
@@ -14,7 +14,8 @@ const compareEveryMs = 10_000;
 const answerTicksMax = 20;
 
 /**
- * Number of log entries after which the digest of the commands restarts, so that restored replicas can take part again.
+ * Number of log entries in a window. The digest of the commands is reset at the start of each window, so that a replica
+ * that was restored from a snapshot can compute it again from the next window on.
  */
 const windowEntries = 4_096;
 
@@ -107,7 +108,8 @@ export class StateCheck {
   tick(): void {
     const round = this.#round;
     if (round?.isTaken === true) {
-      // A round ends before the next one starts, because an idle group compares the same index again.
+      // A round must end before the next one starts. In an idle group both rounds have the same index, so the new one
+      // would otherwise be ignored as a duplicate.
       const isOver = ++round.ticks >= this.#everyTicks / 2;
       if (isOver || round.ticks >= answerTicksMax) this.#judge(round, true);
       if (isOver) this.#round = undefined;
@@ -184,7 +186,8 @@ export class StateCheck {
     if (!isComplete && !isLate) return;
     round.isJudged = true;
     const common = [...counts].find(([, count]) => count * 2 > voters.length)?.[0];
-    // Equal commands in one window do not show that the states are equal.
+    // Only a digest of the state itself can confirm the state. The digest of the commands covers just the current
+    // window.
     if (own === common && this.#parts.digest !== undefined) this.#parts.confirmed();
     const right = common ?? round.digests.get(leader() ?? id) ?? own;
     const differing = [...round.digests]

@@ -1,11 +1,11 @@
 /**
- * Shares one deferred call among the turns of all groups, so that a thousand groups with the same tick do not need a
- * thousand callbacks.
+ * Runs the deferred work of all groups in one callback, so that a thousand groups that tick at the same time do not
+ * schedule a thousand callbacks.
  */
 import type { Defer } from '@synod/core';
 
 /**
- * Creates a {@link Defer} that combines callbacks into single calls of another one.
+ * Creates a {@link Defer} that collects callbacks and runs them together, in one call of the underlying `defer`.
  *
  * @param defer - The underlying function. Callbacks must not throw.
  */
