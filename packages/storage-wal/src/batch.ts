@@ -1,8 +1,8 @@
 /**
- * A batch: all writes that one sync makes durable, as one sealed (checksummed) frame. A crash keeps either the whole
- * batch or none of it (group commit, Gray & Reuter, "Transaction Processing", 1993, §9). The payload of the frame is
- * the batch number, u32 low and u32 high, followed by records. Batches are numbered consecutively across all segments,
- * so a batch that is missing, misplaced or from another file is detected.
+ * A batch contains all writes that one sync makes durable, and is stored as one sealed (checksummed) frame. A crash
+ * keeps either the whole batch or none of it (group commit, Gray & Reuter, "Transaction Processing", 1993, §9). The
+ * payload of the frame is the batch number (64 bits, low u32 first), followed by records. Batches are numbered
+ * consecutively across all segments, so a batch that is missing, misplaced or from another file is detected.
  */
 import { ByteReader, type ByteWriter, DecodeError } from '@synod/core';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';

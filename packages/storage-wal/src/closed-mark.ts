@@ -1,8 +1,8 @@
 /**
  * The file `wal/closed`. It exists between a clean close and the next open, and records exactly where the log ends.
  * While it exists, a short or damaged end of the log cannot be a torn write, so it is reported as corruption. It is
- * durably deleted before anything is appended. Format: one sealed header with "synod-closed", u8 version 1, then
- * varints for the last segment, its length in bytes and the number of the next batch.
+ * durably deleted before anything is appended. Format: one sealed (checksummed) header with "synod-closed", u8 version
+ * 1, then varints for the last segment, its length in bytes and the number of the next batch.
  */
 import { StorageCorruptError } from './errors.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';

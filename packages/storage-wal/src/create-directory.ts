@@ -3,8 +3,8 @@ import { dirname } from 'node:path';
 import { hasCode } from './errors.js';
 
 /**
- * Creates a directory and its missing parents, unless it exists. `fs.mkdir` with `recursive` does the same, but never
- * returns for a path below a directory that cannot contain it, such as `/proc/data` (seen in Node.js 20).
+ * Creates a directory and its missing parents, unless it exists. `fs.mkdir` with `recursive` does the same, but hangs
+ * if the parent does not allow subdirectories to be created, as with `/proc/data` (seen in Node.js 20).
  *
  * @param directory - Path of the directory.
  * @throws The platform's error when the path is not a directory or cannot be created.

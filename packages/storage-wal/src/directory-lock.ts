@@ -31,7 +31,7 @@ interface Holder {
 
 /**
  * Directories that this process has locked. The process id in the file is not sufficient for this, because a restarted
- * container often gives the same id again.
+ * container often reuses the same process id.
  */
 const lockedHere = new Set<string>();
 
@@ -208,7 +208,8 @@ function startOf(pid: number): string {
 }
 
 /**
- * Returns the fields of a process's state from the third on (proc_pid_stat(5)); empty on platforms other than Linux.
+ * Returns the fields of `/proc/PID/stat`, starting with the third (see proc_pid_stat(5)). Empty on platforms other than
+ * Linux.
  */
 function statOf(pid: number): readonly string[] {
   if (process.platform !== 'linux') return [];

@@ -5,7 +5,7 @@
  *
  * When the disk is full, the batch is removed from the file, the reserved space is released, and the batch is written
  * again. If there is still no space, this batch and all later ones wait, because an engine cannot withdraw a save that
- * it has requested. A failed sync is different: it is always final, whatever the reason.
+ * it has requested. A failed sync is different: whatever its cause, it stops the storage permanently.
  */
 import {
   ByteWriter,
@@ -60,7 +60,8 @@ const spareFactorMax = 2;
 const sparesMax = 2;
 /**
  * Maximum size of one group's writes that wait for disk space. Further writes of the group are refused, so that a
- * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops earlier.
+ * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops submitting
+ * writes before it reaches this limit.
  */
 const waitingBytesMax = 48 * 1024 * 1024;
 

@@ -13,7 +13,7 @@ const entryFieldBytes = 8;
 export class GroupLog {
   /** The group. */
   readonly group: GroupId;
-  /** Segments that contain its live entries. */
+  /** Segments that contain the group's live entries: those that were not overwritten, truncated or discarded. */
   readonly extents = new LiveExtents();
   #discarded: LogPosition = logStart;
   #hardState: Uint8Array | undefined;
@@ -33,7 +33,8 @@ export class GroupLog {
   }
 
   /**
-   * Oldest segment that contains the newest hard state, identity or discard position; `undefined` when none was saved.
+   * Oldest segment that is still needed for the group's current hard state, identity or discard position; `undefined`
+   * if none of them was saved.
    */
   get oldestStateSegment(): number | undefined {
     const oldest = Math.min(

@@ -31,7 +31,7 @@ export class GroupSnapshots {
   #newest: SnapshotMeta | undefined;
   #directoryMade: boolean;
   #temporaryFiles = 0;
-  /** Settles when the final steps of all snapshots so far are done. */
+  /** Settles when all snapshots that were committed so far have been renamed to their final names or discarded. */
   #completing: Promise<void> = Promise.resolve();
 
   /**

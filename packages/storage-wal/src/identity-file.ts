@@ -1,7 +1,7 @@
 /**
- * The file `identity`: incarnation of the storage, whether the node was admitted to vote, incarnations of its peers,
- * and identity of the node. It is always replaced atomically, so a crash cannot leave it incomplete. Format:
- * one sealed header:
+ * The file `identity`: it contains the incarnation (random id) of the storage, whether the node was admitted to vote,
+ * the incarnations of its peers, and the identity of the node. It is always replaced atomically, so a crash cannot
+ * leave it incomplete. Format: one sealed header:
  *
  * ```text
  * bytes    content

@@ -32,8 +32,8 @@ export class IncarnationFile implements IncarnationRegister {
   /**
    * @param fileSystem - File system of the storage.
    * @param identity - Current content of the file.
-   * @param storage - The storage that owns this file. Changes are refused if it has failed, and it fails if this file
-   * cannot be written.
+   * @param storage - The storage that owns this file. Changes are refused once the storage has failed. Conversely, the
+   * storage fails if this file cannot be written.
    */
   constructor(fileSystem: FileSystem, identity: Identity, storage: OwningStorage) {
     this.#fileSystem = fileSystem;

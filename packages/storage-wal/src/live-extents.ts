@@ -1,7 +1,8 @@
 /**
- * Records, for every index of one group, the segment that contains its live entry. Stored as ranges instead of single
- * indexes. A segment can be deleted when no range refers to it (as in a log-structured file system: Rosenblum &
- * Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992, §3).
+ * Records, for every index of one group, the segment that contains its live entry. An entry is live until it is
+ * overwritten, truncated or discarded; then it is dead. The mapping is stored as ranges of indexes. A segment can be
+ * deleted when no range refers to it (as in a log-structured file system: Rosenblum & Ousterhout, "The Design and
+ * Implementation of a Log-Structured File System", 1992, §3).
  */
 import type { LogIndex } from '@synod/core';
 
@@ -10,8 +11,8 @@ interface Extent {
   to: LogIndex;
   segment: number;
   /**
-   * Size of its entries in bytes. Only an estimate after a range was split, used to decide whether moving entries is
-   * worthwhile.
+   * Size of its entries in bytes. Once a range has been split, this is only an estimate. It is used to decide whether
+   * moving entries is worthwhile.
    */
   bytes: number;
 }

@@ -12,8 +12,8 @@ const descriptorRetryMs = 50;
 /**
  * Creates a file system whose root is a directory of the real disk.
  *
- * @remarks File names are made durable by syncing their directory. Windows neither needs nor supports this, so it does
- * nothing there.
+ * @remarks File names are made durable by syncing their directory. Windows neither needs nor supports this, so the step
+ * is skipped there.
  * @param root - The directory. All paths are relative to it, and `.` is the directory itself.
  *
  * @example

@@ -47,8 +47,9 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
   }
-  // Opening writes a little. On a copy-on-write file system even overwriting needs space, which the reserve provides.
-  // Every step may be repeated, as after a crash.
+  // Opening the storage writes a few bytes. On a copy-on-write file system even overwriting needs free space, so on a
+  // full disk the reserved space is released and the steps are retried. Repeating them is safe, just as it is after a
+  // crash.
   try {
     await options.fileSystem.remove(reservePath);
     return await open(options, limits);

@@ -1,11 +1,11 @@
 /**
  * Reads the log and checks it. Torn writes and corruption can be distinguished because of one rule: batch k + 1 is
- * never written before batch k is synced. So a crash can damage only the last batch. An invalid frame is a torn write
- * only if it is at the very end of the last segment, no valid frame follows it, and at least one of its sectors is
- * missing. Such a batch was never acknowledged. Any other invalid frame was once written completely and may have been
- * acknowledged, so it is reported as corruption (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based
- * Storage", FAST 2018, §3.3, describes this distinction). Zeros up to the end of the file are preallocated space, not
- * an invalid frame.
+ * never written before batch k is synced. So a crash can damage only the last batch. Each batch is stored as one
+ * checksummed frame. An invalid frame is a torn write only if it is at the very end of the last segment, no valid frame
+ * follows it, and at least one of its sectors is missing. Such a batch was never acknowledged. Any other invalid frame
+ * was once written completely and may have been acknowledged, so it is reported as corruption (Alagappan et al.,
+ * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3, describes this distinction). Zeros up to the
+ * end of the file are preallocated space, not an invalid frame.
  *
  * Reading changes nothing on disk: when an error is reported, all files are as they were.
  */
@@ -130,8 +130,8 @@ export async function recoverLog(
 }
 
 /**
- * The segments that form the log: a gapless sequence that ends with the last one. `beforeGap` lists older segments
- * before a gap; they must be before the recorded start of the log.
+ * The segments that form the log: a gapless sequence that ends with the last one. `beforeGap` lists any older segments
+ * that a gap separates from this sequence. They must precede the recorded start of the log.
  */
 interface SegmentRun {
   readonly sequences: readonly number[];

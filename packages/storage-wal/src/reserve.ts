@@ -76,7 +76,7 @@ export class Reserve {
   }
 
   /**
-   * Releases space for a snapshot, except for the share of the log.
+   * Releases space for a snapshot, but keeps the part of the reserve that is set aside for the log.
    *
    * @returns Whether any space was released.
    */

@@ -18,7 +18,7 @@ const format: FileFormat = { kind: 'synod-retired', version: 1 };
  * Durably marks a storage as retired.
  *
  * @param fileSystem - File system of the storage.
- * @param reason - Which data was deleted, for people.
+ * @param reason - Human-readable description of the deleted data.
  */
 export async function retire(fileSystem: FileSystem, reason: string): Promise<void> {
   await replaceFile(
@@ -33,7 +33,8 @@ export async function retire(fileSystem: FileSystem, reason: string): Promise<vo
  *
  * @param fileSystem - File system of the storage.
  * @param names - Names in the root directory of the storage.
- * @returns The reason, or `undefined` if the storage is not retired. A damaged mark also counts.
+ * @returns The reason, or `undefined` if the storage is not retired. The storage counts as retired even if the file is
+ * damaged.
  */
 export async function readRetired(
   fileSystem: FileSystem,

@@ -1,6 +1,6 @@
 /**
- * The header of every file of the storage: one sealed frame that starts with the file type and its format version. This
- * way, a damaged file, a file of another type and a file of a later release give three different errors.
+ * The header of every file of the storage: one sealed (checksummed) frame that starts with the file type and its format
+ * version. This way, a damaged file, a file of another type and a file of a later release give three different errors.
  */
 import { ByteReader, ByteWriter, encodeUtf8, isSynodError } from '@synod/core';
 import { openFrame, sealFrame } from '@synod/integrity';

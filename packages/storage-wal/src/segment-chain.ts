@@ -1,11 +1,12 @@
 /**
- * The segments of an open log as one append-only file. Each batch takes one write and one sync. Also creates the next
- * segment and deletes the oldest ones. Not re-entrant: the caller must await each call.
+ * Presents the segments of an open log as one append-only file. Each batch takes one write and one sync. Also creates
+ * the next segment and deletes the oldest ones. Not re-entrant: the caller must await each call.
  *
- * The current segment ends in zeros. From time to time, a batch is written together with a range of zeros after it,
- * with one write and one sync, and the next batches overwrite these zeros. A sync that changes neither the length nor
- * the blocks of a file needs no metadata write, which nearly halves its duration on a journaling file system. The zeros
- * are cut off when the segment is complete, with the sync of its last batch, and at a clean close.
+ * The current segment ends in preallocated space that is filled with zeros. From time to time, a batch is written
+ * together with a range of zeros after it, with one write and one sync, and the next batches overwrite these zeros. A
+ * sync that changes neither the length nor the blocks of a file needs no metadata write, which nearly halves its
+ * duration on a journaling file system. The remaining zeros are truncated when the last batch of a segment is synced,
+ * and when the log is closed cleanly.
  */
 import {
   ByteWriter,
@@ -47,8 +48,8 @@ export interface SegmentChainInit {
 }
 
 /**
- * Batches above this share of the preallocated length are written without zeros after them, because they would gain
- * little.
+ * No space is preallocated after a batch that is larger than this fraction of `preallocateBytes`, because large batches
+ * gain little from preallocation.
  */
 const shortBatchShare = 1 / 8;
 /** Zeros are written in chunks of at most this length, from one array that all logs share. */

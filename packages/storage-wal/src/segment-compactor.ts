@@ -1,9 +1,9 @@
 /**
  * Creates new segments and deletes old ones. An old segment is still needed if it contains live entries, or the newest
  * hard state, identity or discard position of some group. These three records are small and are simply written again.
- * Entries are moved only when the log has several segments and at least half of it is obsolete. Moving them ensures
- * that an idle group cannot prevent the deletion of old segments forever (like the cleaner of a log-structured file
- * system, Rosenblum & Ousterhout 1992, §3.4).
+ * Entries are moved to the end of the log only when the log has several segments and at least half of it is obsolete.
+ * Moving them ensures that an idle group cannot prevent the deletion of old segments forever (like the cleaner of a
+ * log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
  */
 import { ByteWriter, type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
 import { beginBatch, decodeBatch } from './batch.js';
@@ -21,7 +21,7 @@ const movedShareMax = 1 / 4;
 /** Share of the log that must be dead before moving entries is worth its cost. */
 const obsoleteShareMin = 1 / 2;
 
-/** Minimum length of the log in bytes at which it is compacted early when the disk is full. */
+/** When the disk is full, the log is compacted early only if it has at least this many bytes. */
 const compactBytesMin = 1 << 16;
 
 /** Options of a {@link SegmentCompactor}. */

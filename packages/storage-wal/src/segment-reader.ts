@@ -132,8 +132,8 @@ export class SegmentReader {
   }
 
   /**
-   * Returns the end of a frame whose header is valid. The header has its own checksum, so its length is correct even if
-   * the payload is damaged, and anything in between that looks like a frame is data.
+   * Returns the end of a frame whose header is valid. The header has its own checksum, so the length in it is correct
+   * even if the payload is damaged. Any bytes before that end belong to the payload, even if they look like a frame.
    */
   #announcedEnd(offset: number): number {
     const header = new ByteReader(this.#window.subarray(offset - this.#windowStart + frameLengthOffset));

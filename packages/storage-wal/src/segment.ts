@@ -12,9 +12,9 @@
  * ```
  *
  * A segment is prepared under a temporary name and renamed only when its header is durable. So a segment with a damaged
- * header was damaged later, not by a crash during creation. The frames after the header are sealed with a salt derived
- * from incarnation and segment number. So neither a client's data nor a frame of another file can be mistaken for a
- * batch of this segment.
+ * header was damaged later, not by a crash during creation. The checksums of the frames after the header use a salt
+ * derived from incarnation and segment number. So neither a client's data nor a frame of another file can be mistaken
+ * for a batch of this segment.
  */
 import { ByteWriter, type Incarnation } from '@synod/core';
 import { crc32c, frameOverheadBytes } from '@synod/integrity';

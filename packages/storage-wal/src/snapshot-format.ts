@@ -9,9 +9,9 @@
  * trailer   one frame: u8 2, number of bytes in all chunks, u32 low and u32 high
  * ```
  *
- * Each chunk is sealed with a salt derived from the header and the chunk's number, and the trailer with a salt derived
- * from the header. So a chunk of another snapshot or at another position is detected. All chunks except the last have
- * the same length, so any offset can be read directly.
+ * The checksum of each chunk uses a salt derived from the header and the chunk's number, and that of the trailer uses a
+ * salt derived from the header. So a chunk of another snapshot or at another position is detected. All chunks except
+ * the last have the same length, so any offset can be read directly.
  */
 import {
   ByteReader,

@@ -44,8 +44,8 @@ export interface SnapshotFileWriterInit {
 }
 
 /**
- * Number of written bytes after which the file is synced. A sync of the log can have to wait for this one, so a single
- * sync at the end of a large snapshot would delay commands.
+ * Number of written bytes after which the file is synced. A sync of the log may have to wait for a sync of the snapshot
+ * file, so a single sync at the end of a large snapshot would delay commands.
  */
 const unsyncedBytesMax = 2 * 1024 * 1024;
 

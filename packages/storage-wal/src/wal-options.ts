@@ -161,7 +161,8 @@ export function walLimits(options: WalOptions): WalLimits {
       try {
         describeAsyncValue(onEvent?.(event));
       } catch {
-        // An exception in the listener must not look like a storage failure. The option's documentation says so.
+        // Exceptions of the listener are ignored, as documented for `onEvent`, so that they are not mistaken for
+        // storage failures.
       }
     },
   };

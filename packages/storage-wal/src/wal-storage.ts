@@ -174,7 +174,8 @@ export class NodeWal implements WalStorage {
       await this.#chain.close();
       await this.#markClosed();
     } catch (error) {
-      // Without this mark, the next open treats the log as after a crash, which loses nothing.
+      // If the `closed` file cannot be written, the next open recovers the log as it would after a crash. No data is
+      // lost.
       if (isOutOfSpace(error)) return;
       throw new StorageFailedError('marking the log as closed', error);
     }

@@ -75,7 +75,7 @@ export function leftoverFinding(file: string, found = 'an incomplete or replaced
 }
 
 /**
- * Describes the mark of a retired storage.
+ * Describes the marker file of a retired storage, from which a repair has deleted acknowledged data.
  *
  * @param reason - Reason in the mark.
  */

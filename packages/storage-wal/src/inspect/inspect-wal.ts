@@ -31,13 +31,13 @@ import { type WalkedSnapshot, walkSnapshots } from './snapshot-walk.js';
 const noIncarnation = '0'.repeat(32);
 
 /**
- * Inspects a storage: checks every batch, snapshot and mark, and returns a verdict.
+ * Inspects a storage: checks every batch, snapshot and marker file, and returns a verdict.
  *
  * @remarks Read-only. The storage must not be open meanwhile; for a directory of the real disk, {@link useWalDirectory}
  * ensures this. Needs as much memory as opening the storage (the live entries), plus one segment.
  * @param fileSystem - File system of the storage.
  * @param visit - Called for each range of the log in order: a batch with its records, or invalid bytes.
- * @returns The findings. The verdict is `whole` or `torn` exactly if the storage can be opened and every newest
+ * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and every newest
  * snapshot is readable.
  * @throws InvalidArgumentError when there is no storage.
  * @throws {@link StorageVersionError} when a file has a later format.

@@ -30,7 +30,7 @@ export type WalVerdict = 'whole' | 'torn' | 'corrupt';
  */
 export type WalFindingKind = 'tornTail' | 'corruption' | 'leftover' | 'retired';
 
-/** A difference from the state after a clean close. */
+/** A problem found by an inspection: anything that would not be present after a clean close. */
 export interface WalFinding {
   /** Type of the finding. */
   readonly kind: WalFindingKind;
@@ -118,7 +118,7 @@ export interface InspectedSnapshot {
   readonly newest: boolean;
 }
 
-/** State of one group in the log. If the log is damaged, up to the last batch before the damage. */
+/** State of one group in the log. If the log is damaged, this is the state as of the last batch before the damage. */
 export interface InspectedGroup {
   /** The group. */
   readonly group: GroupId;
@@ -128,7 +128,7 @@ export interface InspectedGroup {
   readonly entries?: { readonly first: LogPosition; readonly last: LogPosition; readonly count: number };
   /** Hard state of the engine; absent when none was saved. */
   readonly hardState?: Uint8Array;
-  /** Engine that wrote the log, and the duration of its promises; absent in logs older than this record. */
+  /** Engine that wrote the log, and the duration of the leases that it granted. Absent in logs of an older format. */
   readonly identity?: GroupIdentity;
 }
 
@@ -138,7 +138,7 @@ export interface InspectedIdentity {
   readonly own: Incarnation;
   /** Whether the node was ever admitted to vote. */
   readonly admitted: boolean;
-  /** Identity of the node; absent until the node was admitted, and in storages older than this record. */
+  /** Identity of the node; absent until the node was admitted, and in storages of an older format. */
   readonly node?: NodeIdentity | undefined;
   /** Recorded incarnations of its peers. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;

@@ -1,7 +1,7 @@
 /**
- * Plans a repair before anything is changed. Safe steps delete no acknowledged data. Steps that do are planned only on
- * request, and always together with retiring the storage: a node that has lost a vote must not vote again (Paxos Made
- * Live §5.1).
+ * Plans a repair before anything is changed. Safe steps delete no acknowledged data. Steps that delete such data are
+ * planned only on request, and the plan then also retires the storage, so that no node can start on it: a node that has
+ * lost a vote must not vote again (Paxos Made Live §5.1).
  */
 import { type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
 import { closedMarkPath } from '../closed-mark.js';
@@ -39,7 +39,7 @@ export type RepairStep =
   /** Retires the storage: no node may run on it again. */
   | { readonly type: 'retire'; readonly file: string; readonly reason: string };
 
-/** Steps of a repair, and their cost. */
+/** Steps of a repair, and the data that they would delete. */
 export interface RepairPlan {
   /** Inspection that the plan is based on. */
   readonly inspection: WalInspection;
@@ -110,7 +110,7 @@ class Planner {
     for (const finding of findings) this.#planFor(finding);
     this.#planCut();
     if (this.#discards && this.#unrepaired.length === 0) this.#retire();
-    // If the storage cannot be repaired completely, do not delete acknowledged data for nothing.
+    // Delete acknowledged data only if that repairs the storage completely.
     const steps = this.#discards && this.#unrepaired.length > 0 ? [] : this.#steps;
     return {
       inspection: this.#inspection,
@@ -189,8 +189,8 @@ class Planner {
   }
 
   /**
-   * Returns where to cut the log: at the damage, or, if a whole segment is lost, before the end record that refers to
-   * it.
+   * Returns the position at which to truncate the log. This is normally the start of the damage. If a whole segment is
+   * lost, it is just before the previous segment's end record, which refers to the lost segment.
    */
   #cutPosition(): SegmentPosition | undefined {
     const damage = firstDamage(this.#inspection.findings);

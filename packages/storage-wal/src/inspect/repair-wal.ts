@@ -98,8 +98,8 @@ async function setAside(fileSystem: FileSystem, file: string): Promise<string> {
 }
 
 /**
- * Durably copies a file from an offset on. If a crash interrupted an earlier copy, that copy stays and this one gets
- * another number.
+ * Durably copies the part of a file that starts at an offset. If a crash interrupted an earlier copy, that copy stays
+ * and this one gets another number.
  */
 async function copyAside(
   fileSystem: FileSystem,

@@ -5,7 +5,7 @@ import { lockDirectory } from '../directory-lock.js';
 import { nodeFileSystem } from '../node-file-system.js';
 
 /**
- * Locks an existing directory against nodes, calls a function, and releases the lock.
+ * Locks an existing directory so that no node can open it, calls a function, and releases the lock.
  *
  * @param directory - Directory of a node. It is not created if it does not exist.
  * @param use - The function, such as {@link inspectWal}, {@link readWal}, {@link planWalRepair} or {@link repairWal}.
