@@ -17,7 +17,10 @@ import {
 
 const noBytes = new Uint8Array(0);
 
-/** The bytes are not a valid sealed frame. Nothing of it was delivered. Close the connection from which they came. */
+/**
+ * The bytes are not a valid sealed frame. No part of the frame was delivered. Close the connection on which the bytes
+ * arrived.
+ */
 export class FrameDamagedError extends SynodError {
   /** Which check failed. */
   readonly reason: FrameDamage;
@@ -47,7 +50,7 @@ const damageTexts: Readonly<Record<FrameDamage, string>> = {
   payload: 'the payload checksum is wrong',
 };
 
-/** A valid header announces a frame above the reader's limit. Nothing of it was delivered. */
+/** A valid header announces a frame above the reader's limit. No part of the frame was delivered. */
 export class FrameTooLargeError extends SynodError {
   /** The exceeded limit, in bytes. */
   readonly frameBytesMax: number;
@@ -98,7 +101,10 @@ export class FrameDecoder {
     this.#expectation = { ...expectation };
   }
 
-  /** Number of bytes held of an incomplete frame. If it is above 0 when the stream ends, the stream was truncated. */
+  /**
+   * Number of buffered bytes that belong to an incomplete frame. If it is above 0 when the stream ends, the stream was
+   * truncated.
+   */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
@@ -110,8 +116,8 @@ export class FrameDecoder {
    * @param deliver - Called with the payload of each completed frame, in order, before `push` returns. The payload is a
    * view of `chunk`, or a buffer that the callback may keep. The callback must not call `push`. If it throws, `push`
    * throws the same error and decoding ends.
-   * @throws InvalidArgumentError when `chunk` is not a `Uint8Array` or `deliver` is not a function. The decoder is
-   * unchanged then.
+   * @throws InvalidArgumentError when `chunk` is not a `Uint8Array` or `deliver` is not a function. In that case the
+   *   decoder is unchanged.
    * @throws {@link FrameDamagedError} when the bytes are not a valid frame. The frames before it were delivered.
    * @throws {@link FrameTooLargeError} when a frame exceeds the limit. The frames before it were delivered.
    *
@@ -192,8 +198,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Appends a part of a chunk to the incomplete frame. The buffer doubles when it grows, so growing copies each byte
-   * about once more on average.
+   * Appends a part of a chunk to the incomplete frame. The buffer doubles when it grows, so the amortized cost is about
+   * one extra copy per byte.
    */
   #keep(chunk: Uint8Array, start: number, end: number, needed: number): void {
     const filled = this.#pendingBytes + end - start;

@@ -20,20 +20,21 @@ export interface FrameSearchOptions extends FrameExpectation {
    */
   readonly onSkipped: (bytes: number, offset: number) => void;
   /**
-   * Limits the work for failed checks: number of bytes that may be checked without success for each byte of the stream,
-   * at least 1. Default 8. A valid header without a valid frame costs a check of the whole announced length. That is
-   * rare with accidental corruption, so only a malicious stream reaches the limit. The initial and maximum allowance is
-   * `frameBytesMax` times this value.
+   * Limits the work spent on invalid frames. Each byte of the stream adds this many bytes to an allowance, and each
+   * failed frame check uses up the length of the frame. At least 1. Default 8. Accidental corruption rarely produces
+   * many valid headers with invalid frames, so only a malicious stream exhausts the allowance. The initial and maximum
+   * allowance is `frameBytesMax` times this value.
    */
   readonly checkedPerByte?: number;
 }
 
 /**
- * Finds the valid frames in a stream with arbitrary other bytes.
+ * Finds the valid frames in a stream that may also contain arbitrary other bytes.
  *
- * @remarks Never delivers a corrupted frame: skipping changes where frames are searched, not what is accepted. Holds at
- * most one frame, `frameBytesMax` bytes. If a corrupted length passes the header check, the search waits for that many
- * bytes before it finds the frames among them. The work for each byte is limited by `checkedPerByte`.
+ * @remarks Never delivers a corrupted frame, because a frame found after skipped bytes must pass the same checks as any
+ *   other. Holds at most one frame, `frameBytesMax` bytes. If a corrupted length passes the header check, the search
+ *   waits for that many bytes before it finds the frames among them. The work for each byte is limited by
+ *   `checkedPerByte`.
  *
  * @example
  * ```ts
@@ -54,7 +55,7 @@ export class FrameSearch {
   #offset = 0;
   /** Number of bytes skipped since the last valid frame. */
   #skipped = 0;
-  /** Number of bytes that may still be checked without success. */
+  /** Remaining allowance for failed frame checks, in bytes; see `checkedPerByte`. */
   #checkable: number;
   #failure: Error | undefined;
 
@@ -84,8 +85,8 @@ export class FrameSearch {
    * @param chunk - The bytes. Not kept, but payloads may be views of them.
    * @param deliver - Called with the payload of each valid frame, in order. The callback must not call `push`. If it
    * throws, `push` throws the same error and the search ends.
-   * @throws InvalidArgumentError when `chunk` is not a `Uint8Array` or `deliver` is not a function. The search is
-   * unchanged then.
+   * @throws InvalidArgumentError when `chunk` is not a `Uint8Array` or `deliver` is not a function. In that case the
+   *   search is unchanged.
    * @throws {@link FrameDamagedError} when more bytes were checked without success than `checkedPerByte` allows.
    *
    * @remarks After an error, every later `push` throws the same error.
@@ -106,8 +107,8 @@ export class FrameSearch {
   }
 
   /**
-   * Ends the stream. The held bytes then cannot be the start of a complete frame, so they are searched for frames
-   * inside them.
+   * Ends the stream. A buffered incomplete frame can no longer be completed, so its bytes are searched for shorter,
+   * complete frames.
    *
    * @param deliver - See {@link FrameSearch.push}.
    * @throws {@link FrameDamagedError} under the same condition as `push`.
@@ -193,7 +194,7 @@ export class FrameSearch {
     return bytes;
   }
 
-  /** Appends bytes to the buffer. It doubles when it grows, so growing copies each byte about once more on average. */
+  /** Appends bytes to the buffer. It doubles when it grows, so the amortized cost is about one extra copy per byte. */
   #append(bytes: Uint8Array): void {
     const filled = this.#pendingBytes + bytes.length;
     if (filled > this.#buffer.length) {
@@ -206,7 +207,7 @@ export class FrameSearch {
   }
 }
 
-/** Returns the distance from a byte that does not begin a frame to the next one that may. */
+/** Returns the distance from `start`, where no frame begins, to the next position at which a frame may begin. */
 function distanceToMagic(bytes: Uint8Array, start: number): number {
   const next = bytes.indexOf(magic, start + 1);
   return (next === -1 ? bytes.length : next) - start;

@@ -19,8 +19,8 @@
  * bit in a length could make a long file look like a single truncated frame, or make a reader wait for a gigabyte that
  * never arrives. Both checksums start from a salt, which is not stored: a frame sealed with one salt is never valid
  * under another. That prevents a log from accepting a frame inside a user's value, or one of an older file, as its own
- * (for the same reason, RocksDB's recyclable log has the log number in each record). Later versions keep these 16
- * bytes.
+ * (for the same reason, RocksDB's recyclable log has the log number in each record). Later versions of the format will
+ * keep this 16-byte header.
  */
 import { type ByteWriter, InvalidArgumentError, isBytes, parseBytes } from '@synod/core';
 import type { ChecksumAlgorithm } from './checksums/algorithm.js';
@@ -101,7 +101,7 @@ export interface FrameExpectation {
  * and {@link endFrame}.
  *
  * @param payload - The bytes, or parts that are concatenated. Copied.
- * @param salt - A number that writer and reader agree on separately, 0 to 2^32 - 1. Default 0.
+ * @param salt - A number that writer and reader agree on out of band, 0 to 2^32 - 1. Default 0.
  * @param checksum - Algorithm to use instead of CRC-32C; readers must accept it. Its digest follows the payload.
  * @returns The frame: 16 bytes longer than the payload, plus the digest if the algorithm is not CRC-32C.
  * @throws InvalidArgumentError when the payload is neither a `Uint8Array` nor an array of them, or is longer than
@@ -211,7 +211,8 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0, checksum?:
  * allocation.
  *
  * @param bytes - Bytes that contain the frame.
- * @param offset - Offset of the frame: an integer from 0. At or after the end of the bytes, the result is `incomplete`.
+ * @param offset - Offset of the frame: a non-negative integer. At or after the end of the bytes, the result is
+ *   `incomplete`.
  * @param expectation - What the reader accepts.
  * @returns The payload as a view, or why there is no valid frame.
  * @throws InvalidArgumentError when `bytes` is not a `Uint8Array`, or `offset`, `frameBytesMax` or `salt` is out of
@@ -232,7 +233,7 @@ export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameE
 }
 
 /**
- * Returns the number of bytes needed to read a frame, as far as its header shows it.
+ * Returns the number of bytes needed to read a frame, based on the header bytes that are available.
  *
  * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
@@ -315,8 +316,9 @@ function headerCheck(bytes: Uint8Array, start: number, salt: number): number {
 }
 
 /**
- * Continues from the header check instead of including its bytes. The CRC over some bytes followed by their own CRC is
- * a constant, so it would not depend on the header and the salt.
+ * Computes the CRC of the payload, using the header checksum as the initial value. A single CRC over header and payload
+ * would not work: the CRC of any bytes followed by their own CRC is a constant, so the result would depend on neither
+ * the header nor the salt.
  */
 function frameCheck(bytes: Uint8Array, start: number, end: number): number {
   return crc32cOfRange(bytes, start + frameOverheadBytes, end, wordAt(bytes, start + headerCheckOffset));

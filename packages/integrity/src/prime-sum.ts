@@ -1,17 +1,18 @@
 /**
  * A textbook checksum: the sum of the bytes modulo a prime. It detects most accidental changes, but ignores the order
- * of the bytes: it misses every swap, every inserted or removed zero byte, and about one in sixteen flips of two bits.
+ * of the bytes: it misses every swap, every inserted or removed zero byte, and about one in sixteen two-bit errors.
  * Therefore the log and the wire use CRC-32C.
  */
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 
 const primeMax = 4_294_967_291; // the greatest prime below 2^32
 
-/** The sum of this many bytes of 255 is below 2^31, so that V8 uses machine integers for the additions. */
+/** The sum of this many bytes is below 2^31 even if every byte is 255, so V8 can use machine integers. */
 const blockBytes = 0x80_0000;
 
 /**
- * The last modulus that was proved prime. Callers usually use only one, and the proof takes longer than a short sum.
+ * Caches the last modulus that passed the primality test. Callers usually use only one modulus, and the test takes
+ * longer than summing a short input.
  */
 let checkedPrime = 2;
 

@@ -42,12 +42,12 @@ export class Arrivals {
     return this.#held;
   }
 
-  /** Number of bytes held for them. */
+  /** Total size of the blocks that are held, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Whether a block beyond the next one was received. */
+  /** Whether the block with this sequence number, which is greater than `next`, was received. */
   has(sequence: number): boolean {
     return sequence < this.#highest && this.#isReceived[sequence % this.#isReceived.length] === 1;
   }
@@ -69,7 +69,9 @@ export class Arrivals {
     this.#highest = Math.max(this.#highest, this.#next);
   }
 
-  /** Removes and returns the next block and advances past it, if it was received earlier. */
+  /**
+   * If the next block in order has already arrived, removes it from the buffer, advances `next` and returns the block.
+   */
   takeNext(): Uint8Array | undefined {
     if (this.#held === 0) return undefined;
     const place = this.#next % this.#isReceived.length;

@@ -19,11 +19,11 @@ export interface SenderCheckpoint {
 }
 
 /**
- * State that a receiver needs to continue a session after a restart. Store it atomically with the effects of the
- * delivered blocks.
+ * State that a receiver needs to continue a session after a restart. Store it atomically with the results of processing
+ * the delivered blocks.
  */
 export interface ReceiverCheckpoint {
-  /** The receiver's epoch, which identifies this state. */
+  /** The receiver's epoch, which changes whenever the receiver loses its state. */
   readonly epoch: number;
   /** The sender's epoch; 0 when no sender has connected yet. */
   readonly senderEpoch: number;
@@ -44,7 +44,7 @@ export interface DeliveryLimits {
   readonly blockBytesMax?: number;
   /** Maximum number of blocks from the oldest unacknowledged one to the newest: 1 to 2^20. Default 1024. */
   readonly windowBlocks?: number;
-  /** Maximum total size of these blocks in bytes, at least `blockBytesMax`. Default 16 MiB. */
+  /** Maximum total size of the blocks in the window in bytes, at least `blockBytesMax`. Default 16 MiB. */
   readonly windowBytes?: number;
   /** Maximum number of ranges in a selective acknowledgement, 1 to 4096. Default 256. */
   readonly rangesMax?: number;
@@ -53,11 +53,13 @@ export interface DeliveryLimits {
 /** Options of a {@link DeliverySender}. */
 export interface SenderOptions extends DeliveryLimits {
   /**
-   * Identifies this run of the sender: an integer from 1 that is greater after each restart, such as a counter on disk
-   * or the start time in milliseconds since 1970. A greater epoch starts a new session at the receiver.
+   * Identifies this run of the sender. It is a positive integer that must increase with each restart, such as a counter
+   * on disk or the start time in milliseconds since 1970. A greater epoch starts a new session at the receiver.
    */
   readonly epoch: number;
-  /** Seed of the jitter and of the connection numbers. Use a different one after each restart. */
+  /**
+   * Seed for the random jitter and the random part of the connection numbers. Use a different seed after each restart.
+   */
   readonly seed: number | string;
   /**
    * Continues the session of an earlier run under the same epoch. Offer the same blocks again, starting with
@@ -68,7 +70,8 @@ export interface SenderOptions extends DeliveryLimits {
   readonly firstSequence?: number;
   /**
    * Maximum number of blocks in flight. A value slightly above the bandwidth-delay product keeps a link busy without
-   * building a queue. The rest of the window is for blocks that wait behind a lost one. From 1. Default `windowBlocks`.
+   * building a queue. The rest of the window holds blocks that have arrived but follow a lost block. At least 1.
+   * Default `windowBlocks`.
    */
   readonly inFlightBlocks?: number;
   /**
@@ -77,28 +80,28 @@ export interface SenderOptions extends DeliveryLimits {
    */
   readonly reorderBlocks?: number;
   /**
-   * Maximum to which that number grows when retransmissions turn out to be unnecessary; at least `reorderBlocks`.
-   * Default: 128 or `reorderBlocks`, whichever is greater.
+   * Upper limit of the threshold `reorderBlocks`, which the sender raises when retransmissions turn out to be
+   * unnecessary. At least `reorderBlocks`. Default: 128 or `reorderBlocks`, whichever is greater.
    */
   readonly reorderBlocksMax?: number;
-  /** Retransmission timeout before the first round-trip measurement, in ms (RFC 6298 2.1). From 1. Default 1000. */
+  /** Retransmission timeout before the first round-trip measurement, in ms (RFC 6298 2.1). At least 1. Default 1000. */
   readonly initialTimeoutMs?: number;
-  /** Minimum timeout, in ms (RFC 6298 2.4). From 1. Default 1000. */
+  /** Minimum timeout, in ms (RFC 6298 2.4). At least 1. Default 1000. */
   readonly timeoutMinMs?: number;
   /** Maximum timeout, in ms (RFC 6298 2.5). Default 60 000. */
   readonly timeoutMaxMs?: number;
   /** Granularity of the clock that provides `nowMs`, in ms (RFC 6298 2.3). 0 to 1000. Default 1. */
   readonly clockGranularityMs?: number;
   /**
-   * Each doubled timeout is lengthened by a random fraction up to this value, so that many senders do not retransmit at
-   * the same time. 0 to 1. Default 0.25.
+   * During exponential backoff, each timeout is lengthened by a random fraction up to this value, so that many senders
+   * do not retransmit at the same time. 0 to 1. Default 0.25.
    */
   readonly jitter?: number;
   /** Limits on retransmissions. */
   readonly retryBudget?: RetryBudgetOptions;
   /**
-   * The peer is considered dead when an answer is due, nothing has arrived for this time, in ms, and three timeouts in
-   * a row have expired. From 1. Default 60 000.
+   * Time without an expected answer after which the peer is considered dead, in ms. In addition, three consecutive
+   * timeouts must have expired. At least 1. Default 60 000.
    */
   readonly deadAfterMs?: number;
 }
@@ -106,8 +109,8 @@ export interface SenderOptions extends DeliveryLimits {
 /** Options of a {@link DeliveryReceiver}. */
 export interface ReceiverOptions extends DeliveryLimits {
   /**
-   * Identifies the state of this receiver: an integer from 1 that must be greater whenever the receiver starts without
-   * its earlier state. A sender that knows the earlier epoch then learns that its session is lost.
+   * Identifies the state of this receiver. It is a positive integer that must increase whenever the receiver starts
+   * without its earlier state. A sender that knows the earlier epoch then learns that its session is lost.
    */
   readonly epoch: number;
   /** Continues with the state of an earlier run, under the same epoch. */
@@ -119,7 +122,7 @@ export interface ReceiverOptions extends DeliveryLimits {
   /** Whether blocks are delivered in the order in which they were offered. Default `true`. */
   readonly ordered?: boolean;
   /**
-   * Whether blocks received out of order are kept. Without it the protocol is go-back-N: the receiver needs no buffer,
+   * Whether blocks received out of order are kept. If `false`, the protocol is go-back-N: the receiver needs no buffer,
    * but each loss causes a retransmission of the whole window. Default `true`.
    */
   readonly selective?: boolean;

@@ -26,15 +26,19 @@ export type ReceiverEvent =
   | { readonly type: 'segmentRefused'; readonly reason: string };
 
 /**
- * Effects since they were last taken. Execute them in this order: deliver the blocks, make durable what must survive,
- * and only then send. An acknowledgement that is sent before its blocks are durable can lose them in a crash.
+ * Effects that the receiver has produced since the last call of `takeEffects`. Execute them in this order: deliver the
+ * blocks, persist the state that must survive a crash, and only then send. An acknowledgement that is sent before its
+ * blocks are durable can lose them in a crash.
  */
 export interface ReceiverEffects {
-  /** Blocks, each exactly once. Blocks received in order are views of the bytes passed to `step`. */
+  /**
+   * Blocks to deliver to the application. Each block appears exactly once. Blocks received in order are views of the
+   * bytes passed to `step`.
+   */
   readonly deliver: readonly Uint8Array[];
   /** Segments to send, in order. */
   readonly send: readonly Segment[];
-  /** Events. At most 64 `segmentRefused` events each time. */
+  /** Events to report. At most 64 of them are `segmentRefused` events. */
   readonly events: readonly ReceiverEvent[];
 }
 
@@ -56,7 +60,7 @@ export interface ReceiverStatus {
   /** Blocks dropped because the window had no room for them, or because out-of-order blocks are not kept. */
   readonly unheld: number;
   readonly acknowledgements: number;
-  /** Inputs with bytes whose checksum failed. */
+  /** Number of `receive` inputs whose bytes failed a checksum. */
   readonly corrupt: number;
   /** Segments with a valid checksum but invalid content. */
   readonly refused: number;

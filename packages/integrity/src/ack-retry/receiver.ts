@@ -21,8 +21,8 @@ import { fromSerial, toSerial } from './serial.js';
 const acknowledgeEveryInGap = 2;
 
 /**
- * Maximum number of events about invalid segments each time effects are taken, so that a faulty peer cannot cause a
- * flood of them.
+ * Maximum number of events about invalid segments per call of `takeEffects`, so that a faulty peer cannot cause a flood
+ * of them.
  */
 const eventsMax = 64;
 
@@ -33,8 +33,8 @@ const nothing: readonly never[] = Object.freeze([]);
  * The other end of a {@link DeliverySender}.
  *
  * @remarks A pure state machine, like the sender. Whatever a peer sends, it stores only the number of the next block
- * and at most one window of blocks received out of order. To survive a restart, store {@link checkpoint} together with
- * the effects of the delivered blocks before sending the segments.
+ *   and at most one window of blocks received out of order. For the session to survive a restart, persist
+ *   {@link checkpoint} together with the results of processing the delivered blocks, before sending the segments.
  *
  * @example
  * ```ts
@@ -60,8 +60,8 @@ export class DeliveryReceiver {
   /** Number of the latest connection. */
   #connection = 0;
   /**
-   * Whether that connection was opened since the start of this receiver. Out-of-order blocks of an earlier run are
-   * lost, so the sender must reopen the session to learn that.
+   * Whether the latest connection was opened after this receiver started. A restart loses the blocks that were received
+   * out of order, and the sender learns of this loss only by reopening the session.
    */
   #isOpen = false;
   /** The highest transmission number received over the connection. */
@@ -103,9 +103,9 @@ export class DeliveryReceiver {
   /**
    * Handles an input. Never throws because of received bytes.
    *
-   * @param input - The input. If its `nowMs` is before that of an earlier input, the earlier one's is used.
-   * @throws InvalidArgumentError when `nowMs` is not a number from 0, or the bytes are not a `Uint8Array`. Nothing is
-   * changed then.
+   * @param input - The input. A `nowMs` that goes backwards is replaced by the highest time seen so far.
+   * @throws InvalidArgumentError when `nowMs` is not a non-negative number, or the bytes are not a `Uint8Array`. In
+   *   that case the state is unchanged.
    */
   step(input: ReceiverInput): void {
     checkTime(parseObject(input, 'input').nowMs);
@@ -186,7 +186,7 @@ export class DeliveryReceiver {
       return;
     }
     if (segment.epoch > this.#senderEpoch) {
-      // The sender expects a receiver that knows its session, and this one does not.
+      // The sender is trying to resume a session that this receiver does not know.
       if (segment.receiverEpoch !== 0) {
         this.#reset(segment, 'unknownSession');
         return;

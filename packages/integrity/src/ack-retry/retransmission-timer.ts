@@ -1,13 +1,13 @@
 /**
- * The retransmission timer of RFC 6298 section 5, with jitter on doubled timeouts, and the estimate of the round-trip
- * time from which it is set: section 2, after Jacobson and Karels (1988).
+ * The retransmission timer (RFC 6298 section 5), with exponential backoff and jitter. The timeout is derived from an
+ * estimate of the round-trip time (RFC 6298 section 2; Jacobson and Karels, 1988).
  */
 import type { Random } from '@synod/core';
 
 /** Parameters for setting the timer. */
 export interface TimerSetting {
   readonly nowMs: number;
-  /** The retransmission timeout (RTO), without doubling. */
+  /** The retransmission timeout (RTO), before exponential backoff is applied. */
   readonly timeoutMs: number;
   readonly timeoutMaxMs: number;
   /** Additional time for which the peer may delay its acknowledgement. */
@@ -36,14 +36,14 @@ export class RetransmissionTimer {
     return this.#expiries;
   }
 
-  /** Restarts the timer. Jitter only lengthens a timeout, so it never expires before the estimate. */
+  /** Restarts the timer. Jitter only lengthens a timeout, so the timer never expires before the RTO has elapsed. */
   set({ nowMs, timeoutMs, timeoutMaxMs, peerDelayMs }: TimerSetting): void {
     const doubled = Math.min(timeoutMs * 2 ** Math.min(this.#expiries, 30), timeoutMaxMs);
     const jitter = this.#expiries === 0 ? 0 : this.#jitter * this.#random.float();
     this.#atMs = nowMs + doubled * (1 + jitter) + peerDelayMs;
   }
 
-  /** Turns it off. */
+  /** Stops the timer. */
   stop(): void {
     this.#atMs = undefined;
   }
@@ -53,7 +53,9 @@ export class RetransmissionTimer {
     this.#expiries++;
   }
 
-  /** Ends the doubling, after a new round-trip sample or on a new connection (section 5, last paragraph). */
+  /**
+   * Resets the exponential backoff, after a new round-trip sample or on a new connection (section 5, last paragraph).
+   */
   resetBackoff(): void {
     this.#expiries = 0;
   }
@@ -65,7 +67,7 @@ export interface TimeoutBounds {
   readonly initialTimeoutMs: number;
   /** Minimum timeout (2.4). */
   readonly timeoutMinMs: number;
-  /** Maximum timeout, including doubling (2.5). */
+  /** Maximum timeout, including exponential backoff (2.5). */
   readonly timeoutMaxMs: number;
   /** Granularity G of the clock (2). */
   readonly clockGranularityMs: number;
@@ -75,7 +77,7 @@ const alpha = 1 / 8;
 const beta = 1 / 4;
 const deviations = 4;
 
-/** The estimate for one connection. */
+/** Estimates the round-trip time of one connection. */
 export class RoundTripTime {
   readonly #bounds: TimeoutBounds;
   #smoothedMs: number | undefined;
@@ -101,7 +103,7 @@ export class RoundTripTime {
     return this.#smoothedMs + Math.max(this.#bounds.clockGranularityMs, deviations * this.#variationMs);
   }
 
-  /** The retransmission timeout (RTO), without doubling. */
+  /** The retransmission timeout (RTO), before exponential backoff is applied. */
   get timeoutMs(): number {
     const { initialTimeoutMs, timeoutMinMs, timeoutMaxMs } = this.#bounds;
     if (this.#smoothedMs === undefined) return Math.min(initialTimeoutMs, timeoutMaxMs);

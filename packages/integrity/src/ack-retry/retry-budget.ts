@@ -13,7 +13,7 @@ export interface RetryBudgetOptions {
   readonly perBlock?: number;
   /** Retransmissions per second that are always allowed: more than 0, up to 10^6. Default 10. */
   readonly perSecond?: number;
-  /** Maximum number of saved tokens, for a burst of losses: from 1. Default `windowBlocks`. */
+  /** Capacity of the token bucket, which limits a burst of retransmissions. At least 1. Default `windowBlocks`. */
   readonly burst?: number;
 }
 
@@ -51,7 +51,7 @@ export class RetryBudget {
     return true;
   }
 
-  /** Returns when the next token is available, if no block is sent before. */
+  /** Returns the time at which the next token becomes available, assuming that no new block is sent until then. */
   nextAtMs(nowMs: number): number {
     return nowMs + Math.max(0, Math.ceil((1 - this.#tokens) / this.#perMs));
   }

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes segments. Each is a sealed frame of this package with its own salt. Layout after the frame's
- * header:
+ * Encodes and decodes segments. Each segment is one sealed frame (see `frame.ts`), with a salt that only segments use.
+ * Layout after the frame's header:
  *
  * ```text
  * type u8, epoch varint, connection varint, then
@@ -30,10 +30,10 @@ import type { ResetReason, Segment, SegmentToReceiver, SegmentToSender } from '.
 /** Salt that prevents other sealed frames from being accepted as segments. */
 const segmentSalt = 0x61636b72;
 
-/** Maximum overhead of a data segment over its block, in bytes. */
+/** Maximum number of bytes that a data segment adds to the size of its block. */
 const dataOverheadBytes = frameOverheadBytes + 1 + 2 * 8 + 2 * 4 + 1;
 
-/** Maximum size of an acknowledgement or accept without its ranges, in bytes. */
+/** Maximum size of an acknowledgement or `accept` segment in bytes, not counting its ranges. */
 const answerBytesMax = frameOverheadBytes + 1 + 7 * 8 + 2 * 4 + 2;
 const rangeBytesMax = 2 * 5;
 
@@ -55,7 +55,9 @@ export interface SegmentLimits {
 
 /** Callbacks for the results of reading segments. */
 export interface SegmentSink<Accepted> {
-  /** A segment for this end was read. Its block, if any, is a view of the read bytes. */
+  /**
+   * Called for each segment that is addressed to this end. The segment's block, if any, is a view of the input bytes.
+   */
   onSegment(segment: Accepted): void;
   /** A checksum failed. The rest of the bytes is dropped, because it is unknown where the next segment begins. */
   onDamaged(): void;
@@ -150,8 +152,8 @@ export function readForReceiver(
 type Decode<Accepted> = (type: number, reader: ByteReader, limits: SegmentLimits) => Accepted | undefined;
 
 /**
- * Reads all segments in some bytes. It checks whether a type is for this end before it verifies the checksum: if sender
- * and receiver read the same bytes, each frame is verified only once.
+ * Reads all segments in a buffer. Segments whose type is addressed to the other end are skipped without verifying their
+ * checksum, so that each frame is verified only once when a sender and a receiver read the same buffer.
  */
 function readSegments<Accepted>(
   bytes: Uint8Array,

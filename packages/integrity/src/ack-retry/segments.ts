@@ -7,10 +7,10 @@ export interface OpenSegment {
   readonly type: 'open';
   /** The sender's epoch. */
   readonly epoch: number;
-  /** Epoch of the receiver that the sender knows; 0 when no receiver has answered yet. */
+  /** The receiver's epoch, as known to the sender; 0 when no receiver has answered yet. */
   readonly receiverEpoch: number;
   /**
-   * Number of the connection. It increases with each one, so that late segments of an earlier connection are
+   * Number of the connection. It increases with each reconnection, so that late segments of an earlier connection are
    * recognized.
    */
   readonly connection: number;

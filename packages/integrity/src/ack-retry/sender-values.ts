@@ -24,7 +24,7 @@ export interface OfferRefusal {
   /**
    * - `WINDOW_FULL`: try again after `writable`.
    * - `TOO_LARGE`: a block exceeds `blockBytesMax`, or the offer exceeds the window. It can never be accepted.
-   * - `FINISHED`: `finish` was stepped before.
+   * - `FINISHED`: the sender has already received the input `finish`.
    * - `SESSION_LOST`: the session is lost; create another sender.
    */
   readonly code: 'WINDOW_FULL' | 'TOO_LARGE' | 'FINISHED' | 'SESSION_LOST';
@@ -48,17 +48,16 @@ export type SenderEvent =
   /** Blocks are considered lost, because later transmissions arrived. They are retransmitted. */
   | { readonly type: 'lossFound'; readonly blocks: number }
   /**
-   * A block was retransmitted although it had arrived. From now on more later arrivals are required before a block is
-   * considered lost.
+   * A block was retransmitted although it had arrived. The sender raises its reordering threshold, `reorderBlocks`.
    */
   | { readonly type: 'needlessRetransmission'; readonly sequence: number; readonly reorderBlocks: number }
-  /** Retransmissions wait for the retry budget. */
+  /** The retry budget is exhausted, so retransmissions are delayed. */
   | { readonly type: 'budgetSpent'; readonly waiting: number }
   /** There is room again after a refused offer. */
   | { readonly type: 'writable'; readonly blocks: number; readonly bytes: number }
   /** All blocks are acknowledged after `finish`. */
   | { readonly type: 'finished' }
-  /** The peer is considered dead. Nothing is lost: step `connect` to try again. */
+  /** The peer is considered dead. Nothing is lost: pass the input `connect` to `step` to try again. */
   | { readonly type: 'peerDead'; readonly silentMs: number }
   /**
    * The session cannot continue. All blocks before `acknowledged` were delivered. Later ones may or may not have been
@@ -68,7 +67,7 @@ export type SenderEvent =
   /** A segment with a valid checksum was dropped because its content is invalid. */
   | { readonly type: 'segmentRefused'; readonly reason: string };
 
-/** Effects since they were last taken. */
+/** Effects that the sender has produced since the last call of `takeEffects`. */
 export interface SenderEffects {
   /** Segments to send, in order. */
   readonly send: readonly Segment[];
@@ -76,7 +75,7 @@ export interface SenderEffects {
   readonly acknowledged: number | undefined;
   /** Refused offers. */
   readonly refused: readonly OfferRefusal[];
-  /** Events. Those that a peer can cause at will are limited to 64 each time. */
+  /** Events to report. Events that a peer can trigger repeatedly are limited to 64 per call of `takeEffects`. */
   readonly events: readonly SenderEvent[];
 }
 
@@ -104,7 +103,7 @@ export interface SenderStatus {
   readonly timeouts: number;
   /** Accepted acknowledgements. */
   readonly acknowledgements: number;
-  /** Inputs with bytes whose checksum failed. */
+  /** Number of `receive` inputs whose bytes failed a checksum. */
   readonly corrupt: number;
   /** Segments with a valid checksum but invalid content. */
   readonly refused: number;
@@ -113,9 +112,12 @@ export interface SenderStatus {
   /** Undefined before the first sample. */
   readonly smoothedRoundTripMs: number | undefined;
   readonly roundTripVariationMs: number;
-  /** Without doubling. */
+  /** The retransmission timeout (RTO), before exponential backoff is applied. */
   readonly timeoutMs: number;
-  /** Current number of later arrivals after which a block is considered lost. */
+  /**
+   * Current reordering threshold: an unacknowledged block is considered lost once this many later transmissions have
+   * arrived.
+   */
   readonly reorderBlocks: number;
   /** Number of retransmissions that the budget currently allows. */
   readonly retryTokens: number;

@@ -17,14 +17,15 @@ import { Sending } from './sending.js';
 import { fromSerial, toSerial } from './serial.js';
 
 /**
- * A connection number consists of a counter and a random part below this value. If the counters of two runs of a sender
- * are equal, because a checkpoint was outdated, their connection numbers almost certainly still differ.
+ * A connection number consists of a counter and a random part, which is less than this value. A sender that restarts
+ * from an outdated checkpoint can repeat a counter value. The random part makes it very unlikely that it also repeats
+ * the connection number.
  */
 const randomConnections = 0x10000;
 
 /**
- * Consecutive timeouts that are required before a silent peer is considered dead. After a machine wakes from sleep,
- * only one has expired.
+ * Consecutive timeouts that are required before a silent peer is considered dead. Elapsed time alone is not enough:
+ * when this machine wakes from sleep, much time has passed, but only one timeout has expired.
  */
 const deathTimeouts = 3;
 
@@ -33,9 +34,9 @@ const deathTimeouts = 3;
  * both ends keep their state.
  *
  * @remarks A pure state machine: each input contains the time, and the result is returned as {@link SenderEffects}.
- * Take the effects after each input or after a few, and step a `tick` when {@link wakeAtMs} has come. There is no
- * congestion control: only `inFlightBlocks` and the window limit the sending rate. Checksums do not protect against
- * forgery: use an authenticated connection on an open network.
+ *   Take the effects after each input or after a few, and pass a `tick` to `step` at the time {@link wakeAtMs}. There
+ *   is no congestion control: only `inFlightBlocks` and the window limit the sending rate. Checksums do not protect
+ *   against forgery: use an authenticated connection on an open network.
  *
  * @example One block over a link without delay.
  * ```ts
@@ -93,8 +94,8 @@ export class DeliverySender {
   }
 
   /**
-   * Sequence number that the next offered block will have. In a restored sender it may be higher after the event
-   * `opened`.
+   * Sequence number that the next offered block will have. If the sender was restored from a checkpoint, this number
+   * can increase when the session opens (event `opened`), because the receiver may already have later blocks.
    */
   get nextSequence(): number {
     return this.#sending.end;
@@ -111,7 +112,8 @@ export class DeliverySender {
   }
 
   /**
-   * When the next `tick` is due, on the clock of the inputs; `undefined` when no timer is set. A later tick is allowed.
+   * When the next `tick` is due, on the clock of the inputs; `undefined` when no timer is set. It is safe to deliver
+   * the tick late.
    */
   get wakeAtMs(): number | undefined {
     const timer = this.#timer.atMs;
@@ -123,9 +125,9 @@ export class DeliverySender {
   /**
    * Handles an input. Never throws because of received bytes.
    *
-   * @param input - The input. If its `nowMs` is before that of an earlier input, the earlier one's is used.
-   * @throws InvalidArgumentError when `nowMs` is not a number from 0, or blocks or bytes are not a `Uint8Array`.
-   * Nothing is changed then.
+   * @param input - The input. A `nowMs` that goes backwards is replaced by the highest time seen so far.
+   * @throws InvalidArgumentError when `nowMs` is not a non-negative number, or blocks or bytes are not a `Uint8Array`.
+   *   In that case the state is unchanged.
    */
   step(input: SenderInput): void {
     checkTime(parseObject(input, 'input').nowMs);
@@ -368,7 +370,7 @@ export class DeliverySender {
     if (sending.inFlight === 0) {
       this.#timer.stop();
     } else if (this.#timer.atMs === undefined) {
-      // The peer's silence counts from now, because nothing was in flight before.
+      // Start measuring the peer's silence now. Nothing was in flight before, so no answer was expected.
       this.#silentSinceMs = this.#nowMs;
       this.#setTimer();
     }

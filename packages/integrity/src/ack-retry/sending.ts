@@ -1,8 +1,9 @@
 /**
- * Manages the blocks of a sender: what to send and when, and what is lost. Losses are detected in two ways. Each
- * transmission has its own number, and an acknowledgement contains the highest that arrived. A block whose latest
- * transmission has a sufficiently lower number and is not acknowledged is lost; this works for retransmissions, too
- * (packet numbers, RFC 9002 sections 3 and 6.1). If nothing arrives any more, a timeout detects the loss.
+ * Manages the blocks of a sender: what to send and when, and what is lost. Losses are detected in two ways. First, each
+ * transmission has its own number, and an acknowledgement contains the highest number that arrived. An unacknowledged
+ * block is considered lost if its latest transmission is far enough behind that number. This also detects lost
+ * retransmissions (packet numbers, RFC 9002 sections 3 and 6.1). Second, if no more acknowledgements arrive, the
+ * retransmission timer expires.
  */
 import { NumberQueue } from './number-queue.js';
 import type { SenderSettings } from './options.js';
@@ -58,7 +59,10 @@ export class Sending {
   /** The highest transmission number that the receiver has acknowledged. */
   #arrived = 0;
   #reorderBlocks: number;
-  /** The block that was retransmitted after a timeout. If that was unnecessary, it does not indicate reordering. */
+  /**
+   * The block that was retransmitted after a timeout. If this retransmission turns out to be unnecessary, it is not
+   * taken as evidence of reordering.
+   */
   #timedOutBlock: number | undefined;
   #peer: PeerWindow = { windowBlocks: 1, windowBytes: 0, selective: true };
   #isBudgetSpent = false;
@@ -102,7 +106,10 @@ export class Sending {
     return this.#transmissions.pushed;
   }
 
-  /** Number of later arrivals after which a block is considered lost. */
+  /**
+   * Current reordering threshold: an unacknowledged block is considered lost once this many later transmissions have
+   * arrived.
+   */
   get reorderBlocks(): number {
     return this.#reorderBlocks;
   }
@@ -194,7 +201,7 @@ export class Sending {
       if (outstanding.state(sequence) === 'received') continue;
       const tries = outstanding.tries(sequence);
       const transmission = outstanding.transmission(sequence);
-      // Acknowledged before its retransmission arrived: an earlier transmission was late, not lost.
+      // The block was acknowledged before its retransmission arrived, so an earlier transmission was late, not lost.
       if (tries > 1 && transmission > arrived) this.#onNeedlessRetransmission(sequence);
       acknowledged.add(tries, transmission, outstanding.sentAtMs(sequence));
       outstanding.markReceived(sequence);
@@ -204,7 +211,8 @@ export class Sending {
   #onNeedlessRetransmission(sequence: number): void {
     this.needless++;
     const { reorderBlocksMax } = this.#settings;
-    // With go-back-N, many retransmitted blocks were not lost, so this indicates nothing.
+    // Go-back-N retransmits many blocks that were not lost, so in that mode an unnecessary retransmission is no
+    // evidence of reordering.
     const indicatesReordering = this.#peer.selective && sequence !== this.#timedOutBlock;
     if (this.#reorderBlocks === reorderBlocksMax || !indicatesReordering) return;
     this.#reorderBlocks = Math.min(reorderBlocksMax, this.#reorderBlocks * 2);
@@ -212,13 +220,14 @@ export class Sending {
   }
 
   /**
-   * Finds lost blocks: those sent sufficiently long before the highest transmission that arrived, counted in
-   * transmissions or, if the window is too small for that, in time (RFC 9002 6.1.1 and 6.1.2). If an acknowledgement
-   * did not have room for all ranges, blocks from `knownEnd` on are not judged.
+   * Finds lost blocks. A block in flight is lost if a later transmission has arrived, and either that transmission is
+   * at least `reorderBlocks` ahead or the block was sent no later than `overdueMs` (the packet and time thresholds of
+   * RFC 9002 6.1.1 and 6.1.2). Blocks from `knownEnd` on are not declared lost, because the acknowledgement had no room
+   * for their ranges.
    */
   #findLost(knownEnd: number, overdueMs: number): void {
     const [flights, outstanding] = [this.#transmissions, this.#outstanding];
-    // If fewer blocks are in flight, a smaller distance must suffice ("early retransmit", RFC 5827).
+    // Lower the threshold if too few blocks are outstanding to reach it ("early retransmit", RFC 5827).
     const reorderBlocks = Math.min(this.#reorderBlocks, Math.max(1, this.#next - this.base - 1));
     let found = 0;
     for (; flights.length > 0; flights.shift()) {
@@ -268,7 +277,8 @@ export class Sending {
    */
   loseOldest(): void {
     this.#reorderBlocks = this.#settings.reorderBlocks;
-    // With a selective receiver, one retransmission is enough: its acknowledgement shows which of the others are lost.
+    // With selective acknowledgements, one retransmission is enough: its acknowledgement shows which of the others are
+    // lost.
     const sequence = this.#outstanding.oldestInFlight();
     this.#timedOutBlock = sequence;
     if (sequence === undefined) return;
@@ -284,11 +294,12 @@ export class Sending {
       const sequence = this.#next;
       const sentBytes = this.#sentBytes + outstanding.block(sequence).length;
       const fits = sequence - outstanding.base < peer.windowBlocks && sentBytes <= peer.windowBytes;
-      // The receiver delivers the next block in order immediately, so it needs no room in the window.
+      // The oldest unacknowledged block needs no room in the window, because the receiver delivers it without buffering
+      // it.
       if (!fits && sequence !== outstanding.base) break;
       this.#next++;
       this.#sentBytes = sentBytes;
-      // The receiver may have it from before a restart of this sender.
+      // The receiver may have received this block before this sender restarted.
       if (outstanding.state(sequence) === 'received') continue;
       this.#sentEnd = Math.max(this.#sentEnd, this.#next);
       this.#budget.earn();

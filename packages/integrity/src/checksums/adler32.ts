@@ -8,8 +8,8 @@ import { checkContinuation, checkLengthOfB, checkWord } from './crc-combination.
 const modulus = 65_521;
 
 /**
- * After this many bytes of 255 both sums are still below 2^31, so that V8 uses machine integers for the
- * additions.
+ * Number of bytes to add between modulo reductions. Even if every byte is 255, both sums stay below 2^31, so V8 can use
+ * machine integers.
  */
 const blockBytes = 3800;
 
@@ -55,8 +55,8 @@ export function combineAdler32(a: number, b: number, lengthOfB: number): number 
   checkWord('a', a);
   checkWord('b', b);
   checkLengthOfB(lengthOfB);
-  // The checksum of the second part started with a sum of 1. Starting with the sum of `a` instead adds the difference
-  // at each step.
+  // `b` was computed with an initial byte sum of 1. After the first part, the initial value would be the byte sum of
+  // `a`. The difference between the two enters the sum of sums once for each byte of the second part.
   const difference = (a & 0xffff) + modulus - 1;
   const sum = ((b & 0xffff) + difference) % modulus;
   const moved = ((lengthOfB % modulus) * (difference % modulus)) % modulus;

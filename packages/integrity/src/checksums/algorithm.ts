@@ -1,6 +1,6 @@
 /**
- * A common interface for all checksum algorithms: a name, a one-byte id for the wire, and digests as bytes in the order
- * of the specifications, the most significant byte first.
+ * A common interface for all checksum algorithms. Each algorithm has a name and a one-byte id for the wire. Digests are
+ * byte arrays in big-endian order, as in the specifications.
  */
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 import { checkLengthOfB } from './crc-combination.js';
@@ -82,7 +82,7 @@ export interface AlgorithmParts {
   readonly digestBytes: number;
   /** Starts an incremental checksum. */
   readonly begin: () => RunningHash;
-  /** A faster function for data that is available at once, if there is one. */
+  /** Optional one-shot function, which is faster than the incremental one. */
   readonly ofBytes?: (data: Uint8Array) => Uint8Array;
   /** Combines two digests, if the algorithm supports it. */
   readonly join?: (a: Uint8Array, b: Uint8Array, lengthOfB: number) => Uint8Array;

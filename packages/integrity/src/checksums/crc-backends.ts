@@ -22,7 +22,7 @@ export interface BackendReport {
 export interface CrcSpecification {
   /** Name for warnings. */
   readonly name: string;
-  /** The polynomial division by tables. */
+  /** The table-driven implementation of the polynomial division. */
   readonly tables: CarryRemainder;
   /** See `createFoldedDivision`. */
   readonly distances: readonly number[];
@@ -32,13 +32,13 @@ export interface CrcSpecification {
   readonly offers: () => readonly BackendOffer[];
 }
 
-/** An implementation of a CRC by the platform. */
+/** A CRC implementation that the platform provides. */
 export interface BackendOffer {
   /** The backend. */
   readonly backend: ChecksumBackend;
-  /** Input length from which it is faster than tables. */
+  /** Minimum input length at which this backend is faster than lookup tables. */
   readonly fromBytes: number;
-  /** Input length from which WebAssembly is even faster. */
+  /** Minimum input length at which WebAssembly is faster than this backend. */
   readonly untilBytes: number;
   /** The function, if it is available. */
   readonly check: ContinuedCheck | undefined;
@@ -65,7 +65,7 @@ export interface Crc {
 /** Below this length no backend is faster than tables, so none is selected. */
 const tablesBytes = 256;
 
-/** Input length from which WebAssembly is faster than tables. */
+/** Minimum input length at which WebAssembly is faster than lookup tables. */
 const webAssemblyFromBytes = 640;
 
 /** Maximum length passed to a platform function, because some native code uses 32-bit lengths. */
@@ -177,7 +177,7 @@ function foldingCandidate({ distances, tables }: CrcSpecification, fromBytes: nu
   ];
 }
 
-/** Returns the CRC function for a division: a CRC is the complement of the remainder. */
+/** Builds a CRC function from a polynomial division. The CRC is the bitwise complement of the remainder. */
 function checkBy(carry: CarryRemainder): CheckOfRange {
   return (data, start, end, previous) => ~carry(data, start, end, ~previous) >>> 0;
 }

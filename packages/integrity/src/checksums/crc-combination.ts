@@ -6,8 +6,8 @@
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 
 /**
- * Creates the combination function for a generator. Polynomials of degree below 32 are stored with the term x^0 in the
- * highest bit, because the register shifts right.
+ * Creates the combination function for a generator polynomial. Polynomials of degree below 32 are stored with the term
+ * x^0 in the highest bit, because the register shifts right.
  *
  * @param reversedPolynomial - See `createTables`.
  * @returns A function that returns the CRC of `a` followed by `b`, from both CRCs and the length of `b` in bytes.
@@ -71,7 +71,7 @@ export function checkContinuation(data: Uint8Array, previous: number): void {
  * Checks a length.
  *
  * @param lengthOfB - Length of the second part in bytes.
- * @throws InvalidArgumentError when it is not a safe integer from 0.
+ * @throws InvalidArgumentError when it is not a non-negative safe integer.
  */
 export function checkLengthOfB(lengthOfB: number): void {
   if (!Number.isSafeInteger(lengthOfB) || lengthOfB < 0) {

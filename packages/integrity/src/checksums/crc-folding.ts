@@ -1,13 +1,14 @@
 /**
  * Computes CRCs by exclusive-or only, without tables (Russell, "Chorba: A novel CRC32 implementation", arXiv
- * 2412.16398). A sparse multiple of the generator tells which later bytes can take over the contribution of a byte.
- * With 1 = x^8(s-a) + x^8(s-b) + ... modulo the generator, each byte is XORed into the bytes a, b, ... s places after
- * it and is then no longer needed. This is done for 16 bytes at once. The rest, which is as long as the largest
- * distance, is processed with tables.
+ * 2412.16398). Adding a multiple of the generator polynomial to the input does not change the CRC. The method uses a
+ * multiple with few terms, 1 + x^8(s-a) + x^8(s-b) + ... + x^8s, to eliminate the input bytes in order: each byte is
+ * XORed into the bytes a, b, ..., s positions after it and is then dropped. This step is called folding, and is done
+ * for 16 bytes at once. The last s bytes cannot be folded and are processed with tables.
  *
- * The same distances are valid for bits, bytes and words, because a generator without square factors divides a power of
- * a polynomial only if it divides the polynomial. So the distances also describe the errors with the fewest flipped
- * bits that the CRC does not detect.
+ * The distances a, b, ..., s are valid whether they are counted in bits, bytes or words. Changing the unit raises the
+ * multiple to a power, and a square-free generator divides a power of a polynomial exactly when it divides the
+ * polynomial itself. So the distances also describe the errors with the fewest flipped bits that the CRC does not
+ * detect.
  */
 import type { CarryRemainder } from './crc-tables.js';
 import { instantiate } from './platform.js';
@@ -20,7 +21,7 @@ const stepBytes = 64;
 /** Number of bytes that are copied and folded at once. They fit into the L1 cache. */
 const chunkBytes = 16_384;
 
-/** Offset in the memory of the data to fold. Before it are the last folded bytes. */
+/** Offset of the data to fold in the WebAssembly memory. The most recently folded bytes are stored just before it. */
 const dataOffset = 2048;
 
 /** Offset of the last folded bytes while the end of the input is processed. They are followed by zeros. */
@@ -30,15 +31,15 @@ const lastFoldedOffset = 512;
 export interface FoldedDivision {
   /** Minimum length of an input, in bytes. */
   readonly bytesMin: number;
-  /** Continues a remainder over at least `bytesMin` bytes. */
+  /** Updates a remainder with more input, which must be at least `bytesMin` bytes long. */
   readonly carry: CarryRemainder;
 }
 
 /**
- * Creates the division by one polynomial, by folding in WebAssembly.
+ * Creates a function that divides by one generator polynomial, using folding in WebAssembly.
  *
  * @param distances - Distances in bytes at which each byte is XORed into later ones, ascending: from 64 to 512.
- * @param tables - The same division by tables, for the end of the input.
+ * @param tables - A table-driven division by the same polynomial, used for the end of the input.
  * @returns The division, or `undefined` where the platform does not support or allow WebAssembly with vector
  * instructions.
  */
@@ -55,8 +56,8 @@ export function createFoldedDivision(
   /** Folds a number of bytes and leaves the last folded ones before `dataOffset`. */
   const foldBody = (data: Uint8Array, start: number, bytes: number, remainder: number): void => {
     memory.fill(0, historyOffset, dataOffset);
-    // The byte `span` places before the first data byte affects only that one. So the four bytes from there on hold the
-    // initial remainder.
+    // The initial remainder must be XORed into the first four data bytes. Storing it `span` bytes before them achieves
+    // this, because from there only the largest folding distance reaches the data.
     for (let byte = 0; byte < 4; byte++) memory[historyOffset + byte] = remainder >>> (8 * byte);
     for (let folded = 0; folded < bytes; ) {
       const taken = Math.min(chunkBytes, bytes - folded);
@@ -83,10 +84,10 @@ export function createFoldedDivision(
 }
 
 /**
- * Builds the folding loop. `run(at, end, shift)` XORs into each byte from `at` to `end` the bytes at the given
- * distances before it, with the source moved `shift` bytes further down. With shift 0 this is the folding itself. The
- * end of the input uses another shift: the source is then the last folded bytes and the zeros after them, because the
- * bytes of the end must not affect one another.
+ * Builds the folding loop, `run(at, end, shift)`. For each position p from `at` to `end` and each distance d, the loop
+ * XORs the byte at p - d - `shift` into the byte at p. Normal folding uses a shift of 0. The final bytes of the input
+ * must not be folded into one another, so they use a shift that makes the loop read from a copy of the last folded
+ * bytes, which is followed by zeros.
  */
 function foldingModule(distances: readonly number[], span: number): Uint8Array {
   const [at, end, shift, source] = [0, 1, 2, 3];

@@ -8,7 +8,7 @@
  */
 
 /**
- * Continues the remainder of a polynomial division over some bytes.
+ * Updates the remainder of a polynomial division with more input bytes.
  *
  * @param data - Array that contains the bytes.
  * @param start - Offset of the first byte.

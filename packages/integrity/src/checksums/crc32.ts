@@ -1,7 +1,7 @@
 /**
  * CRC-32 as in Ethernet, gzip and PNG (IEEE 802.3, RFC 1952 section 8), for compatibility with existing formats. Prefer
- * CRC-32C for new data: it detects three flipped bits in data of any length that fits in memory, CRC-32 only up to
- * about 11 KiB.
+ * CRC-32C for new data: it detects any three flipped bits in up to about 256 MiB, whereas CRC-32 guarantees this only
+ * up to about 11 KiB.
  */
 import { type BackendReport, createCrc } from './crc-backends.js';
 import { checkContinuation, createCombination } from './crc-combination.js';

@@ -89,8 +89,8 @@ export const combineCrc32c: (a: number, b: number, lengthOfB: number) => number 
   createCombination(crc32cPolynomial);
 
 /**
- * Returns the implementations that {@link crc32c} uses on this platform, with the input length from which each is used,
- * and those that are not used because they returned a wrong value for a known input.
+ * Returns the implementations that {@link crc32c} uses on this platform, each with the minimum input length for which
+ * it is used. Also lists the implementations that were rejected because they failed the self-test.
  */
 export function crc32cBackends(): BackendReport {
   return crc.backends();

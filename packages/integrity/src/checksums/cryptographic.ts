@@ -1,6 +1,7 @@
 /**
  * SHA-256 (FIPS 180-4) and BLAKE3, for data that an attacker may change: no two inputs with the same digest are known.
- * Uses `node:crypto` where it can, and otherwise `@noble/hashes`, because the function of browsers is asynchronous.
+ * Uses `node:crypto` where possible, and otherwise `@noble/hashes`. The Web Crypto API of browsers is not used because
+ * it is asynchronous.
  */
 
 import { blake3 } from '@noble/hashes/blake3.js';
@@ -37,7 +38,7 @@ export function createBlake3(): RunningHash {
 function fromLibrary<State extends Hash<State>>(hash: Hash<State>): RunningHash {
   return {
     update: (data) => void hash.update(data),
-    // A hash of this library cannot be continued after its digest was read, so a copy is read.
+    // `@noble/hashes` does not allow updates after `digest()`, so take the digest of a copy.
     digest: () => hash.clone().digest(),
   };
 }

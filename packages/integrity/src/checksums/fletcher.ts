@@ -56,7 +56,7 @@ export class FletcherSums {
     this.#cutBytes = 0;
   }
 
-  /** Adds one-byte words. After 4000 bytes of 255 both sums are still below 2^31. */
+  /** Adds one-byte words. The sums stay below 2^31 for 4000 bytes, even if every byte is 255. */
   #addBytes(data: Uint8Array, start: number, end: number): void {
     let sum = this.#sum;
     let sumOfSums = this.#sumOfSums;
@@ -72,7 +72,7 @@ export class FletcherSums {
     this.#sumOfSums = sumOfSums;
   }
 
-  /** Adds two-byte words. After 240 words of 65535 both sums are still below 2^31. */
+  /** Adds two-byte words. The sums stay below 2^31 for 240 words, even if every word is 65535. */
   #addPairs(data: Uint8Array, start: number, end: number): void {
     let sum = this.#sum;
     let sumOfSums = this.#sumOfSums;
@@ -88,7 +88,7 @@ export class FletcherSums {
     this.#sumOfSums = sumOfSums;
   }
 
-  /** Adds four-byte words. Each addition needs a reduction, because these words leave no room to postpone it. */
+  /** Adds four-byte words. The sums are reduced after each addition, because a single word already fills 32 bits. */
   #addQuadruples(data: Uint8Array, start: number, end: number): void {
     const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
     const modulus = this.#modulus;

@@ -1,6 +1,7 @@
 /**
- * Access to optional features of the platform, without importing them: the package also loads in a browser, where some
- * are missing, and every function may return `undefined`. The results are not trusted; `crc-backends.ts` tests them.
+ * Looks up optional platform features at run time instead of importing them, so that the package also loads in a
+ * browser. Each lookup returns `undefined` if the feature is missing. The results are not trusted; `crc-backends.ts`
+ * tests them.
  */
 
 /** An instance of a module that `moduleOf` created. */

@@ -61,7 +61,7 @@ export function hashShort128(data: Uint8Array): bigint {
   );
 }
 
-/** Packs one to three bytes and their number into a 32-bit integer. */
+/** Packs one to three bytes and the input length into a 32-bit integer. */
 function joinedBytes(data: Uint8Array): bigint {
   const first = data[0] ?? 0;
   const middle = data[data.length >> 1] ?? 0;
@@ -138,7 +138,8 @@ function hash9To16Wide(data: Uint8Array): bigint {
 }
 
 /**
- * Two sums. Each step adds the mixed product of 16 bytes to a sum and combines it with the plain words of 16 others.
+ * The two accumulators of the 128-bit hash. In each step, an accumulator adds the mix of 16 input bytes and is then
+ * XORed with the sum of the two words in 16 other input bytes.
  */
 interface WideSums {
   low: bigint;

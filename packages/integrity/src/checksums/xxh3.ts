@@ -26,7 +26,10 @@ const mergeSecret = 11;
 export class Xxh3State {
   /** Eight sums, each as its low and high word. */
   readonly #sums: Int32Array;
-  /** The last 64 processed bytes, because the last stripe may overlap them, followed by the unprocessed bytes. */
+  /**
+   * Holds the last 64 processed bytes, followed by the unprocessed bytes. The processed bytes are kept because the
+   * final stripe may overlap them.
+   */
   readonly #buffer: Uint8Array;
   #waiting = 0;
   #length = 0;
@@ -118,8 +121,8 @@ const startingSums = Int32Array.from(
 );
 
 /**
- * Adds one stripe. Each sum gets the product of the two halves of its keyed input, and the plain input of the
- * neighbouring sum.
+ * Adds one stripe to the sums. Each 64-bit input word is XORed with the secret, and the product of the two halves of
+ * the result is added to the word's own sum. The unmodified word is added to the neighbouring sum.
  */
 function accumulate(sums: Int32Array, data: Uint8Array, start: number, secretStart: number): void {
   for (let lane = 0; lane < 8; lane++) {
