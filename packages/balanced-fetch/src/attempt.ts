@@ -56,7 +56,7 @@ export interface AttemptSettings extends Balancing {
  * Sends a request to one server.
  *
  * @param outgoing - The request.
- * @param pick - The server. The pick is ended when the attempt is over.
+ * @param pick - The balancer's choice of server. It is reported to the balancer as done when the attempt ends.
  * @param settings - Settings of the attempt.
  */
 export function startAttempt(
@@ -68,7 +68,8 @@ export function startAttempt(
   const { attemptTimeoutMs, isHedging } = settings;
   const exchange = new Exchange(pick, settings);
   const observer = new FetchObserver(exchange, origin);
-  // If this attempt cannot be cancelled internally, `fetch` gets the caller's signal directly.
+  // Only hedging and the attempt timeout need a separate AbortController. Without them, `fetch` gets the caller's
+  // signal directly.
   const own = isHedging || attemptTimeoutMs !== undefined ? new AbortController() : undefined;
   const followUntil = own && outgoing.signal && followSignal(outgoing.signal, own);
   const timer =
@@ -88,8 +89,8 @@ export function startAttempt(
       return resultOf(response, exchange, observer, origin);
     } catch (error) {
       observer.settled();
-      // If the dispatcher has not seen the request, only the error is known. It counts as a failure of the server,
-      // because the arguments were already validated.
+      // If the request did not pass through the observed dispatcher, the cause of the error is unknown. The error
+      // counts as a failure of the server, because the arguments were already validated.
       const isUnknown = response === undefined && !observer.isUsed && outgoing.signal?.aborted !== true;
       exchange.ended(isUnknown ? 'failure' : 'cancelled');
       if (response !== undefined) discard(response);
@@ -132,7 +133,7 @@ function resultOf(
   const isFromServer = !response.redirected || new URL(response.url).origin === origin;
   if (!observer.isUsed && isFromServer) exchange.statusReceived(response.status);
   observer.settled();
-  // If the end of the body cannot be observed, the request counts as in flight until the status line.
+  // If the end of the body cannot be observed, the request counts as in flight only until the status line arrives.
   if (!observer.isUsed || response.body === null) exchange.ended('success');
   const { hasFailingStatus: failed, latencyMs = 0 } = exchange;
   return { type: 'response', response, failed, latencyMs };

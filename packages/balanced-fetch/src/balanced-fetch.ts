@@ -25,10 +25,10 @@ export interface BalancedFetch {
 /**
  * Creates a `fetch` that distributes requests over servers.
  *
- * If a server fails (no response, or 502, 503, 504), the request is retried on another server when all of this holds: the
- * retry is safe (the method is idempotent (RFC 9110 §9.2.2), the request has an `Idempotency-Key`, or no part of it was
- * sent), the body is not a stream, and the retry budget allows it. Otherwise the caller gets the response or the error
- * of `fetch`. Invalid arguments are rejected as by `fetch`, without contacting a server.
+ * If a server fails (no response, or 502, 503, 504), the request is retried on another server if the retry is safe, the
+ * body is not a stream, and the retry budget allows it. A retry is safe if the method is idempotent (RFC 9110 §9.2.2),
+ * the request has an `Idempotency-Key`, or no part of the request was sent. Otherwise the caller gets the response or
+ * the error of `fetch`. Invalid arguments are rejected with the same errors as in `fetch`, without contacting a server.
  *
  * @param servers - Addresses of the servers.
  * @param options - Strategy, health, retries, hedging.
@@ -66,8 +66,8 @@ export function balancedFetch(
   };
 
   /**
-   * Makes an attempt, and a hedged second attempt on another server if the first takes long and the request may be sent
-   * twice.
+   * Sends one attempt. If it is slow and the request is safe to send twice, also sends a hedged attempt to another
+   * server.
    */
   const sendOnce = async (
     outgoing: OutgoingRequest,

@@ -16,7 +16,7 @@ export class Exchange {
   #result: ExchangeEnd | undefined;
 
   /**
-   * @param pick - The server. The pick is ended when the exchange is over.
+   * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
    * @param balancing - Balancer, clock, and the statuses that count as failures.
    */
   constructor(pick: Pick<ServerEndpoint>, balancing: Balancing) {
@@ -44,7 +44,7 @@ export class Exchange {
    * Records that a status line has arrived. Informational responses (1xx) are ignored, because the final one follows.
    *
    * @param status - Status code.
-   * @throws Exceptions of the caller's `isFailure`.
+   * @throws Any exception that the caller's `isFailure` throws.
    */
   statusReceived(status: number): void {
     if (status < 200 || this.#result !== undefined) return;
@@ -56,7 +56,8 @@ export class Exchange {
    * Ends the request. Only the first call has an effect. Never throws, because it is called from event handlers of the
    * runtime, where an exception would end the process.
    *
-   * @param end - How the request ended. After a failing status, every end counts as a failure.
+   * @param end - How the request ended. If the status code counted as a failure, a failure is reported regardless of
+   *   this value.
    */
   ended(end: ExchangeEnd): void {
     if (this.#result !== undefined) return;
@@ -68,7 +69,8 @@ export class Exchange {
       const outcome = { result, nowMs, ...(latencyMs === undefined ? {} : { latencyMs }) };
       this.#balancing.balancer.done(this.#pick, outcome);
     } catch {
-      // Exception of the caller's clock, strategy or health checks. It does not affect the request.
+      // The caller's clock, strategy or health policy threw. Ignore the exception, so that it does not affect the
+      // request.
     }
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Passes the abort of a caller's signal to an attempt. `AbortSignal.any` is not used: in Node 20 it lets the garbage
- * collector take a signal of `AbortSignal.timeout`, which then never aborts, and it leaves an entry for every request
- * in a long-lived signal.
+ * Propagates an abort from the caller's signal to an attempt. `AbortSignal.any` is not used, because it has two
+ * problems in Node 20. A signal from `AbortSignal.timeout` can be garbage-collected and then never aborts, and a
+ * long-lived signal leaks one entry per request.
  */
 
-/** Attempts that follow one signal. They share a listener, because Node.js warns about signals with many. */
+/** Attempts that follow one signal. They share a listener, because Node.js warns about signals with many listeners. */
 interface Followers {
   readonly controllers: Set<AbortController>;
   readonly listener: () => void;

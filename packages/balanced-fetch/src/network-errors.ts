@@ -59,11 +59,11 @@ export function isServerFault(error: unknown): boolean {
 /**
  * Returns whether a request failed before any part of it was sent. It can then be retried regardless of its method.
  *
- * @param error - Rejection of `fetch`. The error of the connection is in its `cause`.
+ * @param error - The error with which `fetch` rejected. The error of the connection is in its `cause`.
  */
 export function wasNeverSent(error: unknown): boolean {
   return someCause(error, ({ code, syscall }) => {
-    // With `read` or `write`, the same codes come from an open connection that may have carried the request.
+    // If the failed system call is `read` or `write`, the connection was already open and may have carried the request.
     return connectCodes.has(code) && (syscall === undefined || !['read', 'write'].includes(syscall));
   });
 }

@@ -30,8 +30,9 @@ export class FetchObserver {
   #isSettled = false;
 
   /**
-   * @param exchange - Is ended when the last response of the server has arrived completely.
-   * @param origin - Origin of the server. Responses of other origins after a redirect do not count for the server.
+   * @param exchange - The exchange to end when the server's last response has arrived completely.
+   * @param origin - Origin of the server. After a redirect to another origin, responses are not attributed to this
+   *   server.
    */
   constructor(exchange: Exchange, origin: string) {
     this.#exchange = exchange;

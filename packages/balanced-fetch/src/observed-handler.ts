@@ -1,7 +1,7 @@
 /**
  * Observes one request through the callbacks of its undici handler. This shows when the response body has ended,
  * without reading the response. Undici has two kinds of handler: the current one (`onRequestStart` and so on) and the
- * earlier one (`onConnect` and so on), which Node's `fetch` uses.
+ * legacy one (`onConnect` and so on), which Node's `fetch` uses.
  */
 import type { ExchangeEnd } from './exchange.js';
 import { isServerFault } from './network-errors.js';
@@ -104,7 +104,7 @@ export function observeHandler(handler: object, observer: Observer): object {
   const isCurrent = typeof Reflect.get(handler, 'onRequestStart') === 'function';
   const entries: [string, Callback][] = [];
   for (const name of isCurrent ? currentNames : earlierNames) {
-    // Undici checks which callbacks of the earlier kind exist, so missing ones must stay missing.
+    // Undici tests which callbacks a legacy handler defines, so the wrapper must not add any.
     if (!isCurrent && typeof Reflect.get(handler, name) !== 'function') continue;
     entries.push([name, observed[name] ?? ((...values) => pass(name, values))]);
   }

@@ -11,7 +11,7 @@ export interface OutgoingRequest {
   readonly path: string;
   /** All other parts of the request, without the caller's signal. */
   readonly init: RequestInit;
-  /** Method, normalized as by `fetch`. */
+  /** Method, normalized in the same way as in `fetch`. */
   readonly method: string;
   /** The caller's signal. */
   readonly signal: AbortSignal | undefined;
@@ -50,7 +50,7 @@ const members = [
  *
  * @param input - A path, a URL (only its path and query are used), or a request.
  * @param init - The second argument of `fetch`.
- * @returns The request; a promise of it only when `input` is a request with a body, which has to be read.
+ * @returns The request. If `input` is a `Request` with a body, returns a promise, because the body must be read first.
  * @throws TypeError when the arguments are not valid, with the error of `fetch`.
  * @throws InvalidArgumentError when `input` is a URL whose protocol is not HTTP or HTTPS.
  */

@@ -42,7 +42,7 @@ export function copyBody(body: Body): Body {
  * stream, returns the stream.
  *
  * @param request - The request.
- * @returns The body; `null` when there is none, which some browsers do not indicate before the body is read.
+ * @returns The body, or `null` when there is none. Some browsers reveal that there is no body only when it is read.
  */
 export async function readBody(request: Request): Promise<Body> {
   if (await isStreamed(request)) return request.body;

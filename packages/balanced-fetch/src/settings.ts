@@ -20,13 +20,13 @@ export interface BalancingOptions {
   /** Clock, in milliseconds. Default `performance.now`. */
   readonly nowMs?: () => number;
   /**
-   * Returns whether a status counts as a failure of the server. Default: 502, 503 and 504. Its exceptions reach the
-   * caller.
+   * Returns whether a status counts as a failure of the server. Default: 502, 503 and 504. Exceptions that it throws
+   * propagate to the caller.
    */
   readonly isFailure?: (status: number) => boolean;
   /**
-   * Returns the key of a request for hashing strategies. Default: no key, so a random one is used. Its exceptions
-   * reach the caller.
+   * Returns the key of a request for hashing strategies. Default: no key, so a random one is used. Exceptions that it
+   * throws propagate to the caller.
    */
   readonly keyOf?: (request: { readonly method: string; readonly path: string }) => string | undefined;
 }
@@ -127,8 +127,8 @@ export function checkFetchOptions(options: BalancedFetchOptions): void {
 }
 
 /**
- * When an async function is passed instead of a synchronous one, the error is thrown here. The rejection of its promise
- * must not end the process.
+ * Prevents an unhandled rejection when the caller passed an async function where a synchronous one is required. That
+ * mistake is reported by a separate error.
  */
 function ignoreRejection(result: unknown): void {
   if (result instanceof Promise) result.catch(() => {});

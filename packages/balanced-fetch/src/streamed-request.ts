@@ -7,7 +7,7 @@ import { globalDispatcher } from './observed-dispatcher.js';
 
 /**
  * Whether a given `fetch` uses the dispatcher that is passed to it. A `fetch` that the application has replaced may
- * ignore it and send the copy.
+ * ignore it and really send the copy of the request.
  */
 const usesDispatcher = new WeakMap<typeof fetch, Promise<boolean>>();
 
@@ -21,7 +21,7 @@ const usesDispatcher = new WeakMap<typeof fetch, Promise<boolean>>();
 export async function isStreamed(request: Request): Promise<boolean> {
   // The class belongs to another copy of undici; the global `fetch` does not accept it.
   if (!(request instanceof Request)) return true;
-  // In browsers there is no dispatcher, and few of them can send streams.
+  // Browsers have no dispatcher, and few browsers can send a stream as a body.
   if (globalDispatcher() === undefined) return false;
   const send = fetch;
   let isUsed = usesDispatcher.get(send);

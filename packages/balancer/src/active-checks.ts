@@ -1,6 +1,6 @@
 /**
- * Schedules active health checks and turns their results into verdicts. The caller sends the checks and supplies the
- * time.
+ * Schedules active health checks and decides from their results whether each endpoint is healthy. The caller sends the
+ * checks and supplies the time.
  */
 import type { Random } from '@synod/core';
 import { LenientClock } from './lenient-clock.js';
@@ -25,12 +25,12 @@ interface Checked {
   /** Whether a check is in flight. */
   isInProgress: boolean;
   isHealthy: boolean;
-  /** Results in a row that contradict the current verdict. */
+  /** Number of consecutive check results that contradict the endpoint's current health state. */
   contraryResults: number;
 }
 
 /**
- * Schedules active health checks and turns their results into verdicts.
+ * Schedules active health checks and decides from their results whether each endpoint is healthy.
  *
  * @example
  * ```ts
@@ -74,8 +74,8 @@ export class ActiveChecks {
   }
 
   /**
-   * Replaces the set of endpoints. Endpoints that stay keep their verdict. New endpoints count as healthy and are due
-   * for a check immediately.
+   * Replaces the set of endpoints. Endpoints that remain in the set keep their health state. New endpoints count as
+   * healthy and are due for a check immediately.
    *
    * @param ids - Ids of all endpoints.
    * @param nowMs - Time in milliseconds.
@@ -121,8 +121,8 @@ export class ActiveChecks {
    * @param id - Id of the endpoint.
    * @param good - Whether the check succeeded. A timeout is a failure.
    * @param nowMs - Time in milliseconds.
-   * @returns The new verdict if this result changed it. `undefined` otherwise, and for an endpoint that is not in the
-   * set or has no check in flight.
+   * @returns The new health state if this result changed it. `undefined` otherwise, and for an endpoint that is not in
+   *   the set or has no check in flight.
    */
   answered(id: string, good: boolean, nowMs: number): 'healthy' | 'unhealthy' | undefined {
     checkBoolean('good', good);
@@ -144,7 +144,7 @@ export class ActiveChecks {
   }
 
   /**
-   * Returns the verdict on an endpoint; `undefined` if it is not in the set.
+   * Returns whether an endpoint is healthy; `undefined` if it is not in the set.
    *
    * @param id - Id of the endpoint.
    */

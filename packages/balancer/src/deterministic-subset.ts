@@ -16,11 +16,10 @@ export interface SubsetOptions {
 /**
  * Returns the endpoints that one client should use. Pass them to `update`.
  *
- * @remarks
- * With n endpoints, each round of clients has s = ⌊n / size⌋ subsets. The s clients of a round shuffle the endpoints in
- * the same way and take one subset each, so no endpoint is used twice in a round. Each round leaves out n mod size
- * endpoints, usually different ones in each round. After r rounds each endpoint has at most r clients, and
- * exactly r when size divides n.
+ * @remarks With n endpoints, the clients are divided into rounds of s = ⌊n / size⌋ clients each. The s clients of a
+ *   round shuffle the endpoints in the same way and take one subset each, so no endpoint is used twice in a round. Each
+ *   round leaves out n mod size endpoints, usually different ones in each round. After r rounds each endpoint has at
+ *   most r clients, and exactly r when size divides n.
  * @param endpoints - All endpoints, in any order: they are sorted by id.
  * @param options - Number of the client and size of a subset.
  * @returns `size` endpoints, or all of them when there are no more than that.

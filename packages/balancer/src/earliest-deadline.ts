@@ -22,12 +22,13 @@ export interface EarliestDeadlineOptions {
 }
 
 /**
- * Gives each endpoint w/W of the requests, by earliest deadline first.
+ * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. Uses earliest deadline
+ * first scheduling.
  *
- * @remarks
- * With integer weights whose sum is W, without a random start, and while the set and its health do not change, each
- * endpoint gets exactly w of the W picks of a cycle. At any moment it is less than one pick behind its share, and at
- * most (n - 1) w/W picks ahead of it. `SmoothWeightedRoundRobin` distributes more evenly, but costs O(n) per pick.
+ * @remarks Assume that the weights are integers, the start is not randomized, and the n endpoints and their health do
+ *   not change. Then each endpoint gets exactly w picks in every cycle of W picks. At any moment an endpoint is less
+ *   than one pick behind its share, and at most (n - 1) w/W picks ahead of it. `SmoothWeightedRoundRobin` distributes
+ *   more evenly, but costs O(n) per pick.
  */
 export class EarliestDeadline implements Strategy {
   readonly name = 'earliest deadline';
@@ -89,8 +90,8 @@ export class EarliestDeadline implements Strategy {
   }
 
   /**
-   * Puts an excluded endpoint back into the heap. If its deadline has passed, it is due now for one pick, not for all
-   * the picks that it missed.
+   * Puts an excluded endpoint back into the heap. If its deadline has passed, the endpoint is due immediately, but does
+   * not catch up on the picks that it missed.
    */
   #requeue(slot: Slot): void {
     if (this.#deadline(slot) < this.#now) {
@@ -102,8 +103,8 @@ export class EarliestDeadline implements Strategy {
 
   /** Applies changes of weights and of the set since the last pick. */
   #applyChanges(view: EndpointView): void {
-    // Excluded endpoints have the weight 0 during this pick, and the version does not change when their weight returns.
-    // So the next pick must check again.
+    // Excluded endpoints have the weight 0 during this pick, and `view.version` does not change when their weight is
+    // restored. So the next pick must check again.
     this.#version = view.excluded.length === 0 ? view.version : -1;
     const { slots } = view;
     let isReweighted = false;
@@ -121,8 +122,9 @@ export class EarliestDeadline implements Strategy {
 
   /**
    * Recomputes all deadlines for new weights. Each endpoint keeps the remaining fraction of its period, because a
-   * deadline computed from old weights can be thousands of picks away. Time restarts at 0: small weights can advance it
-   * so far that the short periods of large weights would be lost in rounding.
+   * deadline computed from old weights can be thousands of picks away. The scheduler's virtual time is reset to 0,
+   * because endpoints with small weights can advance it so far that the short periods of large weights would be lost in
+   * rounding.
    */
   #updateWeights(view: EndpointView): void {
     this.#heap.clear(view.capacity);

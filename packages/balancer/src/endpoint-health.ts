@@ -1,6 +1,7 @@
 /**
- * Complete health policy: outlier ejection (Envoy, gRPC A50), a trial after each ejection, slow start, a limit of
- * requests in flight, marks from active checks, and a panic mode for when too many endpoints seem to have failed.
+ * A health policy that combines outlier ejection (Envoy, gRPC A50), trial requests after each ejection, slow start, a
+ * limit on requests in flight, and the results of active health checks. It enters panic mode when too many endpoints
+ * seem to have failed. An endpoint is called fit if it is neither ejected nor marked unhealthy.
  */
 import { EndpointRecord } from './endpoint-record.js';
 import type { Health, HealthVerdicts } from './health.js';
@@ -103,7 +104,10 @@ export class EndpointHealth implements Health {
     return true;
   }
 
-  /** Whether panic mode is active: so few endpoints are fit that the verdicts are ignored. */
+  /**
+   * Whether panic mode is active: so few endpoints are healthy that all endpoints are treated alike, regardless of
+   * their health.
+   */
   get inPanic(): boolean {
     return this.#inPanic;
   }
@@ -230,8 +234,8 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Returns whether the fraction of ejected endpoints is below its limit. The next ejection may exceed the limit, so
-   * that one endpoint can always be ejected.
+   * Returns whether the fraction of ejected endpoints is below its limit. The limit is checked before an ejection, not
+   * after it, so that even a small set can eject one endpoint.
    */
   #mayEject(): boolean {
     const most = this.#settings.ejection?.ejectedShareMost ?? 0;
@@ -309,7 +313,10 @@ export class EndpointHealth implements Health {
     return slowStartShare(this.#nowMs - startedAtMs, slowStart);
   }
 
-  /** Writes the share of one endpoint, or of all endpoints when the change starts or ends panic mode. */
+  /**
+   * Sets the fraction of its weight that an endpoint gets. If the change starts or ends panic mode, updates all
+   * endpoints.
+   */
   #updateShare(record: EndpointRecord): void {
     if (this.#isPanic() === this.#inPanic) this.#write(record);
     else this.#updateAllShares();
@@ -324,7 +331,10 @@ export class EndpointHealth implements Health {
     for (const record of this.#records.values()) this.#write(record);
   }
 
-  /** Must be called directly after the change, because an event listener may mark endpoints. */
+  /**
+   * Updates the number of fit endpoints. Must be called immediately after `record` changes and before any event is
+   * emitted, because an event listener may call `mark`.
+   */
   #countFit(record: EndpointRecord, wasFit: boolean): void {
     this.#fit += Number(record.isFit) - Number(wasFit);
   }

@@ -40,8 +40,8 @@ export class EndpointView {
   }
 
   /**
-   * Returns the effective weight: the configured weight times the share that health grants; 0 when the endpoint must
-   * not be picked.
+   * Returns the effective weight: the configured weight times the fraction set by the health policy; 0 when the
+   * endpoint must not be picked.
    *
    * @param slot - Slot of the endpoint.
    */

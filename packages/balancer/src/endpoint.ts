@@ -23,7 +23,7 @@ export interface Endpoint {
 /** Smallest weight of an endpoint that gets requests. */
 export const weightLeast = 1e-6;
 
-/** Largest weight. Sums over a million endpoints then still have negligible rounding errors. */
+/** Largest weight. With this limit, sums over a million endpoints still have negligible rounding errors. */
 export const weightMost = 1e6;
 
 /** Largest priority value. */
@@ -35,7 +35,7 @@ export interface EndpointStatus<E extends Endpoint = Endpoint> {
   readonly endpoint: E;
   /** Configured weight; 1 if none was given. */
   readonly weight: number;
-  /** Fraction of the weight that health grants: 0 (not picked) to 1 (full weight). */
+  /** Factor that the health policy applies to the weight: 0 (not picked) to 1 (full weight). */
   readonly share: number;
   /** Picks of this endpoint that have not ended. */
   readonly inFlight: number;

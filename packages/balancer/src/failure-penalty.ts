@@ -1,8 +1,8 @@
 /**
  * An endpoint that fails fast has few requests in flight, so it would attract most of the requests. Therefore each
  * failure keeps counting as a request in flight, and this count decays exponentially. By Little's law (1961) this has
- * the same effect as if each failed request took `failureMs`: an endpoint that fails all requests gets as many as one
- * that answers in that time.
+ * the same effect as if each failed request took `failureMs`: an endpoint that fails all requests gets as much traffic
+ * as an endpoint whose latency is `failureMs`.
  */
 import { InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -13,8 +13,8 @@ import { isNumber, show } from './value-checks.js';
 /** Settings of strategies that count requests in flight. */
 export interface FailurePenaltyOptions {
   /**
-   * Time, in milliseconds, that a failed request counts as having taken: 0 or more. With 0, failures have no effect on
-   * the load, and another mechanism must detect endpoints that fail fast. Default 10,000.
+   * Latency attributed to a failed request, in milliseconds: 0 or more. With 0, failures have no effect on the load,
+   * and another mechanism must detect endpoints that fail fast. Default 10,000.
    */
   readonly failureMs?: number;
 }
@@ -58,7 +58,7 @@ export class FailurePenalty {
     const penalty = this.#penalties[slot] ?? 0;
     if (penalty === 0) return 0;
     const left = penalty * Math.exp(((this.#stampsMs[slot] ?? 0) - nowMs) / this.#failureMs);
-    // Rounded down to 0, so that later calls skip the exponential function.
+    // Round a negligible count down to 0, so that later calls skip the exponential function.
     if (left < 1e-6) this.#penalties[slot] = 0;
     return left;
   }

@@ -1,6 +1,6 @@
 /**
- * Base class of the hashing strategies: hashes the key, and applies the load bound to the endpoints in the order that
- * the strategy defines for the key.
+ * Base class of the hashing strategies. Each strategy defines an order of preference among the endpoints for a key.
+ * This class hashes the key and picks the first endpoint in that order that is below the load bound.
  */
 import type { Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -68,8 +68,8 @@ export abstract class Hashing implements Strategy {
   }
 
   /**
-   * Builds the strategy's table from the endpoints that are not drained. It ignores health, so that no key moves to
-   * another endpoint because of a health change alone.
+   * Builds the strategy's table from the endpoints that are not drained. The table ignores health, so that a change in
+   * one endpoint's health does not move the keys of other endpoints.
    */
   protected abstract arrange(view: EndpointView): void;
 
@@ -77,7 +77,8 @@ export abstract class Hashing implements Strategy {
   protected abstract find(view: EndpointView, hash: number, explanation: PickExplanation | undefined): Slot;
 
   /**
-   * Finds an endpoint whose weight is so small that it has no place in the table, in case it is the only one with room.
+   * Searches all endpoints for one that is below the load bound. This fallback is needed because an endpoint with a
+   * very small weight may have no entry in the table.
    */
   #search(view: EndpointView): Slot {
     for (const slot of view.slots) if (this.bound.accepts(view, slot)) return slot;

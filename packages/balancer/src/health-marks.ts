@@ -19,7 +19,7 @@ export interface HealthMarksOptions {
 }
 
 /**
- * Health policy that uses the marks set by the caller.
+ * Health policy in which the caller marks each endpoint as healthy or unhealthy.
  *
  * @example
  * ```ts

@@ -15,7 +15,7 @@ export interface EjectionOptions {
   readonly successRate?: Partial<SuccessRateSettings> | undefined;
   /**
    * Ejects endpoints whose fraction of failures is too high, independently of other endpoints. Default: disabled.
-   * Defaults of `{}`: 0.85, 5 endpoints, 50 requests.
+   * Passing `{}` enables the rule with these defaults: 0.85, 5 endpoints, 50 requests.
    */
   readonly failureShare?: Partial<FailureShareSettings> | undefined;
   /**
@@ -31,8 +31,8 @@ export interface EjectionOptions {
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
   readonly ejectionMostMs?: number;
   /**
-   * Fraction of the endpoints, from 0 to 1, at which no more are ejected. With any value above 0, one endpoint can
-   * always be ejected. Default 0.1.
+   * No further endpoint is ejected once this fraction of the endpoints, from 0 to 1, is ejected. With any value above
+   * 0, one endpoint can always be ejected. Default 0.1.
    */
   readonly ejectedShareMost?: number;
 }
@@ -43,25 +43,27 @@ export interface EndpointHealthOptions {
   readonly ejection?: EjectionOptions | undefined;
   /**
    * Maximum number of requests in flight to an endpoint that has returned from an ejection, until one of them succeeds.
-   * A failure before that ejects it again. An integer from 1, or `undefined` to return without a trial. Default 1.
+   * A failure before that ejects it again. A positive integer, or `undefined` to skip this trial period. Default 1.
    */
   readonly trialRequests?: number | undefined;
   /**
-   * Maximum number of requests in flight to one endpoint; at this number, other endpoints are picked. An integer from
-   * 1. Default: no limit.
+   * Maximum number of requests in flight to one endpoint; at this number, other endpoints are picked. A positive
+   * integer.
+   * Default: no limit.
    */
   readonly inFlightMost?: number | undefined;
   /**
-   * Slow start of endpoints that are added after the first set, or that return. Default: they get their full weight
-   * immediately.
+   * Slow start for endpoints that are added after the initial set, or that become healthy again. Default: they get
+   * their full weight immediately.
    */
   readonly slowStart?: SlowStartOptions | undefined;
   /**
-   * Minimum fraction of fit endpoints, from 0 to 1. Below it, panic mode starts: either the verdicts are wrong, or the
-   * remaining endpoints would fail under the whole load. 0 disables panic mode. Default 0.5, as in Envoy.
+   * Panic mode starts when the fraction of healthy endpoints falls below this value, from 0 to 1. At that point either
+   * the health information is wrong, or the remaining endpoints would fail under the whole load. 0 disables panic mode.
+   * Default 0.5, as in Envoy.
    */
   readonly panicShare?: number;
-  /** What to do in panic mode: `useAll` endpoints as if they were fit (default), or `useNone` of them. */
+  /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
   readonly whenInPanic?: 'useAll' | 'useNone';
   /** Called for each health event, synchronously within the call that caused it. Its exceptions are discarded. */
   readonly onEvent?: (event: HealthEvent) => void;
@@ -85,7 +87,7 @@ export type HealthEvent =
       readonly nowMs: number;
       /** Whether panic mode started (`true`) or ended (`false`). */
       readonly begins: boolean;
-      /** Number of fit endpoints. */
+      /** Number of endpoints that are neither ejected nor marked unhealthy. */
       readonly fit: number;
       /** Number of endpoints in the set. */
       readonly all: number;

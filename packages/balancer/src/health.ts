@@ -5,7 +5,10 @@
 import type { Outcome } from './pick.js';
 import type { Slot } from './slot.js';
 
-/** View of the endpoints for a health policy: their state, and a method to set the verdict. */
+/**
+ * The interface through which a health policy reads the state of the endpoints and sets their shares. The share of an
+ * endpoint is a factor from 0 to 1 that is applied to its weight.
+ */
 export interface HealthVerdicts {
   /** Slots of the current set. Each update creates a new array. */
   readonly slots: readonly Slot[];
@@ -52,9 +55,9 @@ export interface HealthVerdicts {
 }
 
 /**
- * Decides on the health of endpoints. One balancer makes all calls. The policy may call `verdicts.setShare` at any
- * time, within these calls or between them. It also decides what happens when no endpoint is healthy: in panic mode it
- * grants all of them a share.
+ * Decides on the health of endpoints. Each instance is used by a single balancer. The policy may call
+ * `verdicts.setShare` at any time, within these calls or between them. It also decides what happens when no endpoint is
+ * healthy: in panic mode it gives all endpoints a share above 0.
  */
 export interface Health {
   /**

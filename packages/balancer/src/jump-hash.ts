@@ -44,7 +44,10 @@ function timesLow(value: number): number {
   return Math.imul(value, multiplierLow) >>> 0;
 }
 
-/** Returns the upper 32 bits of value times the lower half of the multiplier, computed in halves of 16 bits. */
+/**
+ * Multiplies `value` by the low 32 bits of the multiplier and returns the high 32 bits of the product. The computation
+ * uses 16-bit halves.
+ */
 function highOf(value: number): number {
   const a = value >>> 16;
   const b = value & 0xffff;

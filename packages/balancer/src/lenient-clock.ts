@@ -2,8 +2,8 @@
 import { MonotonicClock } from '@synod/core';
 
 /**
- * Monotonic time for load balancing, where an invalid reading must not fail a request: the last valid time is used
- * instead. If the caller's clock is set back, as `Date.now` can be, time continues from where it was.
+ * A monotonic clock that tolerates invalid readings. An invalid reading must not fail a request, so the last valid time
+ * is used instead. If the caller's clock is set back, as `Date.now` can be, time continues from where it was.
  */
 export class LenientClock {
   readonly #clock = new MonotonicClock();

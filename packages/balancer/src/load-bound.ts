@@ -1,7 +1,8 @@
 /**
  * Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2016): an endpoint that has reached its
  * limit is skipped, so that a popular key cannot overload it. With m requests in flight and one more to place, the
- * limit of an endpoint is ⌈c · w/W · (m + 1)⌉.
+ * limit of an endpoint is ⌈c · w/W · (m + 1)⌉, where c is the load factor, w the endpoint's weight and W the sum of all
+ * weights.
  */
 import { InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';

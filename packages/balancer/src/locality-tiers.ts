@@ -1,7 +1,7 @@
 /**
- * Locality-aware load balancing: requests stay in their locality, such as a zone, as long as the load is fair, and
- * spill over when its endpoints fail. It implements two rules of Envoy's documentation: "Zone aware routing" for
- * requests whose locality is known, and "Locality weighted load balancing" for the others.
+ * Locality-aware load balancing: requests stay in their locality, such as a zone, as long as the load stays balanced,
+ * and spill over to other localities when local endpoints fail. It implements two rules of Envoy's documentation: "Zone
+ * aware routing" for requests whose locality is known, and "Locality weighted load balancing" for the others.
  */
 import { InvalidArgumentError, type Random } from '@synod/core';
 import { type EndpointGroup, EndpointGroups, healthOf } from './endpoint-groups.js';
@@ -19,8 +19,8 @@ export interface LocalityTiersOptions {
   /** Random source for the choice of the locality. */
   readonly random: Random;
   /**
-   * Rate of requests that each locality sends, in any unit. If a locality sends more than its endpoints' share of the
-   * total capacity, the excess goes to other localities, so that all endpoints are equally loaded. Default: all
+   * Rate of requests that each locality sends, in any unit. If a locality's share of the requests exceeds its share of
+   * the total capacity, the excess goes to other localities, so that all endpoints are equally loaded. Default: all
    * requests stay in their locality while enough of its endpoints are available.
    */
   readonly callers?: Readonly<Record<string, number>>;
@@ -56,7 +56,7 @@ export class LocalityTiers implements Strategy {
 
   /** {@inheritDoc Strategy.check} */
   check(weights: readonly number[]): void {
-    // The check of the whole set is sufficient, because a group is never larger.
+    // It is enough to check the whole set, because each group is a subset of it.
     this.#first.check?.(weights);
   }
 
@@ -110,7 +110,7 @@ export class LocalityTiers implements Strategy {
   readonly #fitWeight = (group: EndpointGroup<string>): number =>
     group.ownWeight * healthOf(group, this.#overprovisioning);
 
-  /** Returns the capacity that a locality has left after its own requests. */
+  /** Returns the capacity that a locality has left after serving the requests that originate in it. */
   readonly #residualWeight = (group: EndpointGroup<string>): number =>
     Math.max(0, group.weight / this.#total - (this.#callers?.get(group.key) ?? 0));
 

@@ -1,8 +1,8 @@
 /**
  * Maglev hashing (Eisenbud and others, "Maglev: A Fast and Reliable Software Network Load Balancer", NSDI 2016, §3.4):
- * the endpoints take turns to fill the rows of a table, each in its own pseudorandom order. The table is nearly even, a
- * lookup takes one step, and a change of the set moves only slightly more keys than necessary. Weights work
- * as in Envoy: an endpoint with half of the greatest weight takes every second turn.
+ * the endpoints take turns to fill the rows of a table, each in its own pseudorandom order. The rows are divided almost
+ * evenly among the endpoints, a lookup takes one step, and a change of the set moves only slightly more keys than
+ * necessary. Weights work as in Envoy: an endpoint with half of the greatest weight takes every second turn.
  */
 import { InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -26,7 +26,8 @@ const tableSizeMost = 5_000_011;
 
 /**
  * Sends the same key to the same endpoint, and gives each endpoint almost exactly its share of the keys. The keys of an
- * endpoint that is unhealthy or full go to the owners of the next rows; all other keys stay where they are.
+ * endpoint that is unhealthy or at its load bound go to the owners of the next rows; all other keys stay where they
+ * are.
  */
 export class Maglev extends Hashing {
   readonly name = 'Maglev';

@@ -1,7 +1,7 @@
 /**
  * Peak EWMA, as in Finagle (`PeakEwma.scala`): compares endpoints by latency times requests in flight. The latency is a
- * moving average with exponential decay that rises immediately to a greater value and falls slowly, so an endpoint that
- * becomes slow is avoided after its first slow answer.
+ * moving average with exponential decay that jumps to any higher sample immediately but falls slowly. So an endpoint
+ * that becomes slow is avoided after its first slow answer.
  */
 import { InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -19,12 +19,13 @@ export interface PeakEwmaOptions {
   /** Number of endpoints to compare, 1 to 100. Default 2. */
   readonly choices?: number;
   /**
-   * Time constant of the average, in milliseconds above 0: after this time, an old latency counts 1/e. Default 10,000.
+   * Time constant of the average, in milliseconds above 0: after this time, the weight of a latency sample has decayed
+   * to 1/e. Default 10,000.
    */
   readonly decayMs?: number;
   /**
-   * Minimum latency that a failure counts as, in milliseconds from 0, so that an endpoint that fails fast does not look
-   * fast. Default 10,000.
+   * Minimum latency attributed to a failed request, in milliseconds, 0 or more. It prevents an endpoint that fails fast
+   * from looking fast. Default 10,000.
    */
   readonly failureMs?: number;
 }

@@ -6,8 +6,8 @@ import { noSlot, type Slot } from './slot.js';
 /** What a balancer knows about a request when it picks an endpoint. The same object can be reused for each request. */
 export interface PickContext {
   /**
-   * Current time in milliseconds from 0, on a monotonic clock such as `performance.now()`. Only differences matter. A
-   * time before the last one, or a value that is not a finite number, counts as the last time.
+   * Current time in milliseconds, 0 or more, on a monotonic clock such as `performance.now()`. Only differences matter.
+   * A time before the last one, or a value that is not a finite number, counts as the last time.
    */
   readonly nowMs: number;
   /**
@@ -50,7 +50,7 @@ export interface NoEndpoint {
    *
    * - `empty`: the set has no endpoints.
    * - `drained`: all endpoints have the weight 0.
-   * - `unavailable`: health excludes all endpoints that are not drained.
+   * - `unavailable`: the health policy excludes all endpoints that are not drained.
    * - `excluded`: the request excludes all remaining endpoints.
    */
   readonly reason: 'empty' | 'drained' | 'unavailable' | 'excluded';

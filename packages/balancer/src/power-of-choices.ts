@@ -28,9 +28,9 @@ export interface PowerOfChoicesOptions extends FailurePenaltyOptions {
  * number of requests in flight, f the decaying count of recent failures, and w the weight. This is Envoy's formula
  * (`active_request_bias`). Ties go to the endpoint that was drawn first.
  *
- * @remarks
- * No other endpoint of the sample is less loaded relative to its weight. Weights affect the distribution only while
- * endpoints are busy; idle endpoints do not share requests by weight. For that, use `WeightedLeastRequest`.
+ * @remarks The picked endpoint is the least loaded one in the sample, relative to its weight. Weights affect the
+ *   distribution only while endpoints are busy: idle endpoints do not receive requests in proportion to their weights.
+ *   If you need that, use `WeightedLeastRequest`.
  */
 export class PowerOfChoices implements Strategy {
   readonly name = 'power of choices';

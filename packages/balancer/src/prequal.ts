@@ -1,9 +1,9 @@
 /**
  * Prequal (Wydrowski and others, "Load is not what you should balance: Introducing Prequal", NSDI 2024): probes a few
  * endpoints for their load and keeps the answers for later requests. An endpoint is hot when it has more requests in
- * flight than most others. The cold endpoint with the lowest latency is picked; if all are hot, the one with the fewest
- * requests in flight. Unlike the counters of one client, probes reflect the requests of all clients and everything else
- * that slows an endpoint down.
+ * flight than most others, and cold otherwise. The cold endpoint with the lowest latency is picked; if all are hot, the
+ * one with the fewest requests in flight. Unlike the counters of one client, probes reflect the requests of all clients
+ * and everything else that slows an endpoint down.
  */
 import { InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -43,8 +43,8 @@ export interface ProbeAnswer {
 }
 
 /**
- * Picks by the answers to probes, and tells the caller which probes to send. A request does not wait for the probes
- * that it triggers: their answers serve later requests.
+ * Picks endpoints based on their answers to probes, and tells the caller which probes to send. A request does not wait
+ * for the probes that it triggers: their answers serve later requests.
  *
  * @example
  * ```ts
@@ -63,10 +63,13 @@ export class Prequal implements Strategy {
   readonly #pool: ProbePool;
   readonly #penalty: FailurePenalty;
   readonly #one: Sample;
-  /** Probes that are due for the requests so far. Can be fractional. */
+  /** Number of probes that past requests have triggered and that are not sent yet. Can be fractional. */
   #dueProbes = 0;
   #removals = 0;
-  /** Difference between the monotonic time of the picks and the caller's clock, on which the answers are timed. */
+  /**
+   * Offset between the balancer's monotonic time, which picks use, and the caller's clock, which timestamps the probe
+   * answers.
+   */
   #offsetMs = 0;
   #view: EndpointView | undefined;
   readonly #slotById = new Map<string, Slot>();
@@ -154,7 +157,7 @@ export class Prequal implements Strategy {
     }
     if (!isNumber(nowMs, -Number.MAX_VALUE)) return false;
     const atMs = nowMs + this.#offsetMs;
-    // An endpoint that fails fast reports a low load, so its recent failures are added.
+    // An endpoint that fails fast reports a low load, so its recent failures are added to the reported number.
     const inFlight = requestsInFlight + this.#penalty.of(slot, atMs);
     this.#pool.add({ slot, inFlight, latencyMs, atMs, uses: 0, usesMost: this.#usesMost(view) });
     return true;

@@ -1,8 +1,9 @@
 /**
  * Priority tiers: the first tier gets all requests while enough of its endpoints are available; otherwise requests
- * spill over to the next tier. The formula is Envoy's ("Priority levels" in its documentation). A tier with the
- * available fraction h can take min(1, 1.4 h) of all requests. Each tier takes what it can of the requests that earlier
- * tiers left. If all tiers together cannot take all requests, the load is divided in proportion to what each can take.
+ * spill over to the next tier. The formula is Envoy's ("Priority levels" in its documentation). If a fraction h of a
+ * tier's endpoints is available, the tier can take min(1, 1.4 h) of all requests. Each tier takes the requests that
+ * remain after the earlier tiers, up to this limit. If all tiers together cannot take all requests, the load is divided
+ * in proportion to what each can take.
  */
 import { InvalidArgumentError, type Random } from '@synod/core';
 import { type EndpointGroup, EndpointGroups, healthOf } from './endpoint-groups.js';
@@ -57,7 +58,7 @@ export class PriorityTiers implements Strategy {
 
   /** {@inheritDoc Strategy.check} */
   check(weights: readonly number[]): void {
-    // The check of the whole set is sufficient, because a group is never larger.
+    // It is enough to check the whole set, because each group is a subset of it.
     this.#first.check?.(weights);
   }
 

@@ -98,7 +98,8 @@ export class ProbePool {
   }
 
   /**
-   * Returns the best answer by the hot-cold rule.
+   * Returns the cold answer with the lowest latency or, if all answers are hot, the one with the fewest requests in
+   * flight.
    *
    * @param isFit - Returns whether the endpoint of an answer can be picked.
    * @param explanation - Receives the scores.

@@ -1,8 +1,8 @@
 /**
  * Rendezvous hashing (Thaler and Ravishankar, 1998): each endpoint gets a score for the key, and the best score wins.
- * With weights the score is -ln(u) / w, where u is the hash as a fraction. Then each endpoint gets w/W of the keys, and
- * a changed weight moves keys only to or from that endpoint. There is no table; a pick computes the scores of all
- * endpoints.
+ * With weights the score is -ln(u) / w, where u is the hash scaled to the range 0 to 1 and w is the weight. Then each
+ * endpoint gets keys in proportion to its weight, and a changed weight moves keys only to or from that endpoint. There
+ * is no table; a pick computes the scores of all endpoints.
  */
 import type { EndpointView } from './endpoint-view.js';
 import { hashBoth, hashEndpoint } from './hash.js';
@@ -44,7 +44,8 @@ export class Rendezvous extends Hashing {
     const { slots } = view;
     let chosen = noSlot;
     let least = Number.POSITIVE_INFINITY;
-    // A hash fraction below this value cannot win with any weight. This check avoids nearly all logarithms.
+    // An endpoint whose scaled hash is below this value cannot beat the best score so far, whatever its weight.
+    // Skipping such endpoints avoids nearly all logarithms.
     let cutoff = 0;
     for (let place = 0; place < slots.length; place++) {
       const slot = slots[place] ?? noSlot;

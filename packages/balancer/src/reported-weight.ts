@@ -37,7 +37,7 @@ export function reportedWeight(report: LoadReport, errorPenalty = 1): number | u
 }
 
 /**
- * Replaces missing weights of a set, for the endpoints passed to `update`. A missing weight becomes the mean of the
+ * Fills in missing weights, so that the endpoints can be passed to `update`. A missing weight becomes the mean of the
  * others. With fewer than two known weights, all become 1.
  *
  * @param weights - Results of {@link reportedWeight}, in the order of the endpoints.

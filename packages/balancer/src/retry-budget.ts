@@ -20,7 +20,7 @@ export interface RetryBudgetOptions {
   readonly windowMs?: number;
 }
 
-/** Number of parts of the window. The oldest part expires as a whole. */
+/** Number of time buckets into which the window is divided. The oldest bucket expires all at once. */
 const parts = 10;
 
 /** Limits retries and hedges, which are both additional load for the servers. */
@@ -28,7 +28,7 @@ export class RetryBudget {
   readonly #retriesPerRequest: number;
   readonly #free: number;
   readonly #partMs: number;
-  /** Retries added by requests minus retries used, for each part of the window. */
+  /** Retries added by requests minus retries used, for each bucket of the window. */
   readonly #balances = new Float64Array(parts);
   readonly #clock = new LenientClock();
   #part = 0;
@@ -50,7 +50,7 @@ export class RetryBudget {
   /**
    * Records the first attempt of a request.
    *
-   * @param nowMs - Time in milliseconds from 0. If the clock is set back, time continues from where it was.
+   * @param nowMs - Time in milliseconds, 0 or more. If the clock is set back, time continues from where it was.
    */
   request(nowMs: number): void {
     this.#moveTo(nowMs);

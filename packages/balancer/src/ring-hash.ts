@@ -29,7 +29,7 @@ const ranks = 2 ** 20;
 
 /**
  * Sends the same key to the same endpoint, and moves only the necessary keys when the set changes. The keys of an
- * endpoint that is unhealthy or full go to the next endpoints on the ring.
+ * endpoint that is unhealthy or at its load bound go to the next endpoints on the ring.
  *
  * @example
  * ```ts

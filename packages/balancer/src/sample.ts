@@ -4,7 +4,10 @@ import type { EndpointView } from './endpoint-view.js';
 import { noSlot, type Slot } from './slot.js';
 import { checkRandom, show } from './value-checks.js';
 
-/** Number of random draws before a linear search, which is needed only when most endpoints cannot be picked. */
+/**
+ * Maximum number of random draws before falling back to a linear search. The fallback is needed only when most
+ * endpoints cannot be picked.
+ */
 const drawsMost = 8;
 
 /** Draws from the endpoints that can be picked. */

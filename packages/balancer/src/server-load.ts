@@ -1,12 +1,13 @@
 /** Server side of a Prequal probe (§4): measures the load that the server reports. */
 import type { ProbeAnswer } from './prequal.js';
 
-/** Number of latencies kept for each number of requests in flight. */
+/** Number of latency samples kept for each concurrency level (number of requests in flight). */
 const keptMost = 16;
 
 /**
- * Counts a server's requests in flight and estimates the latency of the next request: the median of recent requests
- * that arrived when the same number was in flight, or the nearest number with data.
+ * Counts a server's requests in flight and estimates the latency of the next request. The estimate is the median
+ * latency of recent requests that arrived at the current concurrency level. If there are none, the nearest level with
+ * samples is used.
  *
  * @example
  * ```ts

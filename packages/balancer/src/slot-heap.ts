@@ -1,6 +1,6 @@
 /**
  * Binary heap of slots, ordered by deadline and then by slot. It allocates nothing during use: deadlines are stored in
- * an array by slot, because V8 allocates fractions on the heap when functions pass them on.
+ * an array by slot, because V8 boxes floating-point numbers that are passed between functions.
  */
 import { noSlot, type Slot } from './slot.js';
 

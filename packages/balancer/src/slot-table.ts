@@ -1,7 +1,7 @@
 /**
- * State of each endpoint, in arrays indexed by slot. An endpoint keeps one slot from when it joins until it has left
- * and its last request has ended. Strategies and health policies therefore keep their own state in arrays by slot, and
- * a pick needs no lookup by id.
+ * State of each endpoint, in arrays indexed by slot. A slot is a small integer that identifies an endpoint. An endpoint
+ * keeps one slot from when it joins until it has left and its last request has ended. Strategies and health policies
+ * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { checkEndpoints, type Endpoint, type EndpointStatus } from './endpoint.js';
@@ -47,7 +47,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     return this.#version;
   }
 
-  /** Slots that the current pick excludes and that had a weight. */
+  /** Slots that the current pick excludes and whose weight was above 0 before the exclusion. */
   get excluded(): readonly Slot[] {
     return this.#excluded;
   }

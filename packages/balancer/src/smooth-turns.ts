@@ -3,8 +3,8 @@
  * candidate's credit grows by its weight. The candidate with the most credit is picked, and the sum of all weights is
  * subtracted from its credit. The credit of endpoints that are left out does not change.
  *
- * Credit is relative to the sum of weights: 1000 is half a pick when the weights sum to 2000, and a hundred picks when
- * they sum to 10. So when the sum changes, all credits are scaled with it.
+ * Credit is relative to the sum of weights: a credit of 1000 is worth half a pick when the weights sum to 2000, and a
+ * hundred picks when they sum to 10. So when the sum changes, all credits are scaled with it.
  */
 import type { EndpointView } from './endpoint-view.js';
 import { numbersFor } from './endpoint-view.js';
@@ -20,8 +20,9 @@ export class SmoothTurns {
   #total = 1;
 
   /**
-   * Ensures room for new endpoints. The credits are shifted so that their mean is 0, where new endpoints start. Without
-   * this, the credit of endpoints that leave would accumulate, and new endpoints would wait for it.
+   * Ensures room for new endpoints. New endpoints start with a credit of 0, so the existing credits are shifted to a
+   * mean of 0. Otherwise the mean would drift as endpoints leave, and a new endpoint could wait a long time for its
+   * first pick.
    *
    * @param view - The endpoints.
    */

@@ -19,11 +19,15 @@ export interface SmoothWeightedRoundRobinOptions {
   readonly random?: Random;
 }
 
-/** Maximum number of turns that a random start skips: enough to spread clients, and limited for large sets. */
+/**
+ * Maximum number of turns that a random start skips. It is high enough to desynchronize clients, and it bounds the cost
+ * for large sets.
+ */
 const skippedMost = 128;
 
 /**
- * Gives each endpoint w/W of the requests, distributed as evenly as possible.
+ * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. The picks of an endpoint
+ * are spread as evenly as possible.
  *
  * @remarks
  * With integer weights whose sum is W, and while the set and its health do not change, each endpoint gets exactly w of

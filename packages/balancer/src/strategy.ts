@@ -4,9 +4,9 @@ import type { Outcome, PickContext } from './pick.js';
 import type { Slot } from './slot.js';
 
 /**
- * Chooses among endpoints. One balancer makes all calls. A strategy keeps its state by {@link Slot} and reads weights,
- * availability and requests in flight from its view. Endpoints that are ejected or excluded simply have the weight 0
- * there.
+ * Chooses among endpoints. Each instance is used by a single balancer. A strategy keeps its state by {@link Slot} and
+ * reads weights, availability and requests in flight from its view. Endpoints that are ejected or excluded simply have
+ * the weight 0 there.
  */
 export interface Strategy {
   /** Name for explanations and error messages. */
@@ -41,7 +41,7 @@ export interface Strategy {
   choose(context: PickContext, nowMs: number): Slot;
 
   /**
-   * Called when the chosen endpoint's request counts as in flight.
+   * Called after an endpoint was chosen and the request was counted as in flight.
    *
    * @param slot - The chosen slot.
    * @param nowMs - Time in milliseconds.

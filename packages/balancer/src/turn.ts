@@ -5,8 +5,8 @@ import type { Slot } from './slot.js';
 import { checkRandom } from './value-checks.js';
 
 /**
- * Position in the slots of a view. The first one is random, so that many clients do not pick the same endpoints at the
- * same time.
+ * Position in the slots of a view. The initial position is random, so that many clients do not pick the same endpoints
+ * at the same time.
  */
 export class Turn {
   readonly #random: Random;

@@ -37,14 +37,14 @@ export function checkShare(name: string, value: unknown): void {
     throw new InvalidArgumentError(`${name} is ${show(value)}: it must be a number from 0 to 1`);
 }
 
-/** @throws InvalidArgumentError unless the value is an integer from 1. */
+/** @throws InvalidArgumentError unless the value is a positive integer. */
 export function checkCount(name: string, value: unknown): void {
   if (!Number.isSafeInteger(value) || !isNumber(value, 1))
     throw new InvalidArgumentError(`${name} is ${show(value)}: it must be a whole number from 1`);
 }
 
 /**
- * @throws InvalidArgumentError unless the value is `true` or `false`. Other values would be converted without notice.
+ * @throws InvalidArgumentError unless the value is `true` or `false`. Other values would be silently coerced.
  */
 export function checkBoolean(name: string, value: unknown): void {
   if (typeof value !== 'boolean')

@@ -25,9 +25,8 @@ export interface WeightedLeastRequestOptions extends FailurePenaltyOptions {
  * Smooth weighted round robin with the weights w / (a + f + 1)^bias, where a is the number of requests in flight and f
  * the decaying count of recent failures.
  *
- * @remarks
- * Idle endpoints share requests by weight, whereas `LeastRequest` and `PowerOfChoices` would send all of them to the
- * heaviest. Busy endpoints get fewer requests. A pick visits all endpoints.
+ * @remarks Idle endpoints share requests by weight, whereas `LeastRequest` and `PowerOfChoices` would send all requests
+ *   to the endpoint with the greatest weight. Busy endpoints get fewer requests. A pick visits all endpoints.
  */
 export class WeightedLeastRequest implements Strategy {
   readonly name = 'weighted least request';
@@ -77,7 +76,7 @@ export class WeightedLeastRequest implements Strategy {
 }
 
 /**
- * Returns the divisor of a weight for requests in flight: (active + 1)^bias.
+ * Returns (active + 1)^bias, by which an endpoint's weight is divided to account for its requests in flight.
  *
  * @param active - Requests in flight.
  * @param bias - The exponent.

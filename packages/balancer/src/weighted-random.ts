@@ -1,6 +1,7 @@
 /**
- * Weighted random choice in constant time, by the alias method (Walker 1977, in the form of Vose 1991): n equal
- * columns, each divided between two endpoints at some height.
+ * Weighted random choice in constant time, by the alias method (Walker 1977, in the form of Vose 1991). The table has
+ * one column per endpoint, and each column is split between at most two endpoints. A pick draws a column and then a
+ * height within it.
  */
 import type { Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -9,14 +10,14 @@ import type { Strategy } from './strategy.js';
 import { checkRandom } from './value-checks.js';
 
 /**
- * Number of draws before the exact linear search, which is needed only when endpoints with most of the weight cannot be
- * picked.
+ * Maximum number of random draws before falling back to a linear search. The fallback is needed only when most of the
+ * weight belongs to endpoints that cannot be picked.
  */
 const drawsMost = 16;
 
 /**
- * Picks at random, each endpoint with the probability w/W. If health reduces a weight, draws are rejected accordingly:
- * the probabilities stay exact without a new table.
+ * Picks an endpoint at random, with a probability proportional to its weight. If the health policy reduces a weight,
+ * rejection sampling keeps the probabilities exact without rebuilding the table.
  */
 export class WeightedRandom implements Strategy {
   readonly name = 'weighted random';
@@ -90,7 +91,7 @@ function aliasTable(slots: readonly Slot[], weightOf: (slot: Slot) => number): A
   for (const [column, height] of heights.entries()) (height < 1 ? low : high).push(column);
   for (let column = low.pop(); column !== undefined; column = low.pop()) {
     const donor = high.pop();
-    // Only a rounding error: the remaining columns are full.
+    // This happens only through rounding errors. The remaining columns count as full.
     if (donor === undefined) {
       heights[column] = 1;
       continue;
