@@ -25,7 +25,9 @@ const checkIntervalMs = 2;
 const closedState = 3;
 /** Code for a connection that ended without a close frame (RFC 6455 §7.1.5). */
 const abnormalCloseCode = 1006;
-/** Added to close codes of RFC 6455, because a page may only send codes from 3000. */
+/**
+ * Offset that is added to the close codes of RFC 6455, because browsers do not let a page send codes from 1001 to 2999.
+ */
 const browserCodeOffset = 3000;
 
 /** A page's connection to a node. */

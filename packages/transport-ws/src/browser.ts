@@ -48,8 +48,8 @@ export interface BrowserTransportOptions
 /**
  * Creates the transport of a page. It opens no connection before `start`; its `address` stays `undefined`.
  *
- * @param options - Identity and peers of this page. The page's id must sort before the ids of its peers as a string: of
- * two nodes the one with the smaller id connects, and a page cannot accept connections.
+ * @param options - Identity and peers of this page. The page's id must sort before the ids of its peers as a string:
+ * the node with the smaller id opens the connection, and a page cannot accept connections.
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function createBrowserTransport(options: BrowserTransportOptions): WebSocketTransport {

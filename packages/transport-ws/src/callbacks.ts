@@ -1,7 +1,7 @@
 /**
- * Calls the user's code. Every option, handler and listener of the user is called through this guard, so that an
- * exception in it neither reaches the transport nor ends the process. A failure is reported as an event
- * `callbackFailed`, or as a process warning if there is no `onEvent` or `onEvent` itself failed.
+ * Calls the user's code. Every function that the user supplies is called through this guard, so that an exception in it
+ * neither reaches the transport nor ends the process. A failure is reported as an event `callbackFailed`, or as a
+ * process warning if there is no `onEvent` or `onEvent` itself failed.
  */
 import { type CallbackFailure, CallbackGuard, parseFunction } from '@synod/core';
 import type { TransportEvent } from './events.js';

@@ -1,6 +1,7 @@
 /**
- * One WebSocket connection to one peer. After the handshake it carries batches by lane, and heartbeats. It ends exactly
- * once, for the first failure; after that nothing is delivered or sent.
+ * One WebSocket connection to one peer. After the handshake it carries heartbeats and batches of payloads, which are
+ * taken from prioritized send queues (lanes). It ends exactly once, at the first failure; after that nothing is
+ * delivered or sent.
  */
 import type { Socket } from 'node:net';
 import {
@@ -270,7 +271,7 @@ export class Connection implements ExchangeLink {
   }
 
   #onMessage(data: unknown, isBinary: boolean): void {
-    // After this side refused, the peer's own refusal may still arrive. Everything else is ignored.
+    // After this side has refused the peer, it still accepts a refusal from the peer, but ignores all other messages.
     if (this.#state === 'closed' || (this.#state === 'ended' && !this.#refusedByUs)) return;
     if (!isBinary || !(data instanceof Uint8Array)) {
       const reason = 'received a text message: only binary messages are supported';
@@ -321,7 +322,8 @@ export class Connection implements ExchangeLink {
     const { clock, heartbeatMs } = this.#settings;
     this.#heartbeat = new Heartbeat(clock, heartbeatMs, {
       bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes,
-      // Data that is already buffered in the socket proves to the peer that this side is alive.
+      // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
+      // alive.
       beat: () => {
         if (this.#socket.bufferedAmount === 0) this.#beat();
       },

@@ -1,7 +1,7 @@
 /** Events of a transport: plain data for logs and metrics, without timestamps. */
 import type { HelloRefusal, Lane, NodeId } from '@synod/core';
 
-/** All reasons for rejecting a connection without evaluating a hello. */
+/** All reasons for rejecting a connection without evaluating its hello, the first message of the handshake. */
 export const rejectReasons = [
   /** Its address exceeded the rate `handshakesPerSecondPerAddress`. */
   'RATE_LIMITED_ADDRESS',
@@ -79,8 +79,8 @@ export type TransportEvent =
   /** A peer sent bytes that are not a complete frame or not a batch; its connection was closed. */
   | { readonly type: 'damaged'; readonly peer: NodeId; readonly reason: string }
   /**
-   * A function of the user threw, rejected or returned an invalid value, `times` times since the last event about it.
-   * Emitted at most once a second for each function. The transport keeps running.
+   * A user-supplied function threw, rejected or returned an invalid value. `times` counts its failures since the last
+   * such event. Emitted at most once a second for each function. The transport keeps running.
    */
   | {
       readonly type: 'callbackFailed';

@@ -1,6 +1,6 @@
 /**
- * Wire format of calls and streams. Each message is an item of a sealed frame whose first payload byte is 16. Items are
- * laid out like those of a batch: varint tag, varint length, body.
+ * Wire format of calls and streams. Each message is an item of a sealed (checksummed) frame whose first payload byte is
+ * 16. Items are laid out like those of a batch: varint tag, varint length, body.
  *
  * ```text
  *  1 call      varint id, string method, varint remaining milliseconds, payload

@@ -3,7 +3,7 @@ import { parseInteger } from '@synod/core';
 
 /** Limits on calls and streams. Each applies to one peer. */
 export interface ExchangeLimits {
-  /** Maximum number of open calls to a peer, and also from it. 1 to 2^20. Default 1024. */
+  /** Maximum number of open calls between this node and a peer, in each direction. 1 to 2^20. Default 1024. */
   readonly callsOpenMax: number;
   /** Maximum total size of the payloads of a peer's open calls, in bytes; at least `frameBytesMax`. Default 16 MiB. */
   readonly callBytesMax: number;
@@ -11,7 +11,7 @@ export interface ExchangeLimits {
   readonly callTimeoutMs: number;
   /** Maximum total size of queued frames with calls and answers, in bytes; at least `frameBytesMax`. Default 8 MiB. */
   readonly callLaneBytesMax: number;
-  /** Maximum number of open streams to a peer, and also from it. 1 to 65536. Default 64. */
+  /** Maximum number of open streams between this node and a peer, in each direction. 1 to 65536. Default 64. */
   readonly streamsOpenMax: number;
   /**
    * Bytes that a peer may send on a stream before the reader has read them. This bounds the memory that a stuck reader

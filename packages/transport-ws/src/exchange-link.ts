@@ -12,7 +12,8 @@ export interface ExchangeLink {
    *
    * @param item - The item. Its payload is copied.
    * @param bound - With `bounded`, the item may be refused as `lane-full`. `forced` is for small items that answer the
-   * peer: if the peer keeps causing answers and does not read them, the connection is closed in the end.
+   * peer. They may exceed the lane's limit, but the connection is eventually closed if the peer keeps sending requests
+   * without reading the answers.
    */
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult;
   /** Resolves with `true` once the lane `calls` has room, or with `false` when the connection ends. */

@@ -2,7 +2,8 @@
  * Queue of payloads for a peer that receives more slowly than this node sends. Each group has its own queue, and the
  * queues are served by deficit round robin (Shreedhar and Varghese, "Efficient Fair Queueing using Deficit Round
  * Robin", SIGCOMM 1995). So a group that floods a connection delays only itself, not the heartbeats of the other
- * groups. It cannot lock them out either: a full lane still accepts payloads of groups that have little queued.
+ * groups. Nor can it fill the queue for the other groups: a full lane (send queue) still accepts payloads from groups
+ * that have few bytes queued.
  */
 import type { ByteWriter, GroupId } from '@synod/core';
 import { batchItemBytes, writeBatchItem } from './batch.js';
@@ -68,7 +69,7 @@ export class FairBacklog {
   }
 
   /**
-   * Moves payloads into a frame, one turn of each group after the other.
+   * Moves payloads into a frame, taking them from the groups in round-robin order.
    *
    * @param writer - The frame.
    * @param bytesGoal - No further turn starts once the frame has this many bytes.

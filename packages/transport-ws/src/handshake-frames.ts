@@ -11,8 +11,9 @@
  * 5 proof    bytes proof, from version 2 and only between nodes that have a token
  * ```
  *
- * Kinds 1 to 3 keep this format in every version, so that two nodes can find out that they share no version. Sealed,
- * they are at most {@link handshakeFrameBytesMax} bytes long, because their sender is not authenticated yet.
+ * Kinds 1 to 3 keep this format in every version, so that two nodes can find out that they share no version. Including
+ * the frame header and checksums, they are at most {@link handshakeFrameBytesMax} bytes long, because their sender is
+ * not authenticated yet.
  */
 import {
   ByteReader,

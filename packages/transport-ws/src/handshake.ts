@@ -271,7 +271,7 @@ export class Handshake {
   }
 }
 
-/** Checks the content of a hello. The most informative refusal comes first. */
+/** Checks the content of a hello. If several checks would fail, returns the most informative refusal. */
 function checkHello(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefined {
   const { least, greatest } = spokenVersions;
   if (hello.versions.greatest < least || hello.versions.least > greatest) {

@@ -1,8 +1,9 @@
 /**
- * Queue of the frames of one lane. A payload is copied once, directly into the frame in which it will be sent, so
- * queueing needs neither an object per message nor a second copy. A frame is sealed when it is full or taken. The queue
- * is limited in bytes: a payload that does not fit is refused, which consensus treats as a lost message. When frames
- * are already waiting, a fair lane queues the payloads of each group separately.
+ * A lane: a queue of outgoing frames with its own priority and size limit. A payload is copied once, directly into the
+ * frame in which it will be sent, so queueing needs neither an object per message nor a second copy. A frame is sealed
+ * (its length and checksums are written) when it is full or is taken for sending. The queue is limited in bytes: a
+ * payload that does not fit is refused, which consensus treats as a lost message. With the option `fair`, a lane that
+ * has a backlog queues the payloads of each group separately and serves the groups in turn.
  */
 import { ByteWriter, type GroupId, groupIdMax } from '@synod/core';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
@@ -38,7 +39,10 @@ export function payloadBytesMaxOf(frameBytesMax: number): number {
 const batchBytesGoal = 256 * 1024;
 const capacityLeast = 512;
 
-/** Below this number of bytes in sealed frames, the payloads of all groups share frames in order of arrival. */
+/**
+ * Fair queueing starts when the sealed frames in the queue reach this many bytes. Until then, the payloads of all
+ * groups are sent in order of arrival.
+ */
 const fairFromBytes = 1024 * 1024;
 
 /** A first-in, first-out queue of frames. */
@@ -58,8 +62,8 @@ export class LaneQueue {
    * @param frameBytesMax - Maximum size of a frame, in bytes.
    * @param laneBytesMax - Maximum total size of all queued frames, in bytes; at least `frameBytesMax`.
    * @param kind - First payload byte of its frames, which identifies their kind.
-   * @param fair - Whether groups take turns when frames are waiting, and a full lane accepts up to an eighth more from
-   * groups with little queued. Otherwise all payloads are sent in order of arrival.
+   * @param fair - Whether to use fair queueing. Groups then take turns when there is a backlog, and groups with few
+   * queued bytes may exceed the lane's limit by up to an eighth. Otherwise all payloads are sent in order of arrival.
    */
   constructor(frameBytesMax: number, laneBytesMax: number, kind: number, fair: boolean) {
     this.#frameBytesMax = frameBytesMax;

@@ -194,7 +194,9 @@ export class Listener implements TransportListener {
     });
   }
 
-  /** Whether a request is from a listed page, or from a program, which sends no origin. */
+  /**
+   * Whether a request may connect: its origin is listed, or it has no origin because it does not come from a browser.
+   */
   #isAllowed({ headers }: IncomingMessage): boolean {
     return headers.origin === undefined || this.#settings.listen.origins.includes(headers.origin);
   }

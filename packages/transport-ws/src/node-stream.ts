@@ -62,7 +62,7 @@ export interface StreamOwner {
 
 interface PendingWrite {
   readonly bytes: Uint8Array;
-  /** Length of the bytes at the time of the write. Later changes of the buffer are detected by it. */
+  /** Length of `bytes` when `write` was called. Used to detect that the buffer was resized or detached afterwards. */
   readonly length: number;
   sent: number;
   resolve(): void;

@@ -27,16 +27,16 @@ import type { TransportTls } from './transport-tls.js';
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */
 export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
   /**
-   * Maximum size of a frame in bytes; a payload can have 26 bytes less. The connection of a peer that sends larger
-   * frames is closed, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
+   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. The connection of a peer that sends
+   * larger frames is closed, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
    */
   readonly frameBytesMax: number;
   /**
-   * Maximum total size of the queued frames of the lane `protocol`, in bytes for each peer; at least `frameBytesMax`. A
-   * full lane accepts up to an eighth more from groups with little queued. Default 16 MiB.
+   * Maximum total size of the queued frames of the lane `protocol`, in bytes for each peer; at least `frameBytesMax`.
+   * Groups with few queued bytes may exceed this limit by up to an eighth. Default 16 MiB.
    */
   readonly protocolLaneBytesMax: number;
-  /** The same for the lane `snapshot`. Default 4 MiB. */
+  /** Like `protocolLaneBytesMax`, but for the lane `snapshot`. Default 4 MiB. */
   readonly snapshotLaneBytesMax: number;
   /**
    * No further frames are written to a peer's socket while it buffers this many bytes that the operating system has not
@@ -49,8 +49,8 @@ export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
    */
   readonly pendingHandshakesMax: number;
   /**
-   * Milliseconds that a connection has to send its hello, and then again to complete the handshake. 1 to 2^31 - 1.
-   * Default 5000.
+   * Time limit for a new connection to send its hello, in milliseconds. The same limit then applies to the rest of the
+   * handshake. 1 to 2^31 - 1. Default 5000.
    */
   readonly handshakeTimeoutMs: number;
 }

@@ -148,7 +148,7 @@ export class Outbox {
   /** Writes queued data to the socket as far as it has room, the lane `protocol` first. */
   pump(): void {
     const { protocol, calls } = this.#lanes;
-    // The frames of both lanes share one system call, and wake the peer once.
+    // Cork the socket, so that the frames of both lanes are written in one system call and wake the peer only once.
     const corked = protocol.empty || calls.empty ? undefined : this.tcp;
     corked?.cork();
     const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
@@ -176,8 +176,8 @@ export class Outbox {
   }
 
   /**
-   * The same for snapshot payloads and streams, which alternate frame by frame. Sends only one frame per turn of the
-   * event loop, so that more urgent frames can go in between.
+   * Like `#pumpLane`, but for snapshot payloads and streams, which alternate frame by frame. Sends only one frame per
+   * turn of the event loop, so that more urgent frames can go in between.
    */
   #pumpBulk(): boolean {
     const { snapshot } = this.#lanes;

@@ -160,8 +160,8 @@ export class PeerLink {
    * Makes a new connection the current one and closes the previous one.
    *
    * @param connection - The new one.
-   * @returns `false` if the new connection has ended in the meantime: handlers of the earlier one's end may stop this
-   * link or the transport.
+   * @returns `false` if the new connection has ended in the meantime. This can happen because closing the previous
+   * connection runs handlers, which may stop this link or the transport.
    */
   adopt(connection: Connection): boolean {
     this.#pending = connection;

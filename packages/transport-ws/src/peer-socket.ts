@@ -33,7 +33,9 @@ export interface PeerSocket {
   readonly OPEN: number;
   /** Value of `readyState` for a socket that is not open yet. */
   readonly CONNECTING: number;
-  /** Sends a binary message; `taken` is called once the operating system has accepted it, or sending has failed. */
+  /**
+   * Sends a binary message; `onAccepted` is called once the operating system has accepted it, or sending has failed.
+   */
   send(data: Uint8Array, onAccepted: () => void): void;
   /** Sends a ping; `undefined` where the platform does not support it. */
   readonly ping: (() => void) | undefined;

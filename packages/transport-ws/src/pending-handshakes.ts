@@ -1,8 +1,8 @@
 /**
  * Limits the resources that unauthenticated clients can use. A connection is counted here from the moment its TCP
  * connection is accepted until it has sent a valid hello. The number and the lifetime of such connections are limited.
- * When there are too many, the oldest is closed and not the newest: an idle client then cannot block a peer for longer
- * than a hello takes.
+ * When there are too many, the oldest is closed and not the newest: idle clients then cannot lock out a peer, whose
+ * connection only has to last until it has sent its hello.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '@synod/core';

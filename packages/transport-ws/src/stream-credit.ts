@@ -1,7 +1,8 @@
 /**
  * Credit-based flow control of a stream, as two counters without sockets. A reader grants credit in bytes; a writer
- * sends no more than it was granted; credit is renewed as data is read. So a stuck reader limits what both sides hold.
- * A chunk costs its length plus a fixed amount for its place in the queue, which limits a flood of tiny chunks, too.
+ * sends no more than it was granted; credit is renewed as data is read. So even if a reader is stuck, both sides buffer
+ * only a bounded amount of data. A chunk costs its length plus a fixed amount for its place in the queue, which limits
+ * a flood of tiny chunks, too.
  */
 import { DecodeError } from '@synod/core';
 

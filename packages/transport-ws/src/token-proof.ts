@@ -65,7 +65,7 @@ export class TokenProof implements HandshakeAuthentication {
       const expected = mac(key, prover, dialerHello, listenerHello);
       if (proof.length === expected.length && timingSafeEqual(proof, expected)) fitting ??= key;
     }
-    // Prove with the token that the other end used, because it may not have our newest one yet.
+    // Create our own proof with the token that the other end used, because it may not have our newest token yet.
     this.#key = fitting ?? this.#key;
     return fitting !== undefined;
   }

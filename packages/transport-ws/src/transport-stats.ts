@@ -34,7 +34,7 @@ export interface TransportStats {
   readonly refusals: Readonly<Record<RefusalReason, number>>;
   /** Number of times that a peer refused this node. */
   readonly refusedByPeers: number;
-  /** Number of times that a function of the user threw, rejected or returned an invalid value. */
+  /** Number of times that a user-supplied function threw, rejected or returned an invalid value. */
   readonly callbackFailures: number;
   /**
    * Earliest expiry time of the certificates that this node presents, in milliseconds since 1970; `undefined` without

@@ -137,7 +137,7 @@ export class TlsIdentity {
   #accepts(certificate: X509Certificate, id: NodeId): boolean {
     try {
       const answer: unknown = (this.#tls.acceptsCertificate ?? certificateNames)(certificate, id);
-      // A promise is not an answer, but its rejection must not end the process.
+      // The callback must answer synchronously. If it returns a promise, a rejection must not terminate the process.
       Promise.resolve(answer).catch(() => {});
       return answer === true;
     } catch {

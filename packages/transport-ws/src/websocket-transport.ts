@@ -1,7 +1,7 @@
 /**
  * Implements the transport from the listener, the links and the connections. Only this class calls the user's handler.
  * Of two nodes, the one with the smaller id connects and the other one listens, so each pair has one connection and two
- * connections never cross.
+ * nodes never dial each other at the same time.
  */
 import {
   checkLane,
@@ -357,8 +357,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     if (by === 'us') this.#refusals.count(refusal.code);
     else this.#counters.refusedByPeers++;
     this.#settings.onEvent({ type: 'refused', by, peer, remote: connection.remote, refusal });
-    // Ignore refusals of unauthenticated clients, which could claim to be a peer. Only pass on those from a node that
-    // sent a valid hello or to which this node connected.
+    // Ignore refusals sent by unauthenticated clients, which could claim to be a peer. Pass a refusal on only if the
+    // other end sent a valid hello, or if this node opened the connection.
     const link = this.#connections.get(connection);
     if (by === 'peer' && link !== undefined && this.#closing === undefined) {
       this.#running?.handler.onRefused(link.peer, refusal);
