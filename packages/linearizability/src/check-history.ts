@@ -14,14 +14,14 @@ export interface CheckOptions {
    * is abandoned and the others continue. Default 512 MiB.
    */
   readonly memoryBytesMax?: number;
-  /** Time limit, checked at least some hundred times per second. Default: none. */
+  /** Time limit, checked at least a few hundred times per second. Default: none. */
   readonly timeLimit?: TimeLimit;
 }
 
 const defaultMemoryBytesMax = 512 * 1024 * 1024;
 
 /**
- * Decides whether a history is linearizable: whether every operation can have taken effect at a single moment between
+ * Decides whether a history is linearizable: whether every operation could have taken effect at a single moment between
  * its call and its answer (Herlihy and Wing 1990).
  *
  * The problem is NP-complete: the run time can grow exponentially with the number of concurrent operations in one

@@ -29,9 +29,9 @@ export interface PartitionReport<Input, Output> {
   /** Number of operations that the search tried, including repeated attempts. */
   readonly stepsTaken: number;
   /**
-   * Longest linearization that was found. For a linearizable partition it is complete: executed by the model in this
-   * order, the operations give every recorded answer. Operations with unknown outcome that are missing in it need not
-   * have taken effect.
+   * Longest linearization that was found. For a linearizable partition it is complete: executing the operations on the
+   * model in this order reproduces every recorded answer. It may omit operations with an unknown outcome, because they
+   * may never have taken effect.
    */
   readonly linearization: readonly Operation<Input, Output>[];
 }
@@ -46,8 +46,8 @@ export interface Failure<Input, Output> {
   /** Partition that has no linearization. */
   readonly partition: PartitionReport<Input, Output>;
   /**
-   * First operation, in the order of answers, whose answer cannot be explained together with all earlier answers.
-   * Operations that were concurrent with it are considered with the answers that they got later.
+   * First operation, in the order of answers, whose answer cannot be explained together with all earlier answers. The
+   * answers of concurrent operations are taken into account, even if they arrived later.
    */
   readonly operation: Operation<Input, Output>;
   /**

@@ -2,9 +2,10 @@
  * Configuration of the search (Lowe, "Testing for linearizability", 2017, section 4): which operations have taken
  * effect, and the resulting state. It also stores the path that led to it, so that steps can be undone.
  *
- * Closed operations have a known answer; open operations have an unknown outcome. The frontier is a position in the
- * order of answers: all closed operations before it have taken effect, and after it only some that were called before
- * it. So a few words of bits identify a configuration, regardless of the length of the history.
+ * Closed operations have a known answer; open operations have an unknown outcome. With the closed operations sorted by
+ * the time of their answers, the frontier is the position of the first one that has not taken effect. An operation
+ * beyond the frontier can have taken effect only if it is concurrent with the one at the frontier. So the frontier and
+ * a small bitset identify the closed operations that have taken effect, regardless of the length of the history.
  */
 import type { Operation } from './operation.js';
 import { type ClosedOperations, none, type OpenOperations, realTimeOrder } from './real-time-order.js';
@@ -13,7 +14,8 @@ import { initialState, refused, type Transitions } from './transitions.js';
 /** The operation took effect as one of several alternatives. The search backtracks to this step to try the others. */
 export const chosen = 0;
 /**
- * The operation took effect immediately, because it is read-only and fits the state. There is no alternative to try.
+ * The operation took effect immediately, because it is read-only and its answer matches the current state. There is no
+ * alternative to try.
  */
 export const immediate = 1;
 /** The operation took effect directly before the last overwriting operation, so no other operation observed it. */
@@ -34,7 +36,7 @@ export type Placement =
   | typeof beforeLastOverwrite
   | typeof beforeNextOverwrite;
 
-/** State after an operation that will be overwritten next. Only an overwriting operation can follow. */
+/** Placeholder for a state that is about to be overwritten. Only an overwriting operation can follow. */
 export const anyState = -2;
 
 /**
@@ -46,25 +48,31 @@ export class Configuration<State, Input, Output> {
   readonly closed: ClosedOperations;
   readonly open: OpenOperations;
 
-  /** Number of answers, in their order, whose operations have all taken effect. */
+  /**
+   * Number of closed operations, sorted by the time of their answers, that precede the first one that has not taken
+   * effect.
+   */
   frontier = 0;
   /** Number of the current state. */
   state = initialState;
   /**
-   * Operations that were called before this moment can be {@link beforeLastOverwrite}; {@link none} if no operation has overwritten
-   * the state.
+   * Moment of the last overwrite; {@link none} if no operation has overwritten the state. Operations that were called
+   * before this moment can be placed as {@link beforeLastOverwrite}.
    */
   overwrittenAt: number = none;
   /** 1 while no operation has observed the last change, else 0. */
   unobserved: 0 | 1 = 0;
-  /** Closed operations that have taken effect and whose answers are at or after the frontier, by slot. */
+  /** Bitset, indexed by slot, of the closed operations beyond the frontier that have taken effect. */
   readonly closedBits: Int32Array;
-  /** Open operations that have taken effect, by number plus one; bit 0 is {@link Configuration.unobserved}. */
+  /**
+   * Bitset of the open operations that have taken effect. Operation n uses bit n + 1, because bit 0 stores
+   * {@link Configuration.unobserved}.
+   */
   readonly openBits: Int32Array;
 
   /** Number of operations that have taken effect. */
   depth = 0;
-  /** Number of open operations among them. */
+  /** Number of open operations that have taken effect. */
   openDepth = 0;
   /** The operations that have taken effect, in the order in which the search took them. */
   readonly path: Int32Array;
@@ -78,8 +86,8 @@ export class Configuration<State, Input, Output> {
   readonly #unobserved: Uint8Array;
 
   readonly #effective: Uint8Array;
-  // Closed operations that have not taken effect, as a circular doubly linked list in the order of calls. Number
-  // `count` is its start and end.
+  // Closed operations that have not taken effect, as a circular doubly linked list in the order of calls. The element
+  // at index `closed.count` is the sentinel.
   readonly #nextCall: Int32Array;
   readonly #previousCall: Int32Array;
   // For each group of open operations, the first one that has not taken effect.
@@ -155,14 +163,15 @@ export class Configuration<State, Input, Output> {
     return (operation < closed.count ? closed.kind[operation] : open.kind[operation - closed.count]) ?? none;
   }
 
-  /** Returns the state after an operation of a kind, or {@link refused}. */
+  /** Returns the state after an operation of the given kind, or {@link refused}. */
   next(kind: number): number {
     return this.#nextAfter(this.state, kind);
   }
 
   /**
-   * Returns whether the last step was unnecessary for an operation of this kind: it was an open operation that depends
-   * on the state, and without it the next operation would lead to the same state.
+   * Returns whether the last step is redundant if an operation of the given kind follows. This is the case if the last
+   * step was an open operation with the behaviour `depends`, and the following operation leads to the same state with
+   * or without it.
    */
   hasNoEffect(kind: number): boolean {
     const last = this.depth - 1;

@@ -59,8 +59,8 @@ export class History<Input, Output> {
   /**
    * Records a call.
    *
-   * @param process - The caller. If it calls again before its previous call has ended, the picture shows it in two
-   * rows.
+   * @param process - The caller. If it calls again before its previous call has ended, the rendered timeline shows it
+   *   in two rows.
    * @param input - Arguments of the operation.
    * @param at - Time of the call, in any unit; all times of a history must come from the same clock.
    * @returns Id of the call, with which to record its end.

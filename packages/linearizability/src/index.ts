@@ -1,5 +1,5 @@
 /**
- * Linearizability checker: decides whether every operation of a concurrent history can have taken effect at a single
+ * Linearizability checker: decides whether every operation of a concurrent history could have taken effect at a single
  * moment between its call and its answer. The result is a linearization, the place of the failure (which can be drawn
  * as a timeline), or `unknown` when a limit was reached. It uses no clock and no I/O.
  *

@@ -1,7 +1,7 @@
 /**
- * Longest path that a search has found: the one with the greatest frontier, then with the most closed operations, then
- * the one found first. Successive paths share their beginnings. So only the part that changed since the last copy is
- * copied, and only when the search backtracks. The total cost is proportional to the number of steps.
+ * Longest path that a search has found. Paths are compared by their frontier, then by their number of closed
+ * operations; in a tie, the earlier path is kept. Successive paths share a prefix. So only the part that changed since
+ * the last copy is copied, and only when the search backtracks. The total cost is proportional to the number of steps.
  */
 
 /** Stores the longest path. */

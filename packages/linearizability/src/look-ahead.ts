@@ -1,11 +1,12 @@
 /**
- * Look-ahead: after a wrong step, a search often continues for long before it reaches an answer that does not fit. If
- * the model can tell that an answer will never fit, the search backtracks immediately.
+ * Look-ahead prunes the search. After a wrong step, the search often runs for a long time before it reaches an answer
+ * that contradicts the state. If the model can tell in advance that an answer has become impossible, the search
+ * backtracks immediately.
  */
 import { anyState, type Configuration } from './configuration.js';
 import { none } from './real-time-order.js';
 
-/** Number of answers to look ahead, in addition to two for each operation that can be concurrent. */
+/** Base number of answers to look ahead. Twice the maximum number of concurrent operations is added to it. */
 const leastAnswers = 16;
 
 /**
@@ -48,9 +49,9 @@ function missesAnswer<State, Input, Output>(
 }
 
 /**
- * Returns whether no operation can observe the last change before one of the next answers requires another state. Such
- * a configuration can be abandoned, because changes that are never observed are tried directly before an overwriting
- * operation.
+ * Returns whether the last state change is bound to be overwritten before any operation observes it. Such a
+ * configuration can be abandoned, because the search covers unobserved changes separately: it places them directly
+ * before an overwriting operation.
  */
 function staysUnseen<State, Input, Output>(
   configuration: Configuration<State, Input, Output>,

@@ -34,9 +34,10 @@ export type Step<State> = AcceptedStep<State> | RejectedStep;
 /**
  * How operations with the same input and output behave in every state.
  *
- * - `reads`: does not change the state, wherever it fits. Example: a read, or a compare-and-set that was refused.
- * - `overwrites`: fits every state, and the resulting state does not depend on the previous one. Example: a write.
- * - `changes`: fits every state. Example: an append, or an increment without an answer.
+ * - `reads`: never changes the state. Example: a read, or a compare-and-set that was refused.
+ * - `overwrites`: is legal in every state, and the resulting state does not depend on the previous one. Example: a
+ *   write.
+ * - `changes`: is legal in every state. Example: an append, or an increment without an answer.
  * - `depends`: anything else, or unknown. Example: a compare-and-set that succeeded.
  */
 export type Behaviour = 'reads' | 'overwrites' | 'changes' | 'depends';
@@ -62,7 +63,8 @@ export interface Model<State, Input, Output> {
   init(): State;
 
   /**
-   * Returns whether an operation with this answer fits a state, and the state after it.
+   * Returns whether a correct object in the given state could give this answer (the operation "fits" the state) and, if
+   * so, the next state.
    *
    * @param state - State directly before the operation takes effect.
    * @param input - Arguments of the operation.
@@ -90,7 +92,7 @@ export interface Model<State, Input, Output> {
 
   /**
    * Returns whether an answer that does not fit the current state may fit after other operations. With this function a
-   * search can backtrack long before it reaches the answer. `true` is always correct, and so is a model without this
+   * search can backtrack long before it reaches the answer. It is always safe to return `true`, or to omit this
    * function.
    *
    * @param state - Current state.
@@ -111,7 +113,7 @@ export interface Model<State, Input, Output> {
   partitionKey?(input: Input): string | number;
 
   /**
-   * Describes an operation in pictures. Default: its JSON.
+   * Describes an operation in rendered timelines. Default: its JSON.
    *
    * @param input - Arguments of the operation.
    * @param output - Answer of the operation; `undefined` when it is unknown.
@@ -119,7 +121,7 @@ export interface Model<State, Input, Output> {
   describeOperation?(input: Input, output: Output | undefined): string;
 
   /**
-   * Describes a state in pictures. Default: its JSON.
+   * Describes a state in rendered timelines. Default: its JSON.
    *
    * @param state - A state that `init` or `step` returned.
    */

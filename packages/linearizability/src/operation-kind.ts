@@ -1,5 +1,5 @@
 /**
- * Operations are of one kind when their inputs and outputs are equal, so that a model cannot distinguish them. The
+ * Operations are of the same kind when their inputs and outputs are equal, so that a model cannot distinguish them. The
  * search then calls the model only once for all of them, and tries them in one order instead of every order.
  */
 

@@ -11,7 +11,7 @@ import { describeValue, InvalidArgumentError, parseObject } from '@synod/core';
  * @typeParam Output - Answer of the operation.
  */
 export interface Operation<Input, Output> {
-  /** The caller: a client, thread or connection. Used only in pictures. */
+  /** The caller: a client, thread or connection. Used only in rendered timelines. */
   readonly process: number | string;
   /** Arguments of the operation. */
   readonly input: Input;

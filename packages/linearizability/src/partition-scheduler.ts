@@ -1,7 +1,7 @@
 /**
  * Searches the partitions of a history (Horn and Kroening, "Faster linearizability checking via P-compositionality",
- * 2015) in turns, one slice each, so that a hard partition cannot hide an easy counterexample in another. The first
- * partition without a linearization decides the check.
+ * 2015) in round-robin order, with a limited number of steps per turn. This way, a hard partition does not delay
+ * finding an easy counterexample in another partition. The first partition without a linearization decides the check.
  */
 import { invariant } from '@synod/core';
 import type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
@@ -146,8 +146,9 @@ export class PartitionScheduler<State, Input, Output> {
 
   /**
    * Records that a partition has no linearization, and finds the first operation that cannot be explained. Look-ahead
-   * abandons paths before they reach this operation. So if it was used, the search is repeated with a goal that grows
-   * by one answer at a time, for about as many steps as the first search took.
+   * prunes paths before they reach this operation, so a search that used look-ahead does not identify it. In that case
+   * the search is repeated on prefixes of the history that grow by one answer at a time. These repetitions are limited
+   * to about as many steps as the first search took.
    */
   #fail(
     partition: Partition<State, Input, Output>,

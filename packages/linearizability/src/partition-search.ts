@@ -1,15 +1,17 @@
 /**
  * Searches for a linearization of one partition: depth-first over configurations, as in Wing and Gong ("Testing and
  * verifying concurrent objects", 1993, section 4), with Lowe's cache of visited configurations (2017, section 4). The
- * search runs in slices, so that partitions can alternate.
+ * search can be suspended and resumed, so that the searches of several partitions can be interleaved.
  *
  * Five rules exclude orders that cannot matter:
- * 1. A read-only operation takes effect as soon as it fits.
- * 2. Of two operations of the same kind, the one that was called and answered no later than the other goes first.
+ * 1. A read-only operation takes effect as soon as its answer matches the state.
+ * 2. Of two operations of the same kind (equal input and output), the one that was called and answered no later than
+ *    the other goes first.
  * 3. A change that no operation observes before it is overwritten can be placed anywhere before the overwrite. So the
- *    search skips it until its answer is the next one. Then it is placed directly before the last overwriting
- *    operation, or before the next one.
- * 4. Therefore a change that was chosen must be observed before another operation overwrites it.
+ *    search postpones such a change until its answer is the earliest one left to explain. Then the change is placed
+ *    directly before the last overwriting operation, or before the next one.
+ * 4. Rule 3 covers all unobserved changes. So a change that the search chooses in any other way must be observed before
+ *    it is overwritten.
  * 5. An operation with unknown outcome takes effect only if that makes a difference for the next operations.
  *
  * These rules lose no linearization. Proof: among the visited configurations that can be completed, take one
@@ -39,7 +41,7 @@ export type SearchEnd = 'linearizable' | 'not linearizable';
 
 /** Options of a search. */
 export interface SearchOptions {
-  /** Number of answers, in their order, that must be explained. Default: all. */
+  /** Number of answers that must be explained, counted from the earliest. Default: all. */
   readonly goal?: number;
   /** Number of times that the search backtracks before it starts to look ahead, which is expensive. */
   readonly backtracksBeforeLookAhead?: number;
@@ -47,7 +49,7 @@ export interface SearchOptions {
 
 const defaultBacktracksBeforeLookAhead = 256;
 
-// What is tried next in a configuration, in this order.
+// The kinds of step that the search tries in each configuration, in the order in which it tries them.
 const tryBeforeLastOverwrite = 0;
 const tryClosed = 1;
 const tryOpen = 2;
@@ -109,7 +111,7 @@ export class PartitionSearch<State, Input, Output> {
     return this.#end;
   }
 
-  /** Number of answers, in their order, that the longest path explains. */
+  /** Number of answers that the longest path explains, counted from the earliest. */
   get explained(): number {
     return this.#longest.frontier;
   }
@@ -135,12 +137,16 @@ export class PartitionSearch<State, Input, Output> {
     }
   }
 
-  /** Returns the longest path so far as a linearization, by indexes in the given list of operations. */
+  /**
+   * Returns the longest path so far as a linearization, in the form of indexes into the list of operations passed to
+   * the constructor.
+   */
   order(): readonly number[] {
     const { closed, open, transitions, path, placements } = this.#configuration;
     this.#longest.beforeBacktrack(path, placements);
     const longestPlacements = this.#longest.placements;
-    // Covered operations go directly before the last overwriting operation, which is the first element of `rest`.
+    // Operations placed as `beforeLastOverwrite` go directly before the last overwriting operation, which is the first
+    // element of `rest`.
     const before: number[] = [];
     let rest: number[] = [];
     for (const [step, operation] of this.#longest.path.entries()) {
@@ -157,8 +163,8 @@ export class PartitionSearch<State, Input, Output> {
   }
 
   /**
-   * Returns the index, in the given list, of the first operation in the order of answers that the longest path does not
-   * explain.
+   * Returns the index of the earliest answered operation that the longest path does not explain. The index refers to
+   * the list passed to the constructor.
    */
   firstUnexplained(): number {
     const { closed } = this.#configuration;
@@ -183,8 +189,8 @@ export class PartitionSearch<State, Input, Output> {
     return deadEnd;
   }
 
-  // Lets all read-only operations take effect that fit the state. One pass is enough: the state does not change, and
-  // operations that become available when the frontier advances were called later.
+  // Applies all read-only operations whose answers match the current state. One pass in call order is enough: reads do
+  // not change the state, and any operation that becomes eligible as the frontier advances comes later in that order.
   #readAtOnce(): void {
     const configuration = this.#configuration;
     const { closed, transitions } = configuration;

@@ -1,7 +1,7 @@
 /**
- * Real-time order of one partition as integers: the order of all calls and answers, and a slot for each concurrent
- * operation. Slots are reused after the answer, so a set of concurrent operations fits into a few words of bits,
- * regardless of the length of the history.
+ * Represents the real-time order of one partition with integers. All calls and answers are numbered in time order, and
+ * each operation occupies a slot (a bit position) from its call to its answer. Slots are reused, so a set of concurrent
+ * operations fits into a small bitset, regardless of the length of the history.
  */
 import type { Operation } from './operation.js';
 import type { Transitions } from './transitions.js';
@@ -20,13 +20,13 @@ export interface ClosedOperations {
   /** Index in the given list of operations. */
   readonly source: Int32Array;
   readonly kind: Int32Array;
-  /** Moment of the call. Moments number all calls and answers in their common order. */
+  /** Moment of the call. A moment is a position in the time-ordered sequence of all calls and answers. */
   readonly calledAt: Int32Array;
   /** Moment of the answer. */
   readonly returnedAt: Int32Array;
   /** Numbers of the operations in the order of their answers. */
   readonly byReturn: Int32Array;
-  /** Bit of the operation in sets of concurrent operations. */
+  /** Position of the operation's bit in bitsets of concurrent operations. */
   readonly slot: Int32Array;
   /** An operation of the same kind whose call and answer are no later than this one's, or {@link none}. */
   readonly predecessor: Int32Array;

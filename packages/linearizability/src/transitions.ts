@@ -57,18 +57,18 @@ export class Transitions<State, Input, Output> {
     return kind;
   }
 
-  /** Returns how operations of a kind behave. */
+  /** Returns how operations of the given kind behave. */
   behaviourOf(kind: number): Behaviour {
     return this.#behaviours[kind] ?? 'depends';
   }
 
-  /** Returns whether operations of a kind fit every state. */
+  /** Returns whether operations of the given kind are legal in every state. */
   fitsEveryState(kind: number): boolean {
     const behaviour = this.#behaviours[kind];
     return behaviour === 'overwrites' || behaviour === 'changes';
   }
 
-  /** Returns the input of operations of a kind. */
+  /** Returns the input of operations of the given kind. */
   inputOf(kind: number): Input {
     return this.#example(kind).input;
   }
@@ -85,7 +85,7 @@ export class Transitions<State, Input, Output> {
     return this.#model.mayFitLater?.(this.#reached(state).state, input, output, before) ?? true;
   }
 
-  /** Returns the state after an operation of a kind, or {@link refused}. */
+  /** Returns the state after an operation of the given kind, or {@link refused}. */
   next(state: number, kind: number): number {
     const mask = this.#capacity - 1;
     const entries = this.#entries;

@@ -1,9 +1,10 @@
 /**
  * Cache of visited configurations. A configuration consists of the frontier, the concurrent operations that have taken
  * effect, the state, the operations with unknown outcome that have taken effect, and the moment of the last overwrite
- * (Lowe, "Testing for linearizability", 2017, section 4, caches the first three). A configuration is pruned if a
- * visited one agrees in the first three, has used no other operations with unknown outcome, and was overwritten no
- * earlier: every continuation of the new configuration is also possible from the visited one.
+ * (the cache in Lowe, "Testing for linearizability", 2017, section 4, stores only the first three parts). A new
+ * configuration is pruned if a visited one dominates it. That means that the first three parts are equal, the visited
+ * configuration has used a subset of the new one's operations with unknown outcome, and its last overwrite is no
+ * earlier. Every continuation of the new configuration is then also possible from the visited one.
  *
  * All data is in typed arrays with open addressing and is compared word by word. A `Set` of strings would exceed its
  * maximum size on histories that fit here easily, and comparing only hashes would sometimes prune wrongly.
@@ -12,7 +13,10 @@
 const firstCapacity = 64;
 const nothing = 0;
 
-/** Number of words before the bits in an entry: the head of its list of uses, the frontier and the state. */
+/**
+ * Number of header words that precede the bitset in an entry: the head of its list in `#uses`, the frontier and the
+ * state.
+ */
 const headWords = 3;
 
 /** The values that identify a configuration. */
@@ -32,11 +36,13 @@ export class VisitedConfigurations {
   readonly #closedWords: number;
   readonly #entryWords: number;
   readonly #useWords: number;
-  // Entries (first use + 1, frontier, state, closed bits...), and a hash table of them (entry + 1).
+  // Each entry has the layout (index of its first use + 1, frontier, state, closed bits...). The hash table stores the
+  // index of each entry + 1.
   #entries: Int32Array;
   #entryCount = 0;
   #places = new Int32Array(firstCapacity);
-  // Uses, as linked lists: (next use + 1, moment of the last overwrite, bits of open operations...).
+  // One linked list of uses per entry. A use stores the rest of a visited configuration, with the layout (index of the
+  // next use + 1, moment of the last overwrite, open bits...).
   #uses: Int32Array;
   #useCount = 0;
 

@@ -1,4 +1,4 @@
-/** Remembers when a log index, such as the commit index, passed each entry. */
+/** Records the time at which an advancing log index, such as the commit index, reached each entry. */
 import type { LogIndex } from '@synod/core';
 
 /** Minimum number of index advances to keep. The history is trimmed when it reaches twice this number. */
@@ -14,7 +14,7 @@ export class IndexTimes {
     return this.#indexes.at(-1) ?? 0;
   }
 
-  /** Records the current value. The first value, and one that is lower than the last, start a new history. */
+  /** Records the current value. The history is reset if this is the first value or if the index has decreased. */
   set(index: LogIndex, nowMs: number): void {
     const { length } = this.#indexes;
     if (length > 0 && index === this.index) return;

@@ -21,8 +21,8 @@ export class ArrivalWindow {
 
   /**
    * @param size - Maximum number of stored intervals.
-   * @param estimateMs - Expected interval before any was measured. The window starts with two intervals, a quarter
-   * below and above it.
+   * @param estimateMs - Expected interval before any was measured. The window starts with two intervals, of 0.75 and
+   *   1.25 times this value.
    */
   constructor(size: number, estimateMs: number) {
     this.#size = size;

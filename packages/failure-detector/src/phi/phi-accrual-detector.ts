@@ -1,8 +1,9 @@
 /**
  * The phi-accrual failure detector (Hayashibara, Défago, Yared and Katayama, SRDS 2004): it computes how likely it is
  * that a peer has failed, from the distribution of the peer's heartbeat intervals. A peer is suspected when phi reaches
- * a threshold. In addition to the paper, pauses of this process do not count as silence of the peer, outages are not
- * added to the interval statistics, and a suspected peer must be up for a while before it is trusted again.
+ * a threshold. This implementation extends the paper in three ways: pauses of this process do not count as silence of
+ * the peer, outages are not added to the interval statistics, and a suspected peer must be up for a while before it is
+ * trusted again.
  */
 import { describeValue, InvalidArgumentError, MonotonicClock } from '@synod/core';
 import type { PhiEvent, PhiPeerStatus } from './phi-events.js';
@@ -31,14 +32,14 @@ export class PhiAccrualDetector {
 
   /**
    * @param options - Threshold, window and other settings.
-   * @throws InvalidArgumentError when one is invalid.
+   * @throws InvalidArgumentError when an option is invalid.
    */
   constructor(options: PhiOptions = {}) {
     this.#settings = parsePhiOptions(options);
   }
 
   /**
-   * Starts watching a peer before its first heartbeat. If that does not arrive, the peer is suspected. Does nothing for
+   * Starts watching a peer before its first heartbeat. If no heartbeat arrives, the peer is suspected. Does nothing for
    * a peer that is already watched.
    *
    * @param peer - Its name, not empty.
@@ -77,7 +78,7 @@ export class PhiAccrualDetector {
 
   /**
    * Reports a pause of this process: its event loop was blocked, or the machine slept. The pause does not count as
-   * silence of the peers, so they are suspected later by the same time.
+   * silence of the peers, so any suspicion is postponed by the length of the pause.
    *
    * @param now - Time in milliseconds at which the process continued.
    * @param pausedMs - Length of the pause in milliseconds, at least 0.

@@ -15,7 +15,7 @@ export type PhiEvent =
       readonly silenceMs: number;
       /** Statistics of its heartbeat intervals. */
       readonly intervals: IntervalStatistics;
-      /** Why, for logs. */
+      /** Human-readable reason, for logs. */
       readonly reason: string;
     }
   /** A suspected peer is trusted again. */
@@ -26,7 +26,7 @@ export type PhiEvent =
       readonly atMs: number;
       /** Duration of the suspicion. */
       readonly suspectedForMs: number;
-      /** Why, for logs. */
+      /** Human-readable reason, for logs. */
       readonly reason: string;
     };
 

@@ -30,9 +30,9 @@ export interface PhiOptions {
    */
   readonly minUpTimeMs?: number;
   /**
-   * Interval at which the caller calls `verdicts`. If set, any additional time between two calls counts as a
-   * pause of this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called.
-   * Default: not set.
+   * Interval at which the caller calls `verdicts`. If set, the time by which a call exceeds this interval counts as a
+   * pause of this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not
+   * set.
    */
   readonly verdictsEveryMs?: number;
   /** Maximum number of watched peers, 1 to 1 000 000. Heartbeats of further peers are ignored. Default 10 000. */
@@ -61,7 +61,7 @@ const msMin = 1e-3;
  * Validates options and fills in defaults.
  *
  * @param options - The caller's options.
- * @throws InvalidArgumentError when one is invalid.
+ * @throws InvalidArgumentError when an option is invalid.
  */
 export function parsePhiOptions(options: PhiOptions): PhiSettings {
   parseObject(options, 'options');

@@ -1,8 +1,8 @@
 /**
  * The suspicion level phi: -log10 of the probability that a heartbeat still arrives after a given silence (Hayashibara,
- * Défago, Yared and Katayama, "The φ accrual failure detector", SRDS 2004, §4.2). A suspicion at phi 1 is wrong in one
- * case of ten, at phi 2 in one of a hundred, if the intervals have the assumed distribution. Implementations use three
- * different distributions.
+ * Défago, Yared and Katayama, "The φ accrual failure detector", SRDS 2004, §4.2). If the intervals have the assumed
+ * distribution, a suspicion is wrong with a probability of 10 % at phi 1, and of 1 % at phi 2. Three distributions are
+ * supported; see {@link PhiForm}.
  */
 import { naturalLogarithm, unreachable } from '@synod/core';
 
@@ -26,14 +26,16 @@ export interface IntervalStatistics {
 }
 
 /**
- * Number of standard deviations from which the continued fraction for the tail is used instead of the series for the
- * middle of the distribution.
+ * Cutoff in standard deviations. Below it, the normal distribution is computed by a Taylor series; at or above it, by a
+ * continued fraction.
  */
 const tailFrom = 3;
 const seriesTerms = 45;
 const fractionTerms = 60;
 
-/** Number of terms. For |r| up to ln 2 / 2, r^16 / 16! is below one unit in the last place. */
+/**
+ * Number of terms in the Taylor series of e^r. For |r| up to ln 2 / 2, r^16 / 16! is below one unit in the last place.
+ */
 const exponentialTerms = 16;
 
 const halfLogarithmOfTwoPi = naturalLogarithm(2 * Math.PI) / 2;
@@ -84,7 +86,7 @@ export function phiOfLogistic(deviations: number): number {
   return z > 0 ? z / Math.LN10 + correction : correction;
 }
 
-/** Returns the natural logarithm of the area of the tail beyond y, for y from 3, by Laplace's continued fraction. */
+/** Returns the natural logarithm of the area of the tail beyond y, for y ≥ 3, by Laplace's continued fraction. */
 function logarithmOfTail(y: number): number {
   let fraction = y;
   for (let term = fractionTerms; term > 0; term--) fraction = y + term / fraction;
@@ -103,9 +105,9 @@ function centralArea(y: number): number {
 }
 
 /**
- * Returns e to the given power. Uses only operations whose result ECMAScript specifies exactly, like `naturalLogarithm`,
- * so the result is the same on every engine. With x = -k ln 2 + r and |r| up to ln 2 / 2, e^r is computed by its Taylor
- * series and then halved k times, which is exact.
+ * Returns e to the given power. Uses only operations whose result ECMAScript specifies exactly, like
+ * `naturalLogarithm`, so the result is the same on every JavaScript engine. With x = -k ln 2 + r and |r| up to ln 2 /
+ * 2, e^r is computed by its Taylor series and then halved k times, which is exact.
  *
  * @param power - The exponent, at most 0.
  * @returns The result with a relative error below 1e-12; 0 where it would be a subnormal number.

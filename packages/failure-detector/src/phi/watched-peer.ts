@@ -55,7 +55,7 @@ export class WatchedPeer {
     }
     this.#gaps.push(intervalMs);
     if (this.#gaps.length < gapsOfNewInterval) return;
-    // Skip the first gap: it may have been an outage before the change.
+    // Skip the first gap: it may have been an outage before the peer changed its interval.
     this.#window.restart(this.#gaps.slice(1));
     this.#gaps = [];
   }

@@ -51,9 +51,9 @@ interface RunningMember {
   pausedUntilMs: number;
   pausedMs: number;
   reportsPause: boolean;
-  /** Time until which its incoming and outgoing messages are delayed while its timers run. */
+  /** Time until which the member's incoming and outgoing messages are held back. Its timers keep running. */
   delayedUntilMs: number;
-  /** Messages that it sent meanwhile. */
+  /** Outgoing messages that are being held back. */
   readonly unsent: SwimSend[];
   readonly waiting: { readonly from: NodeId; readonly bytes: Uint8Array }[];
 }
@@ -64,7 +64,7 @@ export class SimulatedGroup {
   readonly #random: Random;
   readonly #timetable = new Timetable<Planned>();
   readonly #running = new Map<NodeId, RunningMember>();
-  /** Links, as `from to`, that lose every datagram. */
+  /** Links that drop every datagram. Each key is the sender's id and the receiver's id, separated by a space. */
   readonly #cut = new Set<string>();
   #started = 0;
   #nowMs = 0;
@@ -119,7 +119,7 @@ export class SimulatedGroup {
    * Starts a member, for the first time or after a crash. It has no earlier state, and joins through other members.
    *
    * @param id - Its id.
-   * @param through - Members that it asks to join.
+   * @param through - Members to which it sends its join request.
    */
   start(id: NodeId, through: readonly NodeId[]): void {
     if (this.#running.has(id)) throw new InvalidArgumentError(`${id} is already running: crash it first`);
@@ -137,7 +137,7 @@ export class SimulatedGroup {
   }
 
   /**
-   * Lets a member leave the group and stops it.
+   * Makes a member leave the group, then stops the member.
    *
    * @param id - Its id.
    */

@@ -82,8 +82,8 @@ export const headerBytesMax = 2 + (1 + nodeIdCharactersMax) + 8 + (1 + nodeIdCha
  * @param update - The update.
  */
 export function updateBytesOf(update: MemberUpdate): number {
-  // Besides the strings: two id lengths, the address length (two bytes, as it can be 255), the state, and an
-  // incarnation of at most 48 bits.
+  // The constant covers everything except the strings: two id lengths, the address length (two bytes, because it can be
+  // 255), the state, and an incarnation of at most 48 bits.
   return update.id.length + update.by.length + update.address.length + 1 + 1 + 2 + 1 + 7;
 }
 

@@ -29,8 +29,8 @@ export class GossipQueue {
   }
 
   /**
-   * Adds an update and removes older ones about the same member. Suspicions by different accusers are all kept, because
-   * each counts as a confirmation at other members.
+   * Adds an update and removes older ones about the same member. Suspicions raised by different members are all kept,
+   * because each counts as a confirmation at other members.
    *
    * @param update - The update.
    */

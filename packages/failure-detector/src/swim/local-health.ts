@@ -1,7 +1,7 @@
 /**
- * Local health score (Lifeguard §IV-A): an estimate of how slow this member itself is. Missing answers may be its own
- * fault as well as that of other members. The higher the score, the more slowly it probes and the longer it waits for
- * answers.
+ * Local health score (Lifeguard §IV-A): an estimate of how slow this member itself is. When an answer is missing, the
+ * fault may lie with this member and not with the probed one. The higher the score, the more slowly it probes and the
+ * longer it waits for answers.
  */
 import type { SwimEvent } from './swim-events.js';
 
@@ -38,7 +38,7 @@ export class LocalHealth {
    * Changes the score. Positive points mean that this member seems slow, negative ones that it seems healthy.
    *
    * @param points - Change of the score.
-   * @param reason - Why, for logs.
+   * @param reason - Human-readable reason, for logs.
    */
   change(points: number, reason: string): void {
     const score = Math.min(this.#most, Math.max(0, this.#score + points));

@@ -1,7 +1,7 @@
 /**
  * The known members, and the rules by which updates change them (SWIM §4.2). The state of a member only moves upwards:
- * to a higher incarnation or, within one, in the order alive, suspect, dead, left. So all members that receive the same
- * updates agree, in whatever order they receive them.
+ * to a higher incarnation or, within the same incarnation, in the order alive, suspect, dead, left. So all members that
+ * receive the same updates agree, in whatever order they receive them.
  */
 import type { NodeId } from '@synod/core';
 import type { GossipQueue } from './gossip-queue.js';
@@ -25,7 +25,10 @@ export interface MemberRecord {
   accusers: NodeId[];
 }
 
-/** Maximum number of stored accusers of a member, so that a peer cannot fill the memory of this one. */
+/**
+ * Maximum number of accusers (members that raised a suspicion) stored per member, so that a peer cannot exhaust this
+ * member's memory.
+ */
 const accusersMax = 16;
 
 /** Other parts of the member that the table updates. */
@@ -109,8 +112,8 @@ export class MemberTable {
    *
    * @param update - The update.
    * @param nowMs - The current time.
-   * @param isJoining - Whether the update answers this member's own request to join. Then it need not be passed on, and
-   * accusations against this member refer to its state before a restart.
+   * @param isJoining - Whether the update answers this member's own request to join. Such an update need not be
+   *   gossiped. If it reports this member as suspect or dead, it refers to the time before this member restarted.
    */
   merge(update: MemberUpdate, nowMs: number, isJoining = false): void {
     if (update.id === this.#settings.id) {
@@ -134,7 +137,10 @@ export class MemberTable {
     this.merge({ id, address, state, incarnation, by: this.#settings.id }, nowMs);
   }
 
-  /** Declares members dead whose suspicion has expired, and removes members that died or left long ago. */
+  /**
+   * Declares a suspected member dead when its suspicion timeout has expired, and removes members that died or left long
+   * ago.
+   */
   expire(nowMs: number): void {
     for (const [id, suspicion] of this.#suspicions) {
       const known = this.#records.get(id);
@@ -193,8 +199,8 @@ export class MemberTable {
   }
 
   /**
-   * Adds a new member. Ignores unknown members that are dead or have left: otherwise members would keep reminding each
-   * other of them, and they would never be removed.
+   * Adds a new member. Ignores unknown members that are dead or have left: otherwise gossip would keep re-adding their
+   * records after they were removed.
    */
   #addUnknown(update: MemberUpdate, nowMs: number, isJoining: boolean): void {
     const { id, address, state, incarnation, by } = update;

@@ -10,7 +10,7 @@ import type { NodeId } from '@synod/core';
  * - `alive`: reported by the member itself.
  * - `suspect`: another member's probe of it failed; it can refute the suspicion (SWIM §4.2).
  * - `dead`: a suspicion expired without being refuted.
- * - `left`: it announced that it leaves.
+ * - `left`: the member announced that it is leaving.
  */
 export type MemberState = 'alive' | 'suspect' | 'dead' | 'left';
 
@@ -52,8 +52,8 @@ export type SwimMessage =
       readonly updates: readonly MemberUpdate[];
     }
   /**
-   * Tells the sender of a `pingRequest` that its request arrived but `target` has not answered yet. So the sender's own
-   * connection works (Lifeguard §IV-A).
+   * Tells the sender of a `pingRequest` that its request arrived but `target` has not answered yet. This shows the
+   * requester that its own connection works (Lifeguard §IV-A).
    */
   | {
       readonly type: 'nack';
@@ -80,7 +80,7 @@ export type SwimMessage =
       readonly wantsReply: boolean;
       readonly updates: readonly MemberUpdate[];
     }
-  /** Only updates. */
+  /** Carries membership updates and nothing else. */
   | { readonly type: 'gossip'; readonly from: NodeId; readonly updates: readonly MemberUpdate[] };
 
 const ranks: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, dead: 2, left: 3 };
@@ -88,7 +88,7 @@ const ranks: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, dea
 /** Maximum length of an address, in characters. */
 export const addressCharactersMax = 255;
 
-/** Largest incarnation: far above any clock in milliseconds, and far below the limit of safe integers. */
+/** Largest incarnation: far above any Unix timestamp in milliseconds, and far below the limit of safe integers. */
 export const incarnationMax = 2 ** 48;
 
 const addressPattern = /^[!-~]{1,255}$/;
@@ -103,9 +103,9 @@ export function isMemberAddress(text: unknown): text is string {
 }
 
 /**
- * Returns whether an update overrides the known state. A higher incarnation always does; within one incarnation, the
- * later of alive, suspect, dead, left does (SWIM §4.2; that dead members can return with a higher incarnation is not in
- * the paper). So the result does not depend on the order of the updates.
+ * Returns whether an update overrides the known state. A higher incarnation always wins. Within the same incarnation,
+ * the state that comes later in the order alive, suspect, dead, left wins (SWIM §4.2). Unlike in the paper, a dead
+ * member can return with a higher incarnation. So the result does not depend on the order of the updates.
  *
  * @param update - The update.
  * @param known - The known state.

@@ -1,6 +1,6 @@
 /**
  * Probes one member in each period (SWIM §3.1). It sends a ping; if no answer arrives in time, it asks k other members
- * to ping the target; if there is still no answer at the end of the period, the member is suspected. It also pings
+ * to ping the target; if there is still no answer at the end of the period, the target is suspected. It also pings
  * members on behalf of others, and sends a nack when the target is silent (Lifeguard §IV-A).
  */
 import type { NodeId } from '@synod/core';
@@ -52,7 +52,7 @@ interface Relay {
 
 /** Maximum number of concurrent pings on behalf of others. Further requests get a nack. */
 const relaysMax = 256;
-/** When a nack is sent, as a fraction of the time for which the origin waits (Lifeguard §IV-A: 80 %). */
+/** When a nack is sent, as a fraction of the requester's timeout (Lifeguard §IV-A: 80 %). */
 const nackShare = 0.8;
 
 const unknownLink: LinkStatus = { reach: 'unknown', roundTripMs: undefined };
@@ -119,8 +119,8 @@ export class Prober {
   #begin(nowMs: number): void {
     const { order, table, health, send } = this.#context;
     const interval = health.stretch(this.#settings.periodMs);
-    // Schedule from the planned time and not from the current one, so that delays do not add up, unless this process is
-    // more than a period late.
+    // Schedule the next probe relative to the planned time, so that delays do not accumulate. If this process is more
+    // than a period late, use the current time instead.
     this.#nextAtMs = this.#nextAtMs + interval > nowMs ? this.#nextAtMs + interval : nowMs + interval;
     const target = order.next();
     const record = target === undefined ? undefined : table.get(target);
@@ -141,7 +141,7 @@ export class Prober {
   #ask(probe: Probe, nowMs: number): void {
     const { order, table, send } = this.#context;
     const { target, sequence } = probe;
-    // Give the asked members the full planned time, even if this process reacts late.
+    // Give the indirect probes their full time, even if this process sends the requests late.
     probe.untilMs = Math.max(probe.untilMs, nowMs + (probe.untilMs - probe.directUntilMs));
     this.#nextAtMs = Math.max(this.#nextAtMs, probe.untilMs);
     const asked = new Map<NodeId, boolean>();

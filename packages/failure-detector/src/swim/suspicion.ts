@@ -1,6 +1,6 @@
 /**
- * A suspicion with a timeout. The timeout is long for a single accuser, and becomes shorter with each other member that
- * independently suspects the same one (Lifeguard §IV-B).
+ * A suspicion with a timeout. The timeout is long while only one member (the accuser) suspects the target. It becomes
+ * shorter with each further member that independently confirms the suspicion (Lifeguard §IV-B).
  */
 import { type NodeId, naturalLogarithm } from '@synod/core';
 
@@ -10,7 +10,7 @@ export interface SuspicionTimeout {
   readonly leastMs: number;
   /** Timeout without confirmations. */
   readonly mostMs: number;
-  /** Number of confirmations that are enough; 0 when no other member could confirm. */
+  /** Number of confirmations at which the timeout reaches `leastMs`; 0 when no other member could confirm. */
   readonly confirmations: number;
 }
 
@@ -96,7 +96,7 @@ export class Suspicion {
 
 /**
  * Returns the decimal logarithm of a group size, which scales timeouts. Exact for powers of ten, and the same on every
- * engine.
+ * JavaScript engine.
  *
  * @param count - A number, at least 1.
  * @returns The logarithm, rounded to nine decimals.

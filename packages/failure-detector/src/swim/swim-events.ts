@@ -16,9 +16,9 @@ export type SwimEvent =
       readonly type: 'suspected';
       readonly member: NodeId;
       readonly incarnation: number;
-      /** The member whose probe failed. */
+      /** The member that raised the suspicion, because its probe got no answer. */
       readonly by: NodeId;
-      /** Why, for logs. */
+      /** Human-readable reason, for logs. */
       readonly reason: string;
     }
   /** Another member independently confirmed a suspicion. */
@@ -30,11 +30,11 @@ export type SwimEvent =
       readonly type: 'died';
       readonly member: NodeId;
       readonly incarnation: number;
-      /** The member whose suspicion expired. */
+      /** The member on which the suspicion timeout expired. */
       readonly by: NodeId;
       /** All known accusers. */
       readonly accusers: readonly NodeId[];
-      /** Why, for logs. */
+      /** Human-readable reason, for logs. */
       readonly reason: string;
     }
   /** A member left the group deliberately. */
@@ -100,7 +100,7 @@ export type SwimInput =
     }
   /** Joins a group through members at these addresses. The request is repeated each period until one answers. */
   | { readonly type: 'join'; readonly now: number; readonly addresses: readonly string[] }
-  /** Leaves the group. The others learn that this member left and did not die. Step no further inputs afterwards. */
+  /** Leaves the group. The others learn that this member left and did not die. Do not call `step` again afterwards. */
   | { readonly type: 'leave'; readonly now: number };
 
 /** Status of another member. */

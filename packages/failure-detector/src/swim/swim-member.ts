@@ -21,8 +21,8 @@ const syncRepliesMax = 16;
 /**
  * A member of a SWIM group. It probes the others, learns who joined, left or died, and refutes suspicions about itself.
  *
- * @remarks Has no clock and no socket. Step `tick` at {@link SwimMember.wakeAtMs}, step `receive` for each message, and
- * send the returned messages. Equal seeds and inputs give equal outputs.
+ * @remarks Has no clock and no socket. Call `step` with a `tick` at {@link SwimMember.wakeAtMs} and with a `receive`
+ *   for each incoming message, and send the returned messages. Equal seeds and inputs give equal outputs.
  *
  * Messages are not authenticated: anyone who can send to a member can declare any other one dead. Authenticate the
  * messages, or use a private network.
@@ -43,14 +43,14 @@ export class SwimMember {
   readonly #table: MemberTable;
   readonly #prober: Prober;
   #sends: SwimSend[] = [];
-  /** Shared by all parts, so it is emptied and not replaced. */
+  /** Other components hold a reference to this array, so it is emptied in place and never replaced. */
   readonly #events: SwimEvent[] = [];
   #seeds: readonly string[] = [];
   #joinAtMs = Number.POSITIVE_INFINITY;
-  /** End of the period in which answers to its request to join arrive. */
+  /** Until this time, `sync` messages are treated as answers to this member's join request. */
   #joiningUntilMs = Number.NEGATIVE_INFINITY;
   #syncAtMs: number;
-  /** Messages that unknown senders and `sync` requests have caused in the current period. Limited for each period. */
+  /** Per-period rate limit on replies to `sync` requests and on `sync` requests to unknown senders. */
   #syncBudget = { fromMs: Number.NEGATIVE_INFINITY, syncReplies: 0, syncedWithUnknown: false };
 
   /**
@@ -170,8 +170,8 @@ export class SwimMember {
   }
 
   /**
-   * Exchanges member lists with a random member that has not left. A dead member may be chosen, because the
-   * other side of a partition is considered dead here.
+   * Exchanges member lists with a random member that has not left. A dead member may be chosen, because it may only
+   * have been cut off by a network partition.
    */
   #syncWithOne(nowMs: number): void {
     this.#syncAtMs = nowMs + this.#syncEveryMs();
@@ -277,7 +277,7 @@ export class SwimMember {
 
   /**
    * Sends a message with piggybacked updates. If the receiver is considered suspect or dead, that update comes first,
-   * so that it can refute it (Lifeguard §IV-C).
+   * so that the receiver can refute it (Lifeguard §IV-C).
    */
   #send(address: string, message: MessageWithoutUpdates, to: NodeId): void {
     const accusation = this.#accusationOf(to);

@@ -33,8 +33,8 @@ export interface SwimOptions {
    */
   readonly random: Random;
   /**
-   * First incarnation, 0 to 2^48. 0 is sufficient: after a restart the others report the last incarnation, and the
-   * member takes a higher one. Using the time in milliseconds since 1970 avoids this extra step. Default 0.
+   * First incarnation, 0 to 2^48. 0 is sufficient: after a restart the member learns its previous incarnation from the
+   * others and takes a higher one. Using the time in milliseconds since 1970 avoids this extra step. Default 0.
    */
   readonly incarnation?: number;
   /**
@@ -42,7 +42,7 @@ export interface SwimOptions {
    * update arrives, and are not gossiped. May include this member. Default none.
    */
   readonly knownMembers?: readonly KnownMember[];
-  /** Protocol period: one member is probed in each (SWIM §3.1). 10 to 3 600 000. Default 1000. */
+  /** Protocol period: one member is probed per period (SWIM §3.1). 10 to 3 600 000. Default 1000. */
   readonly periodMs?: number;
   /**
    * Time to wait for an answer before other members are asked to ping; less than the period. Default half the period.
@@ -51,14 +51,14 @@ export interface SwimOptions {
   /** Number of members that are asked to ping: k of SWIM §3.1. 0 to 100. Default 3. */
   readonly indirectPeers?: number;
   /**
-   * The factor α of Lifeguard §IV-B: a suspected member has at least α · max(1, log10(members)) periods to
-   * refute the suspicion. With 0, members are declared dead immediately, as in SWIM without suspicion. 0 to
-   * 100. Default 4.
+   * The factor α of Lifeguard §IV-B: a suspected member has at least α · max(1, log10(members)) periods to refute the
+   * suspicion. With 0, members are declared dead immediately, as in SWIM without suspicion.
+   * 0 to 100. Default 4.
    */
   readonly suspicionMultiplier?: number;
   /**
-   * Factor by which this time is longer while no other member confirms the suspicion: β of Lifeguard §IV-B. With 1, the
-   * timeout is fixed, as in SWIM. 1 to 100. Default 6.
+   * Factor by which the suspicion timeout is longer while no other member confirms the suspicion: β of Lifeguard §IV-B.
+   * With 1, the timeout is fixed, as in SWIM. 1 to 100. Default 6.
    */
   readonly suspicionMaxMultiplier?: number;
   /** Number of confirmations that reduce the timeout to its minimum: K of Lifeguard §IV-B. 1 to 10. Default 3. */
@@ -69,8 +69,8 @@ export interface SwimOptions {
    */
   readonly localHealthMax?: number;
   /**
-   * Whether a ping to a suspected member always contains the suspicion, so that it can refute it early (Lifeguard
-   * §IV-C). Default `true`.
+   * Whether a ping to a suspected member always contains the suspicion, so that the member can refute the suspicion
+   * early (Lifeguard §IV-C). Default `true`.
    */
   readonly buddySystem?: boolean;
   /**
@@ -116,7 +116,7 @@ const msMax = 1e12;
  * Validates options and fills in defaults.
  *
  * @param options - The caller's options.
- * @throws InvalidArgumentError when one is invalid.
+ * @throws InvalidArgumentError when an option is invalid.
  */
 export function parseSwimOptions(options: SwimOptions): SwimSettings {
   parseObject(options, 'options');

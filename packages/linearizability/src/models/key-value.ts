@@ -142,8 +142,8 @@ function valueSetBy(input: KeyValueInput, absent: Value): Value | undefined {
 }
 
 /**
- * Returns whether a value equals the wanted one, or may become it by the appends among the given operations. It tries
- * only one sequence of appends, and returns `true` when there are several.
+ * Returns whether a value equals the wanted value, or could reach it through the appends among the given operations. If
+ * several sequences of appends would have to be tried, it conservatively returns `true`.
  */
 function canBecome(
   value: Value | undefined,

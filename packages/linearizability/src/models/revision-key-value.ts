@@ -1,7 +1,7 @@
 /**
  * Model of a key-value store with revisions, like etcd and `@synod/kv`: every change creates the next revision, and
- * every answer contains a revision. Revisions connect all keys, so there is only one partition. But they also reveal
- * the order of the changes, so long histories are checked quickly.
+ * every answer contains a revision. All keys share one revision counter, so there is only one partition. But revisions
+ * also reveal the order of the changes, so long histories are checked quickly.
  */
 import type { Behaviour, Model, Step } from '../model.js';
 
@@ -67,8 +67,8 @@ export interface RevisionKeyValueState {
 }
 
 /**
- * Creates a model of a key-value store with revisions. Each change copies the map of keys, so it is meant for up to
- * some hundred keys.
+ * Creates a model of a key-value store with revisions. Each change copies the map of keys, so it is meant for up to a
+ * few hundred keys.
  *
  * @param firstRevision - Revision of the empty store. Default 1, as in etcd.
  * @returns The model, for {@link checkHistory}.

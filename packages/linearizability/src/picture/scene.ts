@@ -41,7 +41,7 @@ export interface Scene {
 /** Number of drawn operations that were called after the one that fails. */
 const laterOperationsMax = 20;
 
-/** Selects what to draw of a partition. */
+/** Selects the part of a partition to draw. */
 export function sceneOf<State, Input, Output>(
   model: Model<State, Input, Output>,
   result: CheckResult<Input, Output>,

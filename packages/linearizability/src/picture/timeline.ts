@@ -1,6 +1,6 @@
 /**
- * Layout of a picture. Time runs to the right, but only its order is kept: the distance between two moments depends on
- * the labels between them.
+ * Layout of a picture. Time runs to the right, but is not drawn to scale: the distance between two moments depends on
+ * the space that the labels between them need.
  */
 import type { DrawnOperation, Scene } from './scene.js';
 

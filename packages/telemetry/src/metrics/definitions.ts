@@ -8,7 +8,7 @@ export interface MetricDefinition {
   readonly help: string;
   /** Names of its labels. */
   readonly labels: readonly string[];
-  /** Names that etcd has for it. There, the label `peer` is named `To`. */
+  /** Names of the equivalent etcd metrics. In those metrics, the label `peer` is named `To`. */
   readonly etcd: readonly string[];
   /** Title of its panel, if it is on the Grafana dashboard. */
   readonly panel?: string;

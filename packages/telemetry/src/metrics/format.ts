@@ -5,7 +5,10 @@ import type { Histogram } from './histogram.js';
 /** The value of one series. `true` is 1, `false` is 0, and `undefined` leaves the series out. */
 export type MetricValue = number | boolean | Histogram | undefined;
 
-/** One series of a metric with labels: its label value, or several in the order of the definition, and its value. */
+/**
+ * One series of a labelled metric, as a pair of labels and value. The labels are a single label value, or an array of
+ * label values in the order of the metric's definition.
+ */
 export type Sample = readonly [labels: string | readonly string[], value: MetricValue];
 
 /** The current values of some metrics. */
@@ -22,7 +25,7 @@ export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /**
  * Returns the body of a response to Prometheus. Metrics without a value are left out; samples with equal labels are
- * added.
+ * summed.
  */
 export async function formatMetrics(
   values: MetricValues,

@@ -1,4 +1,4 @@
-/** A histogram of durations. Unlike that of `prom-client`, it can be filled before that library is loaded. */
+/** A histogram of durations. Unlike that of `prom-client`, it can record values before that library is loaded. */
 
 /** Upper bounds of the buckets in milliseconds. They include the thresholds of Synod's and etcd's alerts. */
 const boundsMs = [

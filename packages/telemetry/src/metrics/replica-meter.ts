@@ -109,7 +109,7 @@ function votersOf({ membership }: EngineStatus): readonly NodeId[] {
   return membership.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
-/** Counts all entries of a batch with the duration of the oldest. */
+/** Records one observation per entry of a batch, each with the duration of the batch's oldest entry. */
 function observeBatch(
   histogram: Histogram,
   starts: IndexTimes,

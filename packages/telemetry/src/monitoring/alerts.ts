@@ -4,7 +4,7 @@
 export interface AlertDefinition {
   /** Name in Prometheus. */
   readonly name: string;
-  /** `critical` needs a person now, `warning` during working hours. */
+  /** A `critical` alert needs immediate attention. A `warning` can wait until working hours. */
   readonly severity: 'warning' | 'critical';
   /** The condition in PromQL. Each cluster must have its own `job`. */
   readonly expr: string;

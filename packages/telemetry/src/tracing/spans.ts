@@ -1,4 +1,7 @@
-/** Creates spans. Their times come from one clock, because the SDK rounds the start of a span to milliseconds. */
+/**
+ * Creates spans. All start and end times are passed explicitly from one clock, because the SDK's default start time is
+ * rounded to milliseconds.
+ */
 import {
   type Context,
   context,

@@ -31,7 +31,10 @@ export interface TraceTransport {
   handle(method: string, handler: (call: { readonly payload: Uint8Array }) => Uint8Array): () => void;
 }
 
-/** A stage of a write. It starts when one index passes the entry, and ends when another does. */
+/**
+ * A stage of a write. It starts when the log index `start` reaches the entry, and ends when the log index `end` reaches
+ * it.
+ */
 interface Stage {
   readonly name: string;
   readonly start: IndexTimes;
@@ -124,7 +127,8 @@ export class WriteTracer<Message extends EngineMessage> {
     const calls = () => this.#calls.get(peer) ?? 0;
     if (calls() >= callsMax) return;
     this.#calls.set(peer, calls() + 1);
-    // The call fails if the peer is down or does not trace. Only its spans are missing then.
+    // The call fails if the peer is down or does not trace. The only consequence is that the trace lacks that peer's
+    // spans.
     await this.#transport.call(peer, this.#method, payload).catch(() => {});
     this.#calls.set(peer, calls() - 1);
   }
