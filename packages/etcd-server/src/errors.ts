@@ -60,7 +60,7 @@ const errors = {
 /** Name of an error of etcd's API. */
 export type EtcdErrorName = keyof typeof errors;
 
-/** The etcd error for each code of the store, the replica and the transport that has an equivalent. */
+/** Maps error codes of the store, the replica and the transport to the equivalent etcd errors. */
 const equivalents: Readonly<Record<string, EtcdErrorName>> = {
   KEY_EMPTY: 'emptyKey',
   KEY_NOT_FOUND: 'keyNotFound',

@@ -154,7 +154,7 @@ export class EtcdServer {
   }
 
   /**
-   * Protects another interface to the same store.
+   * Checks that a token has root access. Use it to protect other APIs that expose the same store.
    *
    * @param token - A token from `Authenticate`, with or without the prefix `Bearer `.
    * @throws RpcError when authentication is enabled and the token's user does not have the role `root`.
@@ -175,7 +175,7 @@ export class EtcdServer {
 
   /**
    * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command
-   * is applied, so a node that has not yet learned that authentication is enabled cannot be used to bypass it.
+   * is applied, so a client cannot bypass authentication through a node that has not yet learned that it is enabled.
    */
   proposeAsRoot(
     token: string | undefined,
@@ -204,12 +204,15 @@ export class EtcdServer {
     if (this.#reclaimed !== machine.compactRevision && !machine.reclaim())
       this.#reclaimed = machine.compactRevision;
     if (kv.replica.leader !== undefined) this.#leaderSeenMs = nowMs;
-    // The same delay as in etcd: an ordinary election does not end any stream.
+    // Wait three election timeouts, as etcd does, so that an ordinary election does not end any stream.
     else if (nowMs - this.#leaderSeenMs > 3 * settings.electionTimeoutMs)
       this.#gate.endStreamsThatRequireLeader();
   }
 
-  /** Work that calls the replica is deferred, because events are reported while it executes a step. */
+  /**
+   * Handles an event of the replica. Calls back into the replica are deferred, because it emits events in the middle of
+   * a step.
+   */
   #handleEvent({ event }: HostEvent): void {
     if (event.type === 'termChanged') this.#backend.term = event.to;
     else if (event.type === 'stateDiverged') queueMicrotask(() => this.#handleDivergence(event.differing));
@@ -218,7 +221,8 @@ export class EtcdServer {
       this.#expiry.reset();
       queueMicrotask(() => {
         this.#expiry.tick(performance.now());
-        // Catches up now, so that serializable reads work if the majority is lost before the first request.
+        // Serializable reads need one read barrier after startup. Run it now, so that they work even if the quorum is
+        // lost before the first request.
         if (event.leader !== undefined) this.#backend.kv.readable().catch(() => {});
       });
     }
@@ -231,7 +235,7 @@ export class EtcdServer {
       this.#gate.endStreams(etcdError('corrupt'));
     }
     if (!settings.corruptAlarm) return;
-    // After a failure, the next comparison of the states raises the alarm.
+    // If raising the alarm fails, the next comparison of the replicas' states tries again.
     for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});
   }
 }

@@ -52,11 +52,11 @@ export type TokenSettings =
 
 /** Size limits under which every accepted request can be replicated. */
 export interface SizeLimits {
-  /** For {@link ClientProtocols}. */
+  /** Maximum size of a request message, for {@link ClientProtocols}. */
   readonly messageBytesMax: number;
-  /** For the replica. */
+  /** Maximum size of a command, for the replica. */
   readonly commandBytesMax: number;
-  /** For the transport. */
+  /** Limits for the transport. */
   readonly transport: Partial<TransportLimits>;
 }
 
@@ -104,7 +104,7 @@ export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings
  * @param requestBytesMax - See {@link EtcdSettings.requestBytesMax}.
  */
 export function sizeLimits(requestBytesMax = defaults.requestBytesMax): SizeLimits {
-  // The same margin as etcd has between a request and a gRPC message.
+  // A gRPC message may exceed the maximum request size by this margin, as in etcd.
   const overheadBytes = 512 * 1024;
   const commandBytesMax = Math.max(requestBytesMax, defaults.requestBytesMax) + overheadBytes;
   const frameBytesMax = Math.max(commandBytesMax + overheadBytes, defaultTransportLimits.frameBytesMax);

@@ -37,7 +37,10 @@ export interface Etcd {
   readonly endpoints: string[];
   /** The nodes, in the order of `endpoints`. */
   readonly nodes: readonly EtcdNode[];
-  /** Returns the leader, waiting for an election if necessary. Rejects if no running node has one within 10 seconds. */
+  /**
+   * Returns the leader, waiting for an election if necessary. Rejects if no running node knows a leader within 10
+   * seconds.
+   */
   leader(): Promise<EtcdNode>;
   /** Stops all nodes and discards the data. */
   close(): Promise<void>;

@@ -39,7 +39,10 @@ const names = { enabled: 'auth/enabled', secret: 'auth/secret', user: 'auth/user
 /** The users and roles at one metadata version. */
 export class Accounts {
   readonly isEnabled: boolean;
-  /** Signs simple tokens. Created at the first login, and deleted when authentication is disabled. */
+  /**
+   * The secret with which tokens of the kind `simple` are signed. Created at the first login, and deleted when
+   * authentication is disabled.
+   */
   readonly secret: string | undefined;
   readonly users = new Map<string, User>();
   readonly roles = new Map<string, readonly Grant[]>();

@@ -1,6 +1,7 @@
 /**
- * Authentication tokens. Both kinds are signed JSON Web Tokens, so every node accepts them and a login adds nothing to
- * the log. A token becomes invalid when its user is deleted, the password changes, or authentication is disabled.
+ * Authentication tokens. Both kinds (`simple` and `jwt`) are signed JSON Web Tokens, so every node accepts them and a
+ * login adds nothing to the log. A token becomes invalid when its user is deleted, the password changes, or
+ * authentication is disabled.
  */
 import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { describeThrown, InvalidArgumentError } from '@synod/core';
@@ -21,7 +22,7 @@ interface Verified {
   readonly stamp: unknown;
   /** Expiry on the monotonic clock. */
   expiresMs: number;
-  /** The accounts with which the stamp was last compared. */
+  /** The version of the accounts against which `stamp` was last validated. */
   validFor?: Accounts;
 }
 

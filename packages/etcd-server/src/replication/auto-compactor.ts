@@ -1,4 +1,7 @@
-/** Automatic compaction. Every node tracks which revision is due, and the leader proposes the compaction. */
+/**
+ * Automatic compaction. Every node tracks the revision up to which the history should be compacted, and the leader
+ * proposes the compaction.
+ */
 import { encodeCompact } from '@synod/kv';
 import type { AutoCompaction } from '../settings.js';
 import type { ReplicatedKv } from './replicated-kv.js';
@@ -28,7 +31,8 @@ export class AutoCompactor {
     const isPeriodic = policy.mode === 'periodic';
     this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
     this.#samples.push({ atMs: nowMs, revision: machine.revision });
-    // Even the mode `revision` compacts one interval late, so that watches can catch up after a burst.
+    // In the mode `revision`, use the revision of one interval ago, so that watches have time to catch up after a burst
+    // of writes.
     const untilMs = nowMs - (isPeriodic ? policy.ms : revisionIntervalMs);
     const due = this.#samples
       .splice(
@@ -38,7 +42,7 @@ export class AutoCompactor {
       .at(-1);
     const revision = (due?.revision ?? 0) - (isPeriodic ? 0 : policy.revisions);
     if (!replica.isLeader || revision <= machine.compactRevision) return;
-    // After a failure, the next interval tries again.
+    // If the compaction fails, it is retried in the next interval.
     this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});
   }
 }

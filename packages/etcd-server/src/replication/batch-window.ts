@@ -3,9 +3,11 @@
  * round costs several system calls on every node, whether it carries one request or a hundred.
  */
 
-/** With fewer requests in flight, new ones start immediately. */
+/** Requests start immediately while fewer than this many are in flight. */
 const busyFrom = 4;
-/** Limits the added latency where rounds are slow, as between regions. */
+/**
+ * Maximum delay of a request. It limits the added latency when consensus rounds are slow, for example across regions.
+ */
 const delayMsMax = 4;
 
 /** Delays requests while earlier ones are in flight, and then starts them together, in order. */

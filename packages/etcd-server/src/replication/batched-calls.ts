@@ -15,7 +15,10 @@ interface Batch {
 const batchBytesMax = 256 * 1024;
 const batchRequestsMax = 1024;
 
-/** Both ends of one method. A request is bytes, and its answer is a non-negative integer. */
+/**
+ * The client side and the server side of one RPC method. A request is a byte array, and its answer is a non-negative
+ * integer.
+ */
 export class BatchedCalls {
   readonly #send: (peer: NodeId, payload: Uint8Array) => Promise<Uint8Array>;
   #batch: Batch | undefined;

@@ -2,8 +2,9 @@
  * Expiry of leases. Only the leader has deadlines, on its monotonic clock; it revokes expired leases through the log.
  *
  * A lease never expires early, even if two nodes act as leader:
- * 1. A new leader writes a fencing token to the metadata. When that is applied, it gives every lease its full TTL.
- * 2. A revocation is applied only while the token of its leader is the current one.
+ * 1. A new leader writes a fencing token to the metadata. Once this write is applied, the leader gives every lease its
+ *    full TTL.
+ * 2. A revocation is applied only while the token of the leader that proposed it is still the current one.
  * 3. A leader confirms a renewal only if its token is still current after a read barrier. So the deadlines of any later
  *    leader start after the client sent the renewal.
  */
@@ -145,7 +146,8 @@ export class LeaseExpiry {
     const create = () => {
       if (!this.#isActive || this.#timers.get(id) !== timer)
         throw new ConflictError('the deadline was discarded');
-      // The index keeps a delayed command from revoking a new lease with the same id.
+      // The command names the log index at which the lease was granted, so that a delayed command cannot revoke a newer
+      // lease with the same id.
       return encodeRevokeLease(id, this.#kv.machine.leaseIndex(id));
     };
     timer.isRevoking = true;

@@ -2,7 +2,8 @@
  * Reads and writes the replicated store from any node. A follower forwards a command to the leader, and gets the result
  * when it applies the command itself.
  *
- * Every command is conditional on the metadata version at which it was created. This has two uses:
+ * Every command carries the version that the store's metadata had when the command was created, and is applied only if
+ * that version is still current. This has two uses:
  * - Users and roles are metadata, so a command is applied only under the permissions that it was checked against.
  * - Every new leader changes the metadata (see `lease-expiry.ts`). A command that was not applied before that change
  *   can never be applied, so it is safe to propose it again. Clients therefore get no error when the leader fails.
@@ -26,7 +27,7 @@ import { BatchedCalls, type PeerCalls } from './batched-calls.js';
 export interface WriteOptions {
   /** Time limit in milliseconds. The server's request timeout is the default and the maximum. */
   readonly timeoutMs?: number | undefined;
-  /** Whether the command may use the reserve of a full disk, as deletions do. Default `false`. */
+  /** Whether the command may use the reserved space when the disk is full, as deletions do. Default `false`. */
   readonly freesSpace?: boolean;
   /** Refuses the command with `NO_SPACE` if the store is larger than this when it is applied. Default: no limit. */
   readonly quotaBytes?: number | undefined;
@@ -145,8 +146,9 @@ export class ReplicatedKv {
   }
 
   /**
-   * Resolves when the local state can be read, even if it is stale. Rejects if it has diverged. Waits for one barrier
-   * after the start, because a node that is still replaying its log may not know that authentication is enabled.
+   * Resolves when the local state can be read, even if it is stale. Rejects if it has diverged. After startup, it first
+   * waits for one read barrier, because a node that is still replaying its log may not know that authentication is
+   * enabled.
    */
   readable(timeoutMs?: number): Promise<unknown> {
     return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
@@ -229,7 +231,7 @@ export class ReplicatedKv {
     );
     this.onProposal?.(sent);
     sent.catch((error: unknown) => {
-      // If the outcome is unknown, the command stays pending until the log shows it.
+      // If the outcome is unknown, the command stays pending until the applied log entries reveal its outcome.
       if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);
     });
     const bytes = tagged.length;

@@ -186,7 +186,8 @@ class AuthStore {
       // An operator must be able to log in while the disk is full.
       await kv.write(() => encodeSetMetadata([accountChanges.secret(secret())]), { freesSpace: true });
     }
-    // The token is bound to these accounts, so it is invalid if the password changes during the comparison.
+    // The token is issued for this version of the accounts. If the password changes while bcrypt is verifying it, the
+    // token is therefore invalid.
     const { accounts } = access;
     if (!accounts.isEnabled) throw etcdError('authNotEnabled');
     const hash = accounts.users.get(name)?.password;

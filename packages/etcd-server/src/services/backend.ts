@@ -96,7 +96,7 @@ export class Backend {
     if (this.hasDiverged) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
     if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
-      // This node may not have applied a compaction yet.
+      // Catch up before refusing the write: this node may not yet have applied a compaction that freed space.
       await this.kv.barrier(call.timeoutMs);
       if (this.exceedsQuota(call.requestBytes)) {
         await this.raiseAlarm('NOSPACE');
@@ -107,8 +107,8 @@ export class Backend {
       access.check(call, rule);
       return create();
     };
-    // The store checks the quota again when it applies the command, because concurrent writes may have used it up. With
-    // `ignoreValue`, even a small request can add a large value.
+    // The store checks the quota again when it applies the command, because concurrent writes may have exhausted the
+    // quota. With `ignoreValue`, even a small request can add a large value.
     const quotaBytes = space === 'quota' ? settings.quotaBytes : undefined;
     try {
       return await this.kv.write(createChecked, {

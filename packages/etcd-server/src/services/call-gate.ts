@@ -1,4 +1,4 @@
-/** Behaviour common to all methods: error conversion, etcd's "require leader" metadata, and the end of the server. */
+/** Behaviour common to all methods: error conversion, etcd's "require leader" metadata, and server shutdown. */
 import { etcdError, toEtcdError } from '../errors.js';
 import type { EtcdServices } from '../wire/messages.js';
 import type { Call, RpcError, Sink, Streaming, Unary } from '../wire/rpc.js';

@@ -4,7 +4,7 @@ import { etcdError } from '../errors.js';
 import type * as wire from '../wire/messages.js';
 import { RpcError, status } from '../wire/rpc.js';
 
-// In the order of the values of etcd's enums.
+// Indexed by the numeric values of etcd's enums.
 const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;
 const sortOrders = ['ascending', 'ascending', 'descending'] as const;
 const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
@@ -51,8 +51,8 @@ export function deleteRangeOf(request: wire.DeleteRangeRequest): kv.DeleteRangeO
 }
 
 /**
- * Converts a transaction. As in etcd, a nested transaction gets its parent's `operationsMax` minus the length of the
- * parent's longest list.
+ * Converts a transaction. As in etcd, the limit on operations in a nested transaction is its parent's `operationsMax`
+ * minus the length of the parent's longest list.
  */
 export function transactionOf(
   { compare, success, failure }: wire.TxnRequest,

@@ -69,8 +69,8 @@ export async function grantLease(
 }
 
 /**
- * Renews leases concurrently, and answers in the order of the requests. As in etcd, it needs no token, because a
- * stream outlives the token that it was opened with.
+ * Renews leases concurrently, and answers in the order of the requests. As in etcd, renewals need no authentication
+ * token, because a stream can outlive the token that it was opened with.
  */
 function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']['LeaseKeepAlive'] {
   return (sink) => {

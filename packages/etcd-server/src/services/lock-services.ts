@@ -1,6 +1,7 @@
 /**
- * The services `Lock` and `Election`. Both use the keys of etcd's client-side recipe, so the two can be mixed: each
- * contender creates the key `NAME/LEASE`, and the key with the lowest create revision is the owner.
+ * The services `Lock` and `Election`. Both use the same keys as etcd's client-side concurrency library, so their
+ * clients can compete with users of that library. Each contender creates the key `NAME/LEASE`, and the key with the
+ * lowest create revision is the owner.
  */
 import {
   encodeTransaction,
@@ -76,7 +77,7 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
   };
 }
 
-/** Creates the caller's key and waits until it is the owner. */
+/** Creates the caller's key and waits until the caller holds the lock or wins the election. */
 async function acquire(backend: Backend, call: Call, request: CampaignRequest): Promise<LeaderKey> {
   const { name, value } = request;
   const { machine } = backend;
@@ -99,7 +100,8 @@ async function acquire(backend: Backend, call: Call, request: CampaignRequest): 
     await backend.kv.barrier();
     call.signal.throwIfAborted();
   } catch (error) {
-    // The key stays if another call with this lease has written it, because that call may have acquired the lock.
+    // Delete the key, unless another call with the same lease has written it since. That call may have acquired the
+    // lock.
     const compares = [{ key, target: 'modRevision', result: 'equal', value: rev }] as const;
     await backend.kv.write(() => encodeTransaction({ compares, success: [{ type: 'deleteRange', key }] }), {
       freesSpace: true,

@@ -9,7 +9,7 @@ import type { AlarmMember, AlarmRequest, EtcdServices, StatusResponse } from '..
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
-// In the order of the values of etcd's enums.
+// Indexed by the numeric values of etcd's enums.
 const alarmTypes = [undefined, 'NOSPACE', 'CORRUPT'] as const;
 const alarmActions = ['get', 'activate', 'deactivate'] as const;
 /** etcd reports sizes in whole pages, and never 0. */

@@ -1,11 +1,11 @@
 /**
- * Spreads expensive reads over several event-loop iterations. Many reads share one barrier, so otherwise all their
- * results would be in memory at once, and heartbeats would wait for them.
+ * Spreads expensive reads over several event-loop iterations. Many reads can become ready at once, because they share a
+ * read barrier. Running them together would hold all their results in memory and delay heartbeats.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Call } from '../wire/rpc.js';
 
-/** Work after which further reads wait for the next iteration, in milliseconds. */
+/** Time budget for reads per event-loop iteration, in milliseconds. Further reads wait for the next iteration. */
 const turnMsMax = 10;
 /** Estimated speed of encoding a response, which happens later and so cannot be measured here. */
 const bytesPerMs = 512 * 1024;

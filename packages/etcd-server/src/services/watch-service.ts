@@ -9,12 +9,15 @@ import type { Backend } from './backend.js';
 
 /** Maximum number of watches on one node. */
 const watchesMax = 500_000;
-/** Maximum total size of their keys, and of the responses that wait for slow clients. Both are on the heap. */
+/** Limits on the total size of the watched keys, and of the responses queued for slow clients. Both use heap memory. */
 const keyBytesMax = 128 * 2 ** 20;
 const queuedBytesMax = 256 * 2 ** 20;
-/** Time for catching up in one event-loop iteration, in milliseconds. */
+/** Time budget per event-loop iteration for sending past events to lagging watches, in milliseconds. */
 const turnMsMax = 5;
-/** The status codes that refuse one watch instead of ending the stream, with their names in etcd's reasons. */
+/**
+ * The status codes that refuse a single watch instead of ending the stream. Each maps to the name that etcd uses for it
+ * in the cancel reason.
+ */
 const refusals: Readonly<Record<number, string>> = {
   [status.invalidArgument]: 'InvalidArgument',
   [status.permissionDenied]: 'PermissionDenied',

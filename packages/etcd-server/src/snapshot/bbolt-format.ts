@@ -28,13 +28,19 @@ export const meta = {
 } as const;
 /** Values that identify the format. */
 export const signature = { magic: 0xed0cdaed, version: 2 } as const;
-/** Offsets in an element of a leaf. `position` is the distance from the element to its key, which its value follows. */
+/**
+ * Offsets in an element of a leaf. `position` is the distance from the element to its key, and the value follows the
+ * key.
+ */
 export const leaf = { isBucket: 0, position: 4, keyBytes: 8, valueBytes: 12 } as const;
 /** Offsets in an element of a branch. Its key is the first key of the child. */
 export const branch = { position: 0, keyBytes: 4, child: 8 } as const;
 /** Size of both kinds of elements. */
 export const elementBytes = 16;
-/** Size of the value of a bucket, which begins with the id of its root. If that is 0, a leaf follows inline. */
+/**
+ * Size of the header in a bucket's value. The header begins with the page id of the bucket's root. If this id is 0, the
+ * bucket is stored inline, as a leaf page after the header.
+ */
 export const bucketBytes = 16;
 
 /** Returns the checksum of a meta page: FNV-1a with 64 bits. */

@@ -57,7 +57,10 @@ export class BboltReader {
     return [...this.entries(name)].find(([each]) => each.toString() === key)?.[1];
   }
 
-  /** Unlike bbolt, this does not fall back to the other meta page, which could mean older data. */
+  /**
+   * Reads a meta page. Unlike bbolt, the reader does not fall back to the other meta page if one is damaged, because
+   * that page could refer to older data.
+   */
   #meta(offset: number): Buffer {
     const page = this.#file.read(offset, meta.bytes);
     if (

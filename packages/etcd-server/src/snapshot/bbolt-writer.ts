@@ -1,6 +1,7 @@
 /**
- * Writes a bbolt file as a stream. Trees are built from the leaves up, so the root comes last. The meta pages come
- * first and name the root, so the layout is computed twice; this keeps only one key per leaf in memory.
+ * Writes a bbolt file as a stream. Trees are built from the leaves up, so the root comes last. But the meta pages,
+ * which come first, must contain the root's page id. So a first pass computes the layout and a second pass writes the
+ * pages. This needs only one key per leaf in memory.
  */
 import { setImmediate } from 'node:timers/promises';
 import {
@@ -22,14 +23,17 @@ export type Buckets = Readonly<Record<string, () => Iterable<Entry>>>;
 interface TreeNode {
   readonly id: number;
   readonly pages: number;
-  /** `buckets` is a leaf of the top tree. The values of a branch are the ids of its children. */
+  /**
+   * The kind `buckets` is a leaf of the root tree, whose values are buckets. The values of a branch are the ids of its
+   * children.
+   */
   readonly kind: 'leaf' | 'buckets' | 'branch';
   readonly entries: readonly Entry[];
 }
 
 const pageBytes = 4096;
 const freeListId = 2;
-/** The event loop runs after this many pages, which take about a millisecond. */
+/** The writer yields to the event loop after this many pages, which take about a millisecond. */
 const pagesPerTurn = 32;
 
 /** Returns the size and the content of a file. Rejects when the signal is aborted. */
@@ -107,7 +111,10 @@ function* layoutTree(
   return parents.length === 1 ? id : yield* layoutTree('branch', parents, next);
 }
 
-/** Splits entries into groups of about one page. bbolt requires two entries in every branch, also in the last. */
+/**
+ * Splits entries into groups of about one page. bbolt requires at least two entries in every branch page, including the
+ * last one.
+ */
 function* groupsOf(entries: Iterable<Entry>): Generator<Entry[]> {
   let full: Entry[] = [];
   let group: Entry[] = [];

@@ -90,7 +90,7 @@ function namedEntries<Value>(
   );
 }
 
-/** Returns the contents of a database. The versions are read when they are iterated. */
+/** Returns the contents of a database. The versions of the keys are read lazily, during iteration. */
 export function contentsOf(database: BboltReader): KvContents {
   if (!database.has('key')) throw new DecodeError('it has no bucket "key", so it is not a database of etcd');
   // A compaction that is scheduled may have removed some versions already.

@@ -42,7 +42,7 @@ export async function withEtcd<Result>(
   { url, tls, user }: EtcdEndpoint,
   use: (etcd: EtcdConnection) => Promise<Result>,
 ): Promise<Result> {
-  // The streams report the errors of the session.
+  // Session errors can be ignored here, because each stream reports them too.
   const session = http2
     .connect(url, { ...tls, settings: { initialWindowSize: 1 << 20 } })
     .on('error', () => {});

@@ -1,7 +1,7 @@
 /**
  * Data directories that `etcdctl snapshot restore` has created. Their database has all the data, and their write-ahead
  * log only adds the members, in term 1. Once etcd has run in a directory, the log may contain writes that the database
- * lacks, and members may differ from each other. Such directories are refused.
+ * lacks, and members may differ from each other. A directory in which etcd has run is therefore refused.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
@@ -32,7 +32,10 @@ export interface RestoredEtcdDirectory {
 const firstSegment = '0000000000000000-0000000000000000.wal';
 const recordTypes = { entry: 2, state: 3 };
 const memberChangeType = 1;
-/** A record begins with its length in 8 bytes, of which the last describes the padding to a multiple of 8. */
+/**
+ * A WAL record begins with an 8-byte length field. The last byte of this field encodes the padding that aligns the
+ * record to 8 bytes.
+ */
 const wordBytes = 8;
 
 /**

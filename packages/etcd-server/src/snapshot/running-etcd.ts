@@ -9,7 +9,7 @@ import { type EtcdConnection, type EtcdEndpoint, withEtcd } from './etcd-connect
 import { readEtcdSnapshot } from './etcd-snapshot.js';
 
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** Within etcd's default limits for a transaction. */
+/** Maximum size of a batch, chosen to stay within etcd's default limits for a transaction. */
 const batchMax = { keys: 128, bytes: 1024 * 1024 };
 
 /**
@@ -78,7 +78,7 @@ function* batchesWithoutLease(machine: KvStateMachine): Generator<KeyValue[]> {
 async function copyLeases(machine: KvStateMachine, etcd: EtcdConnection): Promise<void> {
   const ungranted = new Set(machine.leaseIds());
   const keys = [...ungranted].flatMap((id) => machine.leaseKeys(id)).flatMap((key) => machine.get(key) ?? []);
-  // A lease exists already if an earlier attempt has failed.
+  // The lease may already exist, left over from an earlier copy that failed.
   const grant = (ID: bigint) =>
     etcd
       .call('LeaseGrant', { ID, TTL: machine.leaseTtl(ID) ?? 0 })

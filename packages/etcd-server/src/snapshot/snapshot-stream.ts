@@ -5,7 +5,10 @@ import { type Call, RpcError, status } from '../wire/rpc.js';
 import { createEtcdSnapshot } from './etcd-snapshot.js';
 
 const blobBytes = 32 * 1024;
-/** Each snapshot takes processor time, and keeps its versions in memory even if they are compacted. */
+/**
+ * Maximum number of concurrent snapshots. Each one takes CPU time, and keeps the key versions that it needs in memory
+ * even if they are compacted meanwhile.
+ */
 const snapshotsMax = 4;
 const stallMs = 60_000;
 

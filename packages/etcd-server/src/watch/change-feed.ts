@@ -1,4 +1,4 @@
-/** Passes the changes of the store to the subscribers of their keys, while they are applied. */
+/** Notifies subscribers of changes to the keys that they watch, as the store applies these changes. */
 import { type Change, type KeyInterval, type KvStateMachine, keyText } from '@synod/kv';
 import { IntervalIndex } from './interval-index.js';
 
@@ -8,8 +8,8 @@ export interface Subscriber {
   /** Called once per revision that changes keys of the interval. */
   onChanges(revision: number, changes: readonly Change[]): void;
   /**
-   * Called with the first revision that is not reported, because a snapshot has replaced the state, or because
-   * reporting it to all subscribers at once would take too long.
+   * Called when the feed skips changes, with the first skipped revision. This happens when a snapshot has replaced the
+   * state, or when reporting a revision to all subscribers at once would take too long.
    */
   onGap(revision: number): void;
 }

@@ -65,7 +65,8 @@ function countBelow(keys: readonly string[], bound: string | undefined): number 
 function sharedPrefix({ first, end = '' }: KeyInterval): string {
   let length = 0;
   while (length < first.length && first[length] === end[length]) length++;
-  // The end is excluded, so all keys from "ab" to "ac" begin with "ab".
+  // The end of an interval is exclusive, so the prefix can be one character longer: all keys in ["ab", "ac") begin with
+  // "ab".
   if (end.length === length + 1 && end.charCodeAt(length) === first.charCodeAt(length) + 1) length++;
   return first.slice(0, Math.min(length, prefixLengthMax));
 }

@@ -1,8 +1,8 @@
 /**
- * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from
- * the store's history: it started in the past, its client reads slowly, or the feed reported a gap. So a slow
- * client needs only a small buffer, and every watch either gets each event once and in order, or is canceled because
- * the history was compacted.
+ * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from the
+ * store's history. A watch is unsynced if it started in the past, its client reads slowly, or the feed reported a gap.
+ * So a slow client needs only a small buffer, and every watch either gets each event once and in order, or is canceled
+ * because the history was compacted.
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
@@ -29,18 +29,18 @@ export interface WatchContext {
 interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify'> {
   readonly id: bigint;
   readonly wants: Readonly<Record<Change['type'], boolean>>;
-  /** Events of earlier revisions were sent or were not requested. */
+  /** The next revision to send. Events of earlier revisions were already sent or were not requested. */
   nextRevision: number;
   /** Whether it had no event since the last progress interval. */
   isIdle: boolean;
 }
 
-/** A part of the history. */
+/** The result of reading one batch of revisions from the history. */
 interface Step {
   /** The last revision that was read. */
   readonly through: number;
   readonly events: ReadonlyMap<Watch, Event[]>;
-  /** Watches whose events of that revision did not fit. */
+  /** Watches whose events of revision `through` did not fit into this batch. */
   readonly postponed: ReadonlySet<Watch>;
 }
 
@@ -48,7 +48,10 @@ interface Step {
 const noWatch = -1n;
 const filterTypes = { noPut: 0, noDelete: 1 };
 const deleteEvent = 1;
-/** Size of the queue, and of one step of catching up. One revision of one watch can exceed it. */
+/**
+ * Maximum size of the response queue, and of one batch read from the history. The events of one watch in a single
+ * revision can exceed it.
+ */
 const queueBytesMax = 512 * 1024;
 const changesPerStepMax = 5000;
 
@@ -126,7 +129,8 @@ export class WatchStream implements Holder {
   requestProgress(): void {
     this.#isProgressRequested = this.#unsynced.size > 0;
     if (this.#isProgressRequested) return;
-    // A client resumes after the reported revision, so it must not get one below the start of a watch.
+    // A client that reconnects resumes its watches after the reported revision. So report no progress while a watch
+    // starts in the future, or that watch would resume too early.
     for (const watch of this.#early) {
       if (!this.#isCurrent(watch)) return;
       this.#early.delete(watch);
@@ -158,7 +162,8 @@ export class WatchStream implements Holder {
         this.#unsynced.delete(watch);
         feed.add(watch);
       }
-      // Some clients resume after the header's revision, so it is the last one that was read, not the current one.
+      // Some clients resume after the header's revision, so the header contains the last revision read from the
+      // history, not the store's current revision.
       this.#sendEvents(watch, through, step.events.get(watch) ?? []);
     }
     if (this.#unsynced.size > 0) schedule(this);
@@ -223,7 +228,7 @@ export class WatchStream implements Holder {
     this.#watches.delete(watch.id);
   }
 
-  /** Reads the next revisions once for all unsynced watches. */
+  /** Reads the next batch of revisions from the history, in a single pass for all unsynced watches. */
   #readHistory(): Step {
     const { machine } = this.#context;
     const index = new IntervalIndex<Watch>();

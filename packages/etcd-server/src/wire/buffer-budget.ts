@@ -3,13 +3,13 @@ import { RpcError, status } from './rpc.js';
 
 /** A call that holds memory. */
 export interface Holder {
-  /** Breaks off the call and frees its buffers. */
+  /** Aborts the call and frees its buffers. */
   reset(): void;
 }
 
 /**
- * Ends a call whose responses do not fit. etcd's "too many requests" would wrongly tell the client that the request had
- * no effect.
+ * The error for a call whose responses exceed the memory budget. etcd's "too many requests" would wrongly tell the
+ * client that the request had no effect.
  */
 export const tooManyResponses = new RpcError(
   status.unavailable,
@@ -44,7 +44,7 @@ export class BufferBudget {
       this.release(holder);
       return true;
     }
-    // One huge response must not exclude all others.
+    // Charge one call at most half of the budget, so that a huge response does not block all other calls.
     const bytes = Math.min(wanted, this.#bytesMax / 2);
     const entry = this.#held.get(holder) ?? { bytes: 0, since: performance.now() };
     if (bytes > entry.bytes && this.#bytes >= this.#bytesMax) {

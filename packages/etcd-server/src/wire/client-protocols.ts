@@ -28,7 +28,7 @@ export interface ClientProtocolsOptions extends Http2Options {
   readonly responsesBytesMax?: number | undefined;
   /**
    * Called at the end of each gRPC or JSON call with its status code and error text. The code is 1 if the client has
-   * left.
+   * canceled the call or disconnected.
    */
   readonly onCall?: ((method: MethodName, code: number, message?: string) => void) | undefined;
 }

@@ -8,7 +8,7 @@ import { type CallHost, type Route, ServerCall } from './server-call.js';
 const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };
 const encodedResponseHeaders = encodeHeaders(responseHeaders);
 const success = encodeHeaders({ 'grpc-status': '0' });
-/** Longer messages are cut, because clients limit the size of headers. */
+/** Longer error messages are truncated, because clients limit the size of headers. */
 const errorBytesMax = 2048;
 
 /** One gRPC call. */

@@ -8,7 +8,10 @@ const notServing = 2;
 const serviceUnknown = 3;
 const pollMs = 250;
 
-/** Returns the handlers. All services have the status of the server, whose name is the empty string. */
+/**
+ * Returns the handlers. Every service reports the same status as the server as a whole, which the health protocol
+ * denotes by an empty service name.
+ */
 export function healthService(isServing: () => boolean): StandardServices['Health'] {
   const statusOf = (service: string): number => {
     if (service !== '' && !methods.some((method) => method.service === service)) return serviceUnknown;

@@ -9,7 +9,7 @@ export interface HeaderList {
   readonly bytes: number;
 }
 
-/** Appendix A. */
+/** The static table (RFC 7541, Appendix A). */
 const staticTable: readonly Field[] = [
   [':authority'],
   [':method', 'GET'],
@@ -91,7 +91,7 @@ const bytesByCodeLength = Array.from({ length: codeLengthMax + 1 }, (_, length) 
   [...codeLengths.keys()].filter((byte) => codeLengths[byte] === length),
 );
 
-/** The default of HTTP/2, which the server does not change. */
+/** Maximum size of the dynamic table. This is the default of HTTP/2, which the server does not change. */
 const tableBytesMax = 4096;
 
 /** Decodes the header blocks of one connection, in order. */
@@ -180,7 +180,8 @@ function readString(reader: ByteReader): string {
 function decodeHuffman(encoded: Uint8Array): string {
   const decoded = Buffer.allocUnsafe(2 * encoded.length);
   let end = 0;
-  // The number of bits read of the current code, and their value minus the first code of that length.
+  // Decoder state: the number of bits of the current Huffman code read so far, and the offset of their value from the
+  // first code of that length.
   let length = 0;
   let offset = 0;
   for (let bit = 0; bit < 8 * encoded.length; bit++) {

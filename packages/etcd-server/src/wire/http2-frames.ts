@@ -100,8 +100,8 @@ export class FrameWriter {
 
   /**
    * Answers a ping after a short delay, or when the next one arrives. To estimate the bandwidth, gRPC clients send a
-   * ping after every response unless one is outstanding. Immediate answers would double the system calls of sequential
-   * calls.
+   * ping after every response unless one is outstanding. Immediate answers would double the number of system calls when
+   * a client sends one request at a time.
    */
   acknowledgePing(payload: Uint8Array): void {
     const answer = (): void => {

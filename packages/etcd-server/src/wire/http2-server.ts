@@ -11,8 +11,8 @@ import type { CallHost, Route } from './server-call.js';
 /** Settings of HTTP/2 connections. */
 export interface Http2Options {
   /**
-   * Maximum number of concurrent calls of a connection, and of all JSON requests. Further calls wait. Default: no
-   * limit.
+   * Maximum number of concurrent calls per connection. All JSON requests together count as one connection. Further
+   * calls wait. Default: no limit.
    */
   readonly streamsMax?: number | undefined;
   /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB, which is enough for about 120,000 calls. */
@@ -102,7 +102,10 @@ export class Http2Server {
     call.start(stream);
   }
 
-  /** Closes the connection that uses the most memory if that is at least twice what `asking` would use. */
+  /**
+   * Frees memory for the connection `asking` by closing the connection that uses the most. Does so only if that
+   * connection uses at least twice as much as `asking` would with the additional bytes.
+   */
   #makeRoom(asking: Connection, bytes: number): boolean {
     let largest = asking;
     for (const connection of this.#connections) if (connection.bytes > largest.bytes) largest = connection;

@@ -39,7 +39,10 @@ class ConnectionError extends Error {
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const settingIds = { streamsMax: 3, initialWindow: 4, headerBytesMax: 6 };
 const settingBytes = 6;
-/** Received data is consumed immediately, so this window limits only the bytes in flight. Calls limit their memory. */
+/**
+ * Received data is consumed immediately, so this window limits only the bytes in flight. Each call enforces its own
+ * memory limit.
+ */
 const receiveWindowBytes = 4 * 1024 * 1024;
 const int31Max = 2 ** 31 - 1;
 const headerBytesMax = 16 * 1024;
@@ -69,7 +72,7 @@ export class Http2Session implements StreamOwner {
   #isDraining = false;
   #lastId = 0;
   #consumedBytes = 0;
-  /** Time at which the whole burst of {@link workLimit} is available again. */
+  /** Time at which the token bucket of {@link workLimit} will be full again. */
   #workRestoredMs = 0;
 
   constructor(

@@ -12,7 +12,7 @@ export interface StreamOwner {
   remove(stream: Http2Stream): void;
 }
 
-/** Queued bytes from which `write` returns false. */
+/** `write` returns false once this many bytes are queued. */
 const highWaterBytes = 16 * 1024;
 
 /** A stream. Like a stream of Node.js, it emits `data`, `end`, `drain` and `close`. */

@@ -8,7 +8,7 @@ import { type CallHost, type Route, ServerCall } from './server-call.js';
 /** HTTP status by gRPC status code, as in etcd 3.4. */
 const httpStatuses = [200, 408, 500, 400, 504, 404, 409, 403, 429, 412, 409, 400, 501, 500, 503, 500, 401];
 
-/** Metadata whose headers have no prefix. */
+/** Metadata keys that are sent as plain HTTP headers, without the prefix `Grpc-Metadata-`. */
 const plainHeaders = ['grpc-timeout', 'traceparent', 'tracestate'];
 
 /** One call with JSON messages. */
@@ -39,7 +39,7 @@ export class JsonCall extends ServerCall {
 
   protected frameLength(bytes: Buffer): number {
     const length = this.#scanner.objectLength(bytes);
-    // Leaves room for base64 and the names of fields.
+    // A JSON message may be larger than the protobuf limit, to allow for base64 and field names.
     this.checkSize(length || bytes.length, 2 * this.host.messageBytesMax);
     return length;
   }

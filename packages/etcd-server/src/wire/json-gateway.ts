@@ -82,7 +82,10 @@ export class JsonGateway {
   readonly #pipelined = new WeakMap<Socket, Set<IncomingMessage>>();
   #running = 0;
 
-  /** @param callsMax - Further calls wait. As in etcd, all calls count as the streams of one connection. */
+  /**
+   * @param callsMax - Maximum number of concurrent calls. Further calls wait. As in etcd, all calls count as the
+   *   streams of one connection.
+   */
   constructor(host: CallHost, routes: readonly Route[], callsMax: number) {
     this.#host = host;
     this.#callsMax = callsMax;
@@ -109,7 +112,8 @@ export class JsonGateway {
   }
 
   /**
-   * Delays a pipelined request until its response has the socket. Before that, Node.js would not report a disconnect.
+   * Delays a pipelined request until Node.js assigns the socket to its response. Before that, Node.js would not report
+   * a disconnect.
    */
   #awaitTurn(route: Route, request: IncomingMessage, response: ServerResponse): void {
     const queue = this.#pipelined.get(request.socket) ?? new Set();

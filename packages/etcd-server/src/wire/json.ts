@@ -114,7 +114,8 @@ function readBytes(value: unknown, name: string): Buffer {
   if (Array.isArray(value) && value.every((byte) => typeof byte === 'number' && byte === (byte & 255)))
     return Buffer.from(value);
   if (typeof value !== 'string') throw mismatch(name, 'a string in base64');
-  // Node.js skips invalid characters. Encoding again is the fastest way to see that there were none.
+  // Node.js silently skips invalid base64 characters. The fastest way to detect them is to re-encode the result and
+  // compare.
   const bytes = Buffer.from(value, 'base64');
   if (bytes.toString('base64') === value) return bytes;
   const joined = value.replace(/[\r\n]/g, '');

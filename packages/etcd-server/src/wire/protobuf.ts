@@ -17,7 +17,10 @@ import {
 
 type Scalar = Uint8Array | string | boolean | number | bigint;
 
-/** A decoded message without oneofs: only fields that are messages can be absent. */
+/**
+ * The type of a message after decoding. Missing fields have their default values, so only message-typed fields can be
+ * undefined. Not suitable for messages with oneofs.
+ */
 export type Decoded<T> = T extends Scalar
   ? T
   : T extends readonly (infer Element)[]
@@ -34,7 +37,7 @@ export const prefixBytes = 5;
 /** The writer is reused unless it has grown beyond this size. */
 const reusedBytesMax = 1 << 20;
 let idleWriter: protobuf.Writer | undefined;
-/** Converts between a bigint and its halves without bigint arithmetic, which allocates. */
+/** Converts between a bigint and its two 32-bit halves without bigint arithmetic, which allocates. */
 const halves = new DataView(new ArrayBuffer(8));
 
 /** Encodes a message. */
@@ -119,7 +122,7 @@ function readMessage(
     } else if (field.message === undefined) setField(type, message, field, readScalar(reader, field));
     else {
       enterDelimited(reader);
-      // Several occurrences of a singular message are merged.
+      // If a non-repeated message field occurs several times, the occurrences are merged.
       const earlier = field.isRepeated ? undefined : (message[field.property] as Message | undefined);
       setField(type, message, field, readMessage(reader, field.message, factory, depth + 1, earlier));
     }

@@ -10,7 +10,7 @@ export interface SchemaFile {
   readonly imports: readonly string[];
   readonly services: Readonly<Record<string, readonly MethodRow[]>>;
   readonly messages: Readonly<Record<string, readonly FieldRow[]>>;
-  /** The names of the values 0, 1, ... by the full name of the enum. */
+  /** Maps the full name of each enum to the names of its values, in numeric order. */
   readonly enums: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -42,11 +42,11 @@ export interface Field {
   /** Name in TypeScript, which JSON requests may also use. */
   readonly property: string;
   readonly kind: keyof typeof zeros;
-  /** Number and wire type, as they precede the value. */
+  /** The protobuf tag that precedes the field's value on the wire. It combines the field number and the wire type. */
   readonly tag: number;
   readonly isRepeated: boolean;
   readonly oneof: string | undefined;
-  /** The value if the field is absent and not repeated. */
+  /** The default value, used when a non-repeated field is absent. */
   readonly zero: unknown;
   /** Full name of the message or enum, with a leading dot. */
   readonly typeName: string | undefined;
@@ -70,7 +70,7 @@ export interface MethodName {
   readonly service: string;
   /** Name within the service, such as `Range`. */
   readonly method: string;
-  /** Whether nothing, the responses, or both directions are streams. */
+  /** Whether the method is unary, server-streaming or bidirectional. */
   readonly kind: 'unary' | 'serverStream' | 'bidirectional';
 }
 
@@ -116,7 +116,8 @@ export function messageType(name: string): MessageType {
     fields: [],
     byNumber: [],
   };
-  // Registered before its fields, because transactions contain transactions.
+  // Register the type before resolving its fields, because types can be recursive: a transaction can contain
+  // transactions.
   types.set(name, type);
   for (const field of file.messages[name]?.map(fieldOf) ?? []) {
     type.fields.push(field);
@@ -151,7 +152,7 @@ export function isOmitted(field: Field, value: unknown): boolean {
   return (field.isRepeated || field.zero === zeros.bytes) && (value as ArrayLike<unknown>).length === 0;
 }
 
-/** Sets a field or appends to it. Of the members of a oneof, the last one counts. */
+/** Sets a field or appends to it. If several members of a oneof are set, the last one wins. */
 export function setField(type: MessageType, message: Message, field: Field, value: unknown): void {
   if (field.oneof !== undefined)
     for (const other of type.fields) if (other.oneof === field.oneof) message[other.property] = undefined;
@@ -167,7 +168,10 @@ export function saturate(value: number): number {
 const depthMax = 600;
 const messagesMax = 200_000;
 
-/** Creates the messages of one decoding, and limits the stack and the memory that they need. */
+/**
+ * Creates the message objects while one input is decoded. It limits their nesting depth and their number, to bound
+ * stack and memory use.
+ */
 export class MessageFactory {
   #count = 0;
 

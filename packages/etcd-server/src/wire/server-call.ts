@@ -44,7 +44,7 @@ const canceled = new RpcError(status.canceled, 'context canceled');
 const deadlineExceeded = new RpcError(status.deadlineExceeded, 'context deadline exceeded');
 const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too many requests');
 
-/** Maximum size of the waiting requests of one stream, in addition to one message of the maximum size. */
+/** Limit on the queued request bytes of one stream. A stream may exceed it by the maximum size of one message. */
 const backlogBytesMax = 16 * 1024 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -144,7 +144,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#isEnded = true;
     this.#error = this.isDisconnected ? canceled : error;
     this.#endInput();
-    // A handler keeps its request even if the client cancels the call.
+    // A running handler still holds its request after the client cancels the call, so that memory cannot be released
+    // yet.
     if (!this.#isHandling) this.host.requests.release(this);
     clearTimeout(this.#deadline);
     if (!this.isDisconnected) this.finish(error, body);
@@ -182,7 +183,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#output.on('drain', () => {
       if (this.#isEnded) return;
       this.#isFull = false;
-      // Requests come first, so that a handler that always fills the sink still receives them.
+      // Deliver waiting requests before calling `onDrain`. Otherwise a handler that always refills the sink would never
+      // receive them.
       this.#process();
       if (!this.#isFull && !this.#isEnded) this.#guarded(() => this.#listener?.onDrain?.());
     });

@@ -6,14 +6,17 @@ import * as tls from 'node:tls';
 /** The start of the preface. No HTTP/1.1 request has this method. */
 const preface = 'PRI ';
 
-/** In the wire format. Clients that offer both, such as browsers and curl, get HTTP/1.1; gRPC clients offer only h2. */
+/**
+ * The ALPN protocol list in its wire format, in order of preference. Clients that offer both, such as browsers and
+ * curl, get HTTP/1.1; gRPC clients offer only h2.
+ */
 const ALPNProtocols = Buffer.from('\x08http/1.1\x02h2');
 
 /**
- * Takes the HTTP/2 connections away from an HTTP or HTTPS server.
+ * Intercepts the HTTP/2 connections of an HTTP or HTTPS server before the server handles them.
  *
  * @param server - The server. Its `headersTimeout` also limits the time until the first bytes.
- * @param undecided - Kept up to date with the connections whose protocol is not known yet.
+ * @param undecided - A set in which this function tracks the connections whose protocol is not known yet.
  * @param onHttp2 - Receives each HTTP/2 connection.
  */
 export function divertHttp2(
