@@ -1,4 +1,7 @@
-/** Numbers in the command format, version 1. They are stored in logs: add new ones, but never change existing ones. */
+/**
+ * Numeric codes of the command format, version 1. They are stored in logs: add new ones, but never change existing
+ * ones.
+ */
 import type { CompareResult, CompareTarget, SortTarget } from './transaction.js';
 
 /** First byte of every command. */

@@ -104,8 +104,8 @@ class CommandReader extends ByteReader {
     return { type: 'transaction', sequence, transaction };
   }
 
-  // Decodes a transaction. For nested transactions, the maximum list length is reduced by the longest list of the outer
-  // one, as in etcd.
+  // Decodes a transaction. For nested transactions, the maximum list length is reduced by the length of the outer
+  // transaction's longest list, as in etcd.
   #transaction(listMax: number, depth: number): Required<Transaction<Uint8Array>> {
     if (depth > nestingDepthMax) throw new CommandRefusal('TOO_MANY_OPERATIONS', this.#limits);
     const compareCount = this.#items(listMax);

@@ -1,6 +1,6 @@
 /**
  * Evaluates compares like etcd (Compare in rpc.proto): with a range, the condition must be true for all keys. The
- * numbers of an absent key are 0.
+ * version, revisions and lease of an absent key count as 0.
  */
 import { compareBytes, unreachable } from '@synod/core';
 import { intervalOf, isOneKey } from './key-range.js';

@@ -11,12 +11,12 @@ export interface Lease {
   readonly ttlSeconds: number;
 }
 
-/** An alarm. While one is active, the store refuses the same commands as etcd. */
+/** An alarm. While it is active, the store refuses the commands that etcd would refuse under this alarm. */
 export interface Alarm {
   /** The member that it is about: an unsigned 64-bit integer. */
   readonly member: bigint;
   /**
-   * `NOSPACE` refuses grants, and transactions that contain a put. `CORRUPT` refuses all transactions, grants,
+   * `NOSPACE` refuses lease grants, and transactions that contain a put. `CORRUPT` refuses all transactions, grants,
    * revocations and compactions.
    */
   readonly type: 'NOSPACE' | 'CORRUPT';

@@ -107,7 +107,8 @@ export class KeyValueStore {
   /**
    * Enforces the history limit and reclaims some space. Called after every command.
    *
-   * @param writtenBytes - Size of the versions that the command added. Reclaiming must keep up with them.
+   * @param writtenBytes - Size of the versions that the command added. Space must be reclaimed at least as fast as it
+   * is written.
    */
   maintain(writtenBytes: number): void {
     const { log } = this.keys;

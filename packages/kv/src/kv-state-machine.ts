@@ -40,7 +40,9 @@ import { type BlockStore, memoryBlocks } from './versions/block-store.js';
 
 /** Options of a store. */
 export interface KvOptions extends Partial<KvLimits> {
-  /** Where the versions are kept. Nodes of one group may differ in this. Default: in memory. */
+  /**
+   * Where the versions are kept. The nodes of one group may use different kinds of block stores. Default: in memory.
+   */
   readonly blocks?: BlockStore | undefined;
   /**
    * Called with errors that listeners throw. Without it they are ignored: a listener on one node must not affect a
@@ -258,7 +260,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Iterates lazily over past changes, in the order of their revisions. Do not continue after the next `apply`.
+   * Iterates lazily over past changes, in the order of their revisions. Do not use the iterator after the next `apply`.
    *
    * @param revision - The first revision; may be in the future.
    * @throws {@link CommandRefusedError} `COMPACTED` when it is below {@link compactRevision}.
@@ -269,8 +271,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Iterates lazily over the kept versions and tombstones of a key, newest first. Do not continue after the next
-   * `apply`.
+   * Iterates lazily over the kept versions and tombstones of a key, newest first. Do not use the iterator after the
+   * next `apply`.
    *
    * @param key - The key: at least 1 byte.
    * @throws InvalidArgumentError when the key is empty.
@@ -325,8 +327,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Frees more of the space that compactions have left unused, for some tens of milliseconds. Every command also frees
-   * some, so this is needed only for an idle store. Local: it does not change the state.
+   * Spends up to a few tens of milliseconds freeing the space of compacted versions. Every command also frees some, so
+   * this is needed only for an idle store. The call affects only this node and does not change the replicated state.
    *
    * @returns Whether there may be more to free.
    */

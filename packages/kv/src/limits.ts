@@ -24,8 +24,9 @@ export interface KvLimits {
   /**
    * Maximum number of keys in all ranges that one transaction reads: 1 to 2^32. Default 100 000. Counts the ranges of
    * compares, range operations and deletions with `prevKv`. A range operation counts as at most `limit` keys, unless it
-   * has sorting, filters or a `revision`. Keys that the transaction has written count for each later range. Limits the
-   * work that a small command can cause on every node. Does not apply to queries outside transactions.
+   * has sorting, filters or a `revision`. A key that the transaction writes is counted once for each range operation
+   * that follows the write. This limit bounds the work that a small command can cause on every node. Does not apply to
+   * queries outside transactions.
    */
   readonly scannedKeysMax: number;
   /**
@@ -55,7 +56,7 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 const gibibyte = 1024 * mebibyte;
 
-/** Number of bytes that one transaction may read in addition to the size of the store. */
+/** A transaction may read the same data repeatedly. In total it may read the size of the store plus this many bytes. */
 export const repeatedBytesMax = 256 * mebibyte;
 
 /** Default limits. The same in every version of this package. */
@@ -70,8 +71,8 @@ export const defaultKvLimits: KvLimits = {
 };
 
 /**
- * The widest limits, for a store whose servers enforce their own limits with {@link KvStateMachine.check} before they
- * propose. The servers' limits can then change at a restart. These values never change between releases.
+ * The most permissive limits, for a store whose servers enforce their own limits with {@link KvStateMachine.check}
+ * before they propose. The servers' limits can then change at a restart. These values never change between releases.
  */
 export const widestKvLimits: KvLimits = {
   ...defaultKvLimits,
@@ -79,7 +80,8 @@ export const widestKvLimits: KvLimits = {
   valueBytesMax: gibibyte,
   requestBytesMax: gibibyte,
   operationsMax: 4096,
-  // Cannot be checked before proposing. A result with more keys could exhaust the heap of every node.
+  // This limit depends on the state, so servers cannot check it before proposing. With a higher limit, one result could
+  // exhaust the heap of every node.
   scannedKeysMax: 1_000_000,
 };
 

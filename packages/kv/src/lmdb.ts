@@ -50,7 +50,8 @@ export class LmdbBlocks implements BlockStore {
     this.#file = file;
     this.#guard = new CallbackGuard(({ error }) => onWriteError?.(error));
     this.#removeFiles();
-    // Reserves addresses only. A small map would be enlarged often, and each old mapping counts as resident memory.
+    // The map reserves only virtual address space. A small map would have to be enlarged often, and each old mapping
+    // counts as resident memory.
     const mapSize = 2 ** 36;
     this.#database = open({ mapSize, path: file, noSubdir: true, noSync: true, encoding: 'binary' });
   }

@@ -9,7 +9,10 @@ import { sortsOrFilters } from './range-query.js';
 import type { DeleteRangeOperation, KeyRange, PutOperation, RangeOperation } from './transaction.js';
 import type { KeyView, VersionedKeys } from './versions/versioned-keys.js';
 
-/** History lookups allowed per key of `scannedKeysMax`. They have a higher limit because they need no memory. */
+/**
+ * A transaction may make this many times `scannedKeysMax` lookups in the history. Lookups have a higher limit than
+ * scanned keys because they need no memory.
+ */
 const lookupsPerKey = 4;
 
 /** Adds up upper bounds for the reads of a transaction before it is executed. The same on every node. */
@@ -18,7 +21,10 @@ export class ReadBudget {
   #keysLeft: number;
   #lookupsLeft: number;
   #bytesLeft: number;
-  /** Writes since the last range. They are measured only if another range follows, which is rare. */
+  /**
+   * Write operations since the last range operation. Their size is computed only if another range operation follows,
+   * which is rare.
+   */
   readonly #writes: (PutOperation<Uint8Array> | DeleteRangeOperation<Uint8Array>)[] = [];
   #putSizes: Map<KeyText, number> | undefined;
   #putBytes = 0;

@@ -20,7 +20,8 @@ export type RefusalCode =
   /** There are more compares or operations than {@link KvLimits.operationsMax} permits. */
   | 'TOO_MANY_OPERATIONS'
   /**
-   * The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or 256 MiB more than the store.
+   * The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or their total size exceeds the
+   * size of the store by more than 256 MiB.
    */
   | 'TOO_MANY_KEYS'
   /** A transaction puts a key twice, or puts and deletes it. */

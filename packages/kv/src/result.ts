@@ -28,7 +28,7 @@ export interface DeleteRangeResponse {
 export interface RangeResponse {
   /** Discriminant. */
   readonly type: 'range';
-  /** Current revision of the store, also if a past one was read. */
+  /** Current revision of the store, even if a past one was read. */
   readonly revision: number;
   /** The keys, in the requested order. */
   readonly kvs: readonly KeyValue[];

@@ -1,7 +1,7 @@
 /**
  * Client sessions (Ongaro, Raft dissertation §6.3). Each session stores the number of its last command and the result,
  * so that a retry gets this result and is not applied again. The table is bounded: when it is full, the least recently
- * used session is closed. Use is counted in log order, so this is the same session on every node.
+ * used session is closed. Recency is determined by log order, so every node closes the same session.
  */
 import type { RefusedResult, TransactionResult } from './result.js';
 

@@ -147,7 +147,8 @@ export class SnapshotReader {
     for (let left = reader.count(own.length, 'limits'); left > 0; left--) stored.push(reader.varint());
     if (stored.length !== own.length)
       throw new DecodeError(`${stored.length} limits found, but ${own.length} are expected`);
-    // Format 1 is older than widestKvLimits, and its backups must remain usable by stores that have those limits.
+    // A snapshot in format 1 is also accepted if its limits are lower than ours. That format predates `widestKvLimits`,
+    // and stores that use those limits must still be able to restore old backups.
     const differs = (limit: number, index: number) =>
       this.#format === 1 ? limit > (own[index] ?? 0) : limit !== own[index];
     // Report different limits only when the whole snapshot has been verified; until then they may be the result of

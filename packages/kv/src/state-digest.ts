@@ -6,8 +6,8 @@
 import { encodeUtf8, type Fingerprint } from '@synod/core';
 
 /**
- * Computes a digest from a sequence of values; order matters. If a single step has a different value, the digest is
- * always different.
+ * Computes a digest from a sequence of values; order matters. Two sequences that differ in exactly one 32-bit word
+ * always have different digests.
  */
 export class StateDigest {
   #left = 0x2f6b9a31;
@@ -59,7 +59,8 @@ export function hashOfText(text: string): number {
   return hashOf(encodeUtf8(text));
 }
 
-// Reads the last zero to three bytes. Separate from wordAt, which gets slower once it has read past an end.
+// Reads the last zero to three bytes. This is separate from `wordAt`, because V8 deoptimizes a function that reads past
+// the end of an array.
 function lastWord(bytes: Uint8Array, start: number): number {
   let word = 0;
   for (let position = bytes.length - 1; position >= start; position--)

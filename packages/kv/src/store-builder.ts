@@ -48,7 +48,7 @@ export function* setupRecords(contents: Omit<KvContents, 'versions'>): Generator
   if (contents.historyLimit !== undefined) yield record(encodeSetHistoryLimit(contents.historyLimit));
   for (const lease of leases) yield record(encodeGrantLease(lease), lease.index);
   for (const entry of contents.metadata ?? []) yield record(encodeSetMetadata([entry]));
-  // Last, because an alarm refuses grants.
+  // Alarms come last, because an active alarm would make the store refuse the lease grants.
   for (const alarm of contents.alarms ?? []) yield record(encodeSetAlarm(alarm, true));
 }
 

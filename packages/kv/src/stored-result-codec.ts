@@ -1,6 +1,6 @@
 /**
- * Encodes the stored result of a session for snapshots. These numbers are stored on disk: add new ones, but never
- * change existing ones.
+ * Encodes the stored result of a session for snapshots. The numeric codes in this file are stored on disk: add new
+ * ones, but never change existing ones.
  */
 
 import { type ByteReader, type ByteWriter, DecodeError, unreachable } from '@synod/core';
@@ -142,7 +142,8 @@ function readKeyValues(reader: ByteReader): readonly KeyValue[] {
   return kvs;
 }
 
-// Views would keep whole blocks of the version log in memory after a compaction.
+// Copies a response. Its keys and values are views, which would otherwise keep whole blocks of the version log in
+// memory after a compaction.
 function copyResponse(response: OperationResponse): OperationResponse {
   switch (response.type) {
     case 'put':

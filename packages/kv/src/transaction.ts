@@ -85,7 +85,7 @@ export type CompareResult = 'equal' | 'greater' | 'less' | 'not-equal';
 /** Field that a compare checks. */
 export type CompareTarget = 'version' | 'createRevision' | 'modRevision' | 'value' | 'lease';
 
-/** Compares a number of a key. For an absent key, all numbers are 0. */
+/** Compares the version or a revision of a key. For an absent key, these are all 0. */
 export interface NumberCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
   /** Field to compare. */
   readonly target: Exclude<CompareTarget, 'value' | 'lease'>;

@@ -72,9 +72,9 @@ export class Leaf {
 export class Branch {
   readonly children: Node[];
   /**
-   * Lower bounds of the children: `lows[n]` separates child `n - 1` from child `n`. All keys of child `n - 1` are below
-   * it, and none of child `n`. `lows[0]` separates this node from its left neighbour in the same way; it is unused in
-   * the leftmost node.
+   * Lower bounds of the children: `lows[n]` separates child `n - 1` from child `n`. All keys of child `n - 1` are less
+   * than `lows[n]`, and all keys of child `n` are greater or equal. `lows[0]` separates this node from its left
+   * neighbour in the same way; it is unused in the leftmost node.
    */
   readonly lows: KeyText[];
   /** Number of keys in this subtree. */

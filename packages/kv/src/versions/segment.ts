@@ -11,7 +11,7 @@ export const columns = {
   id: 0,
   /** Revision that created the version. */
   revision: 1,
-  /** Lowest compact revision that discards the version; infinite for the current version of a key. */
+  /** A compaction at this revision or a later one discards the version. Infinite for the current version of a key. */
   expiry: 2,
   /** Id of the key's previous version, or 0. */
   previous: 3,
@@ -112,7 +112,7 @@ export class Segment {
     return this.get(row, columns.end) - this.#startOf(row) + rowBytes;
   }
 
-  /** Returns the last row that has at most `value` in an ascending column, or -1. */
+  /** Returns the last row whose number in `column` is at most `value`, or -1. The column must be in ascending order. */
   search(column: Column, value: number): number {
     let low = 0;
     let high = this.length;

@@ -61,7 +61,10 @@ export class VersionLog {
     return found.segment.get(found.row, columns.expiry) > this.compactRevision ? found : undefined;
   }
 
-  /** Finds the last version that has at most `value` in an ascending column. It may be a discarded one. */
+  /**
+   * Finds the last version whose number in `column` is at most `value`, even if that version was discarded. The column
+   * must be in ascending order.
+   */
   lastAtMost(column: Column, value: number): Position | undefined {
     const segment = this.#segments[this.#search(column, value)];
     return segment === undefined ? undefined : { segment, row: segment.search(column, value) };
@@ -96,7 +99,7 @@ export class VersionLog {
     };
   }
 
-  /** Discards the versions that expire at or before a revision. Reads only tables. */
+  /** Discards the versions that expire at or before a revision. Reads only the segments' tables, not their blocks. */
   compact(revision: number): void {
     let discarded = 0;
     for (const segment of this.#segments) discarded += segment.discard(revision);
@@ -166,7 +169,8 @@ export class VersionLog {
   }
 }
 
-// This threshold leaves at most a quarter of the space unused, and copies about three bytes per freed byte at worst.
+// Returns whether more than a quarter of a segment is discarded, so that it should be rewritten. With this threshold,
+// rewriting copies at most about three bytes for each byte that it frees.
 function isSparse(segment: Segment): boolean {
   return segment.discardedBytes * 4 > segment.bytes;
 }

@@ -83,7 +83,10 @@ export class VersionedKeys implements KeyView {
     return keys;
   }
 
-  /** Adds the version that `next` makes from the current one, and returns the current one. The bytes are copied. */
+  /**
+   * Adds a new version of a key, which `next` computes from the current version. Returns the replaced version. The
+   * bytes are copied.
+   */
   put(key: KeyText, next: (before: KeyValue | undefined) => KeyValue): KeyValue | undefined {
     const id = this.#existing.set(key, this.log.lastId + 1);
     return this.#append(id ?? this.#deleted.delete(key), next);
@@ -158,7 +161,7 @@ export class VersionedKeys implements KeyView {
     }
   }
 
-  /** Discards the versions that are needed only before a revision. */
+  /** Discards the versions that are not needed to read this revision or later ones. */
   compact(revision: number): void {
     this.#hashAtCompaction = this.hashAt(revision);
     this.log.compact(revision);
