@@ -1,6 +1,6 @@
 /**
- * Client for pages and other programs that are not nodes of the cluster. It calls the commands and follows the views
- * that a node offers with the option `serve`.
+ * Client for web pages and other programs that are not nodes of the cluster. It calls the commands and watches the
+ * views (named parts of the state) that a node offers with the option `serve`.
  *
  * @example A page that switches a flag.
  * ```ts
@@ -34,13 +34,14 @@ export interface ConnectOptions {
 /** Commands and views of a cluster. */
 export interface Client<Commands, Views> {
   /**
-   * Calls commands. They are repeated after an interruption and still executed once. The time limit is at most five
-   * minutes.
+   * Calls commands. If the connection is lost, calls are retried, but each command is still executed only once. The
+   * time limit is at most five minutes.
    */
   readonly commands: Calls<Commands>;
   /**
-   * Follows a view. Yields its value now, and again whenever it has changed. After an interruption it continues with the
-   * newest value. Values that were replaced before the loop asked for the next one are skipped.
+   * Watches a view. Yields the current value, and then the new value after each change. After a reconnect it continues
+   * with the newest value. If the value changes several times before the consumer asks for the next one, only the
+   * latest value is yielded.
    *
    * @param view - Name of the view.
    * @param options - Signal that ends the loop.
@@ -58,7 +59,8 @@ export type ClientOf<M> =
   M extends Machine<infer _State, infer Commands, infer Views> ? Client<Commands, Views> : never;
 
 /**
- * Connects to a node that offers commands and views. Connects again after an interruption, until it is closed.
+ * Connects to a node that offers commands and views. The client reconnects whenever the connection is lost, until it is
+ * closed.
  *
  * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes. The next one is used when
  * a node is lost, or has been silent or without a leader for six seconds.
@@ -87,7 +89,8 @@ export function connect<M>(url: string | readonly string[], options: ConnectOpti
     {},
     {
       get: (_, name) =>
-        // A promise that resolves to this object would otherwise call the command "then", and a logger "toJSON".
+        // Do not treat `then` and `toJSON` as commands. Otherwise awaiting this object, or serializing it for a log,
+        // would call them on the cluster.
         typeof name === 'symbol' || name === 'then' || name === 'toJSON'
           ? undefined
           : (input: unknown, callOptions?: CallOptions) => connection.call(name, input, callOptions),

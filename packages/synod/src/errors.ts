@@ -27,7 +27,7 @@ export class InvalidInputError extends SynodError {
 
 /**
  * A handler is not deterministic: it used a clock or random numbers, or had different effects when it was run twice.
- * The state is as before the call. Only found outside of production. Code `NOT_DETERMINISTIC`.
+ * The state is as before the call. These checks are disabled in production. Code `NOT_DETERMINISTIC`.
  */
 export class NotDeterministicError extends SynodError {
   /** @param message - What was found, and what to use instead. */

@@ -41,8 +41,9 @@ export interface OpenOptions<State, Commands, Views = unknown> {
   /** Directory for the data of this node. It is created if it does not exist. */
   readonly directory: string;
   /**
-   * Addresses of the nodes that found the cluster, including this one, such as `{ n1: 'ws://10.0.0.1:7000' }`. At the
-   * first start all of them must run, later a majority. Default: this node alone. Not needed with `join`.
+   * Addresses of the founding members of the cluster, including this one, such as `{ n1: 'ws://10.0.0.1:7000' }`. All
+   * of them must be running at the first start. After that, a majority is enough. Default: this node alone. Not needed
+   * with `join`.
    */
   readonly peers?: Readonly<Record<NodeId, string>>;
   /**
@@ -50,7 +51,10 @@ export interface OpenOptions<State, Commands, Views = unknown> {
    * the other members, and is added as a learner. Later starts use the stored addresses.
    */
   readonly join?: string;
-  /** Address under which the other nodes reach this one. Required with `join`. Default: that in `peers`, or of the last start. */
+  /**
+   * Address under which the other nodes reach this one. Required with `join`. Default: this node's address in `peers`,
+   * or the address from the previous start.
+   */
   readonly address?: string;
   /** Address to listen on. Default: the host and port of `address`. */
   readonly listen?: { readonly host: string; readonly port: number };
@@ -62,7 +66,9 @@ export interface OpenOptions<State, Commands, Views = unknown> {
   readonly token?: string;
   /** Certificates for encrypted connections; the addresses then begin with `wss://`. Default: none. */
   readonly tls?: TransportTls;
-  /** Offers commands and views to pages and other clients, which use `connect` from `synod/client`. Default: none. */
+  /**
+   * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
+   */
   readonly serve?: ServeOptions<Commands, Views>;
   /** Receives the events of the node, for logs and metrics. */
   readonly onEvent?: HostEventListener;
@@ -84,7 +90,7 @@ const optionNames: readonly (keyof OpenOptions<unknown, unknown>)[] = [
   'onEvent',
 ];
 
-/** Time for which a node tries to reach the member that it joins at, in milliseconds. */
+/** Time for which a node tries to reach the member named in the option `join`, in milliseconds. */
 const joinMs = 15_000;
 /** Time in which a member must add a node that joins, in milliseconds. */
 const addMs = 3000;
@@ -269,8 +275,8 @@ async function join(
 }
 
 /**
- * Refuses a list of nodes that matches neither the founding nor the current members. The user may want to change the
- * members with it, but only the log can do that.
+ * Refuses a list of nodes that matches neither the founding nor the current members. The user probably meant to change
+ * the members by editing `peers`, but members can only be changed through `node.members`.
  */
 function checkPeers(
   peers: Readonly<Record<NodeId, string>> | undefined,

@@ -5,7 +5,10 @@
 import { DecodeError } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 
-/** Maximum time limit of a call in milliseconds. Results are kept for ten minutes, and a repeated call must find its own. */
+/**
+ * Maximum time limit of a call in milliseconds. Results are kept for ten minutes, and a retry must arrive while the
+ * result of the first attempt is still kept.
+ */
 export const callTimeoutMsMax = 5 * 60_000;
 
 /** Calls a command. */
@@ -19,7 +22,7 @@ export type CallMessage = readonly [
   timeoutMs: number,
 ];
 
-/** Follows a view. */
+/** Watches a view. */
 export type WatchMessage = readonly [number: number, type: 'watch', view: string];
 
 /** Message of a client. */

@@ -1,4 +1,4 @@
-/** Offers commands and views of a node to pages and other clients, over WebSocket. */
+/** Offers commands and views of a node to web pages and other clients, over WebSocket. */
 
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -37,14 +37,17 @@ export interface ServeOptions<Commands, Views> {
   readonly host?: string;
   /** Names of the commands that clients may call. Default: none. */
   readonly commands?: readonly (keyof Commands & string)[];
-  /** Names of the views that clients may follow. Default: none. */
+  /** Names of the views that clients may watch. Default: none. */
   readonly views?: readonly (keyof Views & string)[];
   /**
-   * Origins of the pages that may connect, as browsers send them, such as `https://example.org`. Default: none. Programs
-   * send no origin and are accepted, so protect the port by `authorize` or a firewall.
+   * Origins of the pages that may connect, as browsers send them, such as `https://example.org`. Default: none. Clients
+   * other than browsers send no origin and are accepted, so protect the port by `authorize` or a firewall.
    */
   readonly origins?: readonly string[];
-  /** Maximum number of connections. Keep it below the limit of open files, which the log needs too. Default 1000. */
+  /**
+   * Maximum number of connections. Keep it below the limit on open files, because the log also needs file descriptors.
+   * Default 1000.
+   */
   readonly connectionsMax?: number;
   /**
    * Decides whether a client may connect, for example by a cookie.
@@ -56,14 +59,14 @@ export interface ServeOptions<Commands, Views> {
 
 type Select = (state: never) => unknown;
 
-/** What the server uses of a node. */
+/** The functions of a node that the server calls. */
 export interface ServedNode {
   readonly machine: Machine<unknown, unknown>;
   /** Calls a command. */
   readonly call: (name: string, input: unknown, settings: CallSettings) => Promise<unknown>;
   /** Returns whether the node is a member and knows a leader. */
   readonly canAnswer: () => boolean;
-  /** Follows a part of the state. */
+  /** Watches a part of the state. */
   readonly watch: (select: Select, signal: AbortSignal) => AsyncIterable<unknown>;
 }
 
@@ -71,7 +74,10 @@ export interface ServedNode {
 const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum number of open calls and subscriptions of one client. */
 const openMax = 1000;
-/** Size of the answers that all clients together have not read, in bytes, above which the one with most is disconnected. */
+/**
+ * Limit for the total size of unsent responses to all clients, in bytes. When it is exceeded, the client with the
+ * largest backlog is disconnected.
+ */
 const unsentBytesMax = 128 * 1024 * 1024;
 /** Memory that an unsent message needs besides its content, in bytes. */
 const messageBytes = 1024;
@@ -79,13 +85,13 @@ const messageBytes = 1024;
 const handshakeMs = 10_000;
 /** Time between two checks whether the clients are still connected, in milliseconds. */
 const pingMs = 30_000;
-/** Errors of a node that stops. The client makes the same call again, on another connection. */
+/** Error codes that a node returns while it shuts down. The client retries the call on another connection. */
 const closingCodes: readonly string[] = ['CLOSED', 'OUTCOME_UNKNOWN'];
 
 /** Listens for the clients of one node. */
 export class ClientServer {
   readonly #server: Server;
-  /** All connections, also those that are not clients yet. */
+  /** All TCP connections, including those that have not completed the WebSocket handshake. */
   readonly #sockets = new Set<Socket>();
   readonly #clients = new Set<Client>();
   readonly #timer: NodeJS.Timeout;
@@ -95,7 +101,7 @@ export class ClientServer {
     this.#server = server;
     server.on('connection', (socket) => {
       this.#sockets.add(socket);
-      // The WebSocket removes this limit.
+      // The WebSocket library clears this timeout when the connection is upgraded.
       socket.setTimeout(handshakeMs, () => socket.destroy());
       socket.on('close', () => this.#sockets.delete(socket));
     });
@@ -141,7 +147,7 @@ export class ClientServer {
     server.maxConnections = parseInteger(options.connectionsMax ?? 1000, 'serve.connectionsMax', 1);
     const upgrades = new WebSocketServer({
       server,
-      // Pongs must count as unsent answers.
+      // Pongs are sent explicitly, so that they count towards the limit on unsent bytes.
       autoPong: false,
       maxPayload: messageBytesMax,
       perMessageDeflate: false,
@@ -195,7 +201,7 @@ class Client {
   readonly #countUnsent: (bytes: number) => void;
   #isAlive = true;
   #isClosed = false;
-  /** Size of the answers that have not left yet. */
+  /** Size of the responses that have not been written to the network yet, in bytes. */
   unsentBytes = 0;
 
   constructor(socket: WebSocket, offer: Offer, countUnsent: (bytes: number) => void) {
@@ -207,7 +213,7 @@ class Client {
     socket.on('pong', () => {
       this.#isAlive = true;
     });
-    // It closes itself after an error.
+    // The socket closes itself after an error.
     socket.on('error', () => undefined);
     socket.on('close', () => this.close());
   }
@@ -264,7 +270,7 @@ class Client {
   async #watch([number, , name]: WatchMessage, signal: AbortSignal): Promise<void> {
     const select = this.#offer.views.get(name);
     if (select === undefined) throw notOffered('view', name, this.#offer.views);
-    // The next value is read when this one has left, so a slow client gets fewer values.
+    // The next value is read only after this one was written to the network, so a slow client skips values.
     for await (const value of this.#offer.node.watch(select, signal))
       await this.#send([number, 'value', value]);
   }
@@ -283,7 +289,7 @@ class Client {
     await this.#write(bytes.length, (done) => this.#socket.send(bytes, done));
   }
 
-  /** Resolves when a frame has left, or the connection is lost. */
+  /** Resolves when a frame has been written to the network, or the connection is lost. */
   async #write(length: number, write: (done: () => void) => void): Promise<void> {
     this.#count(length + messageBytes);
     await new Promise<void>(write);

@@ -1,6 +1,6 @@
 /**
- * Connection of a client to a node. After an interruption it connects again, and repeats open calls and subscriptions.
- * Each call has an idempotency key, so it is still executed once.
+ * Connection of a client to a node. If the connection is lost, it reconnects and resends the pending calls and
+ * subscriptions. Each call has an idempotency key, so it is still executed once.
  */
 
 import { describeValue, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
@@ -33,12 +33,12 @@ interface OpenRequest {
   sent: number;
 }
 
-/** Time after which the first attempt to connect again is made; it doubles with each failure. In milliseconds. */
+/** Delay before the first attempt to reconnect, in milliseconds. It doubles with each failure. */
 const againMs = 100;
 const againMsMax = 5000;
 /** Time between two checks whether the connection still works, in milliseconds. */
 const pingMs = 2000;
-/** Number of checks without a sign that the node works, after which the next address is tried. */
+/** Initial number of ping intervals without a sign of life from the node, after which the next address is tried. */
 const silentPingsMin = 3;
 const silentPingsMax = 30;
 
@@ -46,7 +46,10 @@ const silentPingsMax = 30;
 export class ClientConnection {
   readonly #urls: readonly string[];
   readonly #createSocket: (url: string) => ClientSocket;
-  /** Random text that distinguishes the calls of this client from those of all others. Pages without TLS have no `randomUUID`. */
+  /**
+   * Random string that distinguishes the calls of this client from those of all others. Pages without TLS have no
+   * `randomUUID`.
+   */
   readonly #token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
   readonly #open = new Map<number, OpenRequest>();
   #last = 0;
@@ -54,11 +57,14 @@ export class ClientConnection {
   #socket: ClientSocket | undefined;
   /** Number of connections that were lost, which selects the address. */
   #losses = 0;
-  /** The same since a ping was last answered, which determines the delay. */
+  /** Number of connections that were lost since a ping was last answered. Determines the reconnect delay. */
   #attempts = 0;
-  /** Number of checks since the last sign that the node works. */
+  /** Number of ping intervals since the last sign of life from the node. */
   #silentPings = 0;
-  /** Limit of that number. It grows while connections are given up, so that a large message can pass a slow link. */
+  /**
+   * The connection is dropped when `#silentPings` reaches this limit. The limit doubles each time that happens, so that
+   * a large message eventually gets through a slow link.
+   */
   #silentPingsMax = silentPingsMin;
   readonly #pings: ReturnType<typeof setInterval>;
   /** Gives up the current connection. */
@@ -86,7 +92,8 @@ export class ClientConnection {
   /** Calls a command. */
   async call(command: string, given: unknown, options: CallOptions = {}): Promise<unknown> {
     const { timeoutMs, signal } = parseCallOptions(options, callTimeoutMsMax);
-    // The node would close the connection, again each time that the call is repeated.
+    // Validate the input before sending it. The node would respond to an invalid one by closing the connection, and
+    // would do so again at every retry.
     const input = copyPlain(given, `the input of ${command}`);
     checkInputSize(command, input);
     const aborted = (effect: Effect) =>
@@ -135,7 +142,7 @@ export class ClientConnection {
     });
   }
 
-  /** Follows a view. */
+  /** Watches a view. */
   async *watch(view: string, signal?: AbortSignal): AsyncGenerator<unknown, undefined> {
     const number = ++this.#last;
     let wake: () => void = () => undefined;
@@ -266,7 +273,7 @@ export class ClientConnection {
         this.#connectLater();
       }
     };
-    // Random, so that the clients of a node that restarts do not all come at once.
+    // Add jitter, so that the clients of a restarted node do not all reconnect at once.
     this.#timer = setTimeout(connect, delayMs * (0.5 + Math.random() / 2));
   }
 

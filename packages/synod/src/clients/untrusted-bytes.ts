@@ -1,6 +1,6 @@
 /**
  * Checks MessagePack from a client before it is decoded. The decoder has extensions, such as references and bundled
- * strings, with which a short message becomes gigabytes. Only those that plain data needs are accepted. The formats are
+ * strings, that can expand a short message to gigabytes. Only those that plain data needs are accepted. The formats are
  * those of the MessagePack specification, section "Formats".
  */
 

@@ -3,9 +3,15 @@ import { SynodError } from '@synod/core';
 import { encode } from '../state/codec.js';
 import { plainSize } from '../state/plain-data.js';
 
-/** Maximum size of an encoded input in bytes. With name, key and time, it fits in a log entry or message of 2 MiB. */
+/**
+ * Maximum size of an encoded input in bytes. Together with the command name, idempotency key and timestamp, such an
+ * input fits in a log entry or message of 2 MiB.
+ */
 const inputBytesMax = 2_000_000;
-/** Maximum of `plainSize`. The encoding contains the keys of objects only once, but each copy and digest reads all. */
+/**
+ * Maximum size of a decoded input, as measured by `plainSize`. It needs its own limit: the encoding stores the keys of
+ * objects with the same shape only once, but copying or hashing the input reads the keys of every object.
+ */
 const decodedBytesMax = 16 * inputBytesMax;
 
 /**
@@ -22,7 +28,10 @@ export function checkInputSize(command: string, input: unknown): number {
   return size;
 }
 
-/** Does the part of {@link checkInputSize} that is safe for a decoded value that may not be plain data. */
+/**
+ * Checks only the decoded size of an input. Unlike {@link checkInputSize}, it is safe to call on a value that may not
+ * be plain data.
+ */
 export function checkDecodedSize(command: string, input: unknown): number {
   return checkBytes(`the input of ${command}`, plainSize(input), decodedBytesMax);
 }

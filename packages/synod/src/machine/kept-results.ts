@@ -6,15 +6,21 @@ import type { StateTree } from '../state/state-tree.js';
 interface KeptResult {
   readonly command: string;
   readonly result: unknown;
-  /** Uptime at which the command was executed. */
+  /** Cluster uptime (see `Stamp.uptimeMs`) at which the command was executed. */
   readonly atMs: number;
 }
 
-/** Begins the keys of clients, so that a client can neither use nor block those of the application. */
+/**
+ * Prefix of the idempotency keys of remote clients, so that a client can neither use nor block the keys of the
+ * application.
+ */
 export const clientKeyPrefix = '\0';
 /** Time for which a result is kept, in milliseconds. */
 const keptMs = 10 * 60_000;
-/** Size in bytes above which new keys are refused, for clients and nodes each. Deleting one early could repeat a command. */
+/**
+ * Limit for the size of the kept results in bytes, applied separately to calls from clients and calls from nodes. At
+ * the limit, calls with new keys are refused: evicting a result early could let its command run twice.
+ */
 const keptBytesMax = 128 * 1024 * 1024;
 
 /** The results by key, oldest first. */
@@ -25,7 +31,7 @@ export class KeptResults {
 
   /**
    * @param tree - Tree of the replicated state.
-   * @param runtime - The part of it in which the results are.
+   * @param runtime - The subtree that holds the results.
    */
   constructor(tree: StateTree, runtime: Record<string, unknown>) {
     this.#tree = tree;
@@ -52,7 +58,8 @@ export class KeptResults {
 
   /** Deletes the results that are too old, when the uptime has advanced. */
   expire(fromMs: number, toMs: number): void {
-    // Once a second, because a new iterator of a Map first skips all entries that were deleted recently.
+    // Expire results only once a second. Creating an iterator is costly, because it must first skip all entries that
+    // were recently deleted from the Map.
     if (Math.floor(fromMs / 1000) === Math.floor(toMs / 1000)) return;
     for (const [key, kept] of this.#results) {
       if (kept.atMs + keptMs > toMs) return;

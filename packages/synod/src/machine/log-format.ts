@@ -25,16 +25,19 @@ export interface NumberedCommand extends Command {
 export type LogRequest =
   /** Only advances the time, so that due timers fire. */
   | { readonly type: 'tick' }
-  /** Opens the session of a node, which ends its last one. */
+  /** Opens a session for a node, and ends the node's previous session. */
   | {
       readonly type: 'open';
       readonly node: NodeId;
-      /** Random text of the process. */
+      /** Random string that identifies the process. */
       readonly token: string;
       /** Newest version of the machine that the node has. */
       readonly version: number;
     }
-  /** Migrates the state to a newer version of the machine, if exactly `index` handlers have run, as in the leader's trial. */
+  /**
+   * Migrates the state to a newer version of the machine. The leader has tested the migration on the state after
+   * `index` handler calls, so the migration is skipped if any handler has run since.
+   */
   | { readonly type: 'upgrade'; readonly version: number; readonly index: number }
   /** Executes a command without a session. Only its idempotency key ensures that it is executed once. */
   | { readonly type: 'direct'; readonly command: Command }
@@ -43,7 +46,7 @@ export type LogRequest =
       readonly type: 'calls';
       /** Number of the session. */
       readonly session: number;
-      /** Lowest number of a call that has no answer yet. */
+      /** Number of the oldest call that is still waiting for its result. */
       readonly lowest: number;
       readonly calls: readonly NumberedCommand[];
     };
@@ -72,7 +75,7 @@ export function encodeRequest(request: LogRequest): Uint8Array {
   return writer.view();
 }
 
-/** Puts the time before a request. The bytes are valid until the next call. */
+/** Prepends the timestamp to a request. The bytes are valid until the next call. */
 export function stampRequest(
   { nowMs, uptimeMs, isChecked, version }: Stamp,
   request: Uint8Array,

@@ -22,7 +22,7 @@ import { type HandlerEffects, runHandler, seededRandom, type TimerChange } from 
 import { TimerQueue } from './timer-queue.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
 
-/** Time that the leader gives to a command. */
+/** Timestamp and settings that the leader attaches to a command. */
 export interface Stamp {
   /** Milliseconds since 1970. */
   readonly nowMs: number;
@@ -30,7 +30,10 @@ export interface Stamp {
   readonly uptimeMs: number;
   /** Whether handlers are checked for determinism. */
   readonly isChecked: boolean;
-  /** Newest version of the machine that the leader has. That of the first command is the one that a cluster begins with. */
+  /**
+   * Newest version of the machine that the leader has. The value in the first log entry determines the initial version
+   * of the cluster.
+   */
   readonly version: number;
 }
 
@@ -69,7 +72,7 @@ export class MachineState {
   /** The version whose handlers run. */
   #active: MachineVersion;
   #root: Root;
-  /** The state as the newest version sees it, while an older one is active. */
+  /** While an older version is active: the state migrated to the newest version. */
   #preview: { readonly digest: number; readonly state: Record<string, unknown> } | undefined;
   #queue = new TimerQueue();
 
@@ -300,7 +303,7 @@ export class MachineState {
   }
 }
 
-/** Context of a command. Its functions are created when a handler asks for them, because most handlers use none. */
+/** Context of a command. Its functions are created on first access, because most handlers use none. */
 class CommandRun {
   readonly now: number;
   readonly index: number;
@@ -369,7 +372,10 @@ function withSortedKeys(value: unknown): unknown {
   );
 }
 
-/** Other errors are wrapped even if they are SynodErrors: their code and effect do not describe this call. */
+/**
+ * Converts an exception of a handler to the error for the caller. Errors of types not listed below are wrapped even if
+ * they are SynodErrors, because their code and effect do not describe this call.
+ */
 function errorOf(name: string, cause: unknown): SynodError {
   for (const type of [PlainDataError, StateAccessError, NotDeterministicError, InvalidArgumentError])
     if (cause instanceof type) return cause;

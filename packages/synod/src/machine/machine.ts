@@ -46,8 +46,8 @@ export interface CommandContext<Timers> extends HandlerContext {
   /**
    * Starts a timer. A waiting timer with the same name and input is restarted instead.
    *
-   * @param ms - Delay in milliseconds, at least 1. The timer fires once, not earlier, but later by the time that the
-   * cluster has no leader, and by up to two more seconds for each election.
+   * @param ms - Delay in milliseconds, at least 1. The timer fires once and never early. It is delayed by any time
+   * during which the cluster has no leader, and by up to two more seconds for each election.
    * @param timer - Name of the timer.
    * @param input - Input for its handler.
    */
@@ -104,11 +104,11 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;
   /** Validators of inputs. They run on the node that is called, before the command is sent. */
   readonly schemas?: CommandSchemas<NoInfer<Commands>>;
-  /** Parts of the state by name, for pages and other clients. See the option `serve` of `open`. */
+  /** Named parts of the state that web pages and other clients can watch. See the option `serve` of `open`. */
   readonly views?: { readonly [Name in keyof Views]: (state: State) => Views[Name] };
   /**
-   * Number of this version. Raise it whenever a handler changes: nodes execute old commands again when they restart, and
-   * must then use the old handlers. Default: the one after `previous`, or 1.
+   * Number of this version. Raise it whenever a handler changes: nodes execute old commands again when they restart,
+   * and must then use the old handlers. Default: the version of `previous` plus 1, or 1 without `previous`.
    */
   readonly version?: number;
   /**
@@ -133,7 +133,7 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly timers: Readonly<Record<string, unknown>>;
   /** Validators of inputs. */
   readonly schemas: Readonly<Record<string, unknown>>;
-  /** Parts of the state that clients can follow. */
+  /** Parts of the state that clients can watch. */
   readonly views: { readonly [Name in keyof Views]: (state: never) => Views[Name] };
   /** Number of this version. */
   readonly version: number;

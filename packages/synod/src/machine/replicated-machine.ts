@@ -49,7 +49,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     try {
       const { stamp, request } = decodeEntry(entry);
-      // Upgrade before any timer fires, so that the migration gets the same state as in the leader's trial run.
+      // Upgrade before any timer fires, so that the migration gets the same state on which the leader tested it.
       if (request.type === 'upgrade' && request.index === this.state.index)
         this.state.upgrade(request.version);
       const { uptimeMs } = this.state;
@@ -58,7 +58,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       if (request.type === 'direct') return this.#execute(request.command, stamp.isChecked);
       this.#handle(index, request, stamp.isChecked);
     } catch (error) {
-      // Every node ignores the same entries.
+      // Skip an entry that cannot be decoded. This is deterministic, because decoding fails on every node.
       if (!(error instanceof DecodeError)) throw error;
     } finally {
       this.#listener.changed();

@@ -1,7 +1,7 @@
 /**
- * Sessions, which ensure that a command is executed once however often it is proposed (Raft dissertation §6.3). They are
- * part of the replicated state. A node has one session at a time. A session keeps the answers of the oldest pending
- * call and all later calls, because many calls can be in flight.
+ * Sessions, which ensure that a command is executed once however often it is proposed (Raft dissertation §6.3). They
+ * are part of the replicated state. A node has one session at a time. Because many calls can be in flight, a session
+ * stores the results of all calls from the oldest one that its node is still waiting for.
  */
 
 import type { NodeId } from '@synod/core';
@@ -10,11 +10,13 @@ import { plainSize } from '../state/plain-data.js';
 import type { StateTree } from '../state/state-tree.js';
 import type { Outcome } from './machine-state.js';
 
-/** Answer of a call. Of an error only the code is replicated, because messages can differ between versions of Node.js. */
+/**
+ * Answer of a call. For an error, only the code is replicated, because messages can differ between versions of Node.js.
+ */
 export type Answer = { readonly result: unknown } | { readonly code: string };
 
 interface Session extends Record<string, unknown> {
-  /** Random text of the process that opened it. */
+  /** Random string that identifies the process that opened the session. */
   readonly token: string;
   /** Answers by number of the call. */
   readonly answers: Map<Key, Answer>;
@@ -45,7 +47,7 @@ export class Sessions {
 
   /**
    * @param tree - Tree of the replicated state.
-   * @param runtime - The part of it in which the sessions are.
+   * @param runtime - The subtree that holds the sessions.
    */
   constructor(tree: StateTree, runtime: Record<string, unknown>) {
     this.#tree = tree;
@@ -77,7 +79,7 @@ export class Sessions {
   }
 
   /**
-   * Deletes the answers that a session has received.
+   * Deletes the stored results that the session's node has already received.
    *
    * @param id - The session.
    * @param lowest - The lowest number of a call that has no answer yet.

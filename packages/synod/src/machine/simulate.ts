@@ -18,7 +18,7 @@ import type { Outcome } from './machine-state.js';
 import { ReplicatedMachine } from './replicated-machine.js';
 import { validateInputNow } from './validate-input.js';
 
-/** Functions that draw the inputs of commands. */
+/** Functions that generate random inputs of commands. */
 export type CommandInputs<Commands> = {
   readonly [Name in keyof Commands]?: (
     random: Random,
@@ -27,7 +27,7 @@ export type CommandInputs<Commands> = {
 
 /** Options of {@link simulate}. */
 export interface SimulateOptions<State, Commands> {
-  /** Commands that clients call, with functions that draw their inputs. */
+  /** Commands that clients call, with functions that generate random inputs for them. */
   readonly commands: CommandInputs<Commands>;
   /**
    * Checks the state after every command.
@@ -38,9 +38,9 @@ export interface SimulateOptions<State, Commands> {
   readonly check?: (state: State) => string | undefined;
   /** Consensus protocol. Default `raft`. */
   readonly engine?: EngineKind;
-  /** First and last seed. Each seed is one run with other faults. Default 1 to 10. */
+  /** First and last seed. Each seed is one run with different faults. Default 1 to 10. */
   readonly seeds?: readonly [first: number, last: number];
-  /** Seconds of virtual time with faults in each run. Default 5. Longer runs find rarer mistakes. */
+  /** Seconds of virtual time with faults in each run. Default 5. Longer runs find rarer bugs. */
   readonly seconds?: number;
 }
 
@@ -128,7 +128,10 @@ export async function simulate<State, Commands>(
   return { runs: report.seeds, answered: report.answered };
 }
 
-/** Records the first mistake of a handler. Comparing replicas does not find it, because the handler fails on all. */
+/**
+ * Records the first error that indicates a bug in a handler. Comparing replicas would not reveal it, because the
+ * handler fails in the same way on all of them.
+ */
 class SimulatedMachine extends ReplicatedMachine {
   mistake: SynodError | undefined;
 

@@ -9,14 +9,17 @@ interface Due {
   readonly id: string;
 }
 
-/** A binary heap of timers. Entries of cancelled and moved timers stay until they are at the top, or the majority. */
+/**
+ * A binary heap of timers. Entries of cancelled and rescheduled timers are removed lazily: when they reach the top, or
+ * when they make up more than half of the heap.
+ */
 export class TimerQueue {
   #heap: Due[] = [];
   /** The current entry of each timer. */
   readonly #current = new Map<string, Due>();
   #count = 0;
 
-  /** Adds a timer, or moves it. */
+  /** Adds a timer, or reschedules it. */
   set(id: string, atMs: number): void {
     const due = { atMs, order: ++this.#count, id };
     this.#current.set(id, due);

@@ -11,8 +11,9 @@ import { isStandardSchema, type SchemaIssue, type SchemaResult } from './standar
  * @param machine - The machine.
  * @param command - Name of the command.
  * @param input - The caller's value.
- * @returns A copy of the value that the schema returns, with its defaults and conversions. A promise only if the schema
- * is asynchronous, so that other calls keep their order.
+ * @returns A copy of the value that the schema returns, with its defaults and conversions. The result is a promise only
+ * if the schema is asynchronous, so that calls with synchronous schemas are submitted in the order in which they were
+ * made.
  * @throws {@link InvalidInputError} naming all problems, and PlainDataError.
  */
 export function validateInput(

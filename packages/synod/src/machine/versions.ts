@@ -56,9 +56,9 @@ export class Versions {
   }
 
   /**
-   * Migrates a state from one version to another, through all between them.
+   * Migrates a state from one version to another, applying the migration of each intermediate version in turn.
    *
-   * @returns The new state, which has no parts of the old one.
+   * @returns The new state, which shares no objects with the old one.
    * @throws whatever the user's function throws.
    */
   migrate(state: unknown, from: number, to: number): Record<string, unknown> {

@@ -28,7 +28,7 @@ export class AddressFile {
     }
   }
 
-  /** Saves the members in the background. A failure has no effect while the node runs, and is tried again later. */
+  /** Saves the members in the background. A failed write does not affect the running node, and is retried later. */
   save(known: KnownMembers): void {
     const text = JSON.stringify(known);
     if (text === this.#text) return;
@@ -36,7 +36,10 @@ export class AddressFile {
     if (this.#isEnabled && !this.#isWriting) void this.#write();
   }
 
-  /** Begins to write. Until then nothing is, so that a start that is refused does not replace the addresses. */
+  /**
+   * Enables writing. Nothing is written before this call, so that a node that fails its startup checks does not
+   * overwrite the saved addresses.
+   */
   async enable(): Promise<void> {
     this.#isEnabled = true;
     await this.#write();

@@ -1,7 +1,7 @@
 /** Wakes the readers that wait for the next change of the state. */
 import type { Defer } from '@synod/core';
 
-/** A signal that can be given any number of times. All changes of one turn of the event loop count as one. */
+/** A signal that can fire any number of times. All changes of one turn of the event loop count as one. */
 export class ChangeSignal {
   readonly #defer: Defer;
   #next: Promise<void> | undefined;

@@ -1,7 +1,7 @@
 /**
- * Joins a running cluster. The new node sends an HTTP request to the port on which any member listens for the others,
- * and is added as a learner. If the cluster has a token, the request contains an HMAC-SHA-256 (RFC 2104) of a challenge
- * from the member, keyed with the token. This prevents replay attacks.
+ * Joins a running cluster. The new node sends an HTTP request to the peer port of any member, and is added as a
+ * learner. If the cluster has a token, the request contains an HMAC-SHA-256 (RFC 2104) of a challenge from the member,
+ * keyed with the token. This prevents replay attacks.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
@@ -29,7 +29,7 @@ export interface JoinRequest {
   readonly address: string;
 }
 
-/** What both sides need to trust each other. */
+/** Token and TLS settings with which the joining node and the member authenticate each other. */
 export interface JoinSecurity {
   readonly token?: string | undefined;
   readonly tls?: TransportTls | undefined;
@@ -42,7 +42,7 @@ const bytesMax = 1024 * 1024;
 const attemptMs = 4500;
 /** Time between two attempts in milliseconds. */
 const againMs = 250;
-/** Time for which a number for proofs is valid, in milliseconds. */
+/** Time for which a challenge (nonce) is valid, in milliseconds. */
 const nonceMs = 10_000;
 
 /**
@@ -164,7 +164,7 @@ export class JoinRequests {
       const { code, message, retryable } = isSynodError(error)
         ? error
         : { code: 'MALFORMED', message: String(error), retryable: false };
-      // Joining can be repeated.
+      // Joining is idempotent, so it can also be retried after a timeout.
       answer = { code, message, retryable: retryable || code === 'TIMED_OUT' };
     }
     response.writeHead(status, { Connection: 'close', 'Content-Type': 'application/json' });
@@ -206,7 +206,7 @@ export class JoinRequests {
     return await add(id, address);
   }
 
-  /** The current number for proofs, and the one before. */
+  /** Returns the current nonce and the previous one. */
   #nonces(): readonly string[] {
     const period = Math.floor(performance.now() / nonceMs);
     return [period, period - 1].map((each) =>

@@ -18,8 +18,9 @@ export interface LeaderParts {
 }
 
 /**
- * Maximum time between two ticks while a timer waits, in milliseconds. The next leader continues from the last time in
- * the log, so without these ticks an election in an idle cluster would restart all timers.
+ * Maximum interval between two `tick` requests while a timer is pending, in milliseconds. These requests record the
+ * current time in the log. A new leader continues from the last recorded time, so without them an election in an idle
+ * cluster would restart all timers.
  */
 const tickEveryMs = 1000;
 /** Time between two checks whether all members have a newer version, in milliseconds. */
@@ -39,7 +40,7 @@ export class LeaderTasks {
   readonly #replica: Replica<unknown>;
   readonly #machine: ReplicatedMachine;
   readonly #time: LeaderTime;
-  /** The timer of the state that the next tick is planned for. */
+  /** The scheduled `tick` request, and the due time of the machine's timer for which it was scheduled. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
   /** Cancels the next check whether the machine can be upgraded. */
   #stopUpgrade: (() => void) | undefined;
@@ -83,7 +84,7 @@ export class LeaderTasks {
     if (atMs === undefined) return;
     const delayMs = isRepeated ? tickEveryMs : Math.min(this.#time.until(atMs), tickEveryMs);
     const stop = this.#parts.clock.after(delayMs, () => {
-      // If the timer is due, the next tick is only needed in case this one is lost.
+      // If the machine's timer is due, this tick fires it, and the next tick is only a retry in case this one is lost.
       this.#planTick(this.#time.stamp().uptimeMs >= atMs);
       this.#submit({ type: 'tick' }).catch(() => undefined);
     });

@@ -20,7 +20,7 @@ export class LeaderTime {
   #startNowMs = 0;
   #startUptimeMs = 0;
   #graceMs = 0;
-  /** Highest uptime that this leader has begun with or given to a command. */
+  /** Highest uptime that this leader has used: its starting value, or the uptime in its latest timestamp. */
   #lastUptimeMs = 0;
 
   /**
@@ -50,7 +50,7 @@ export class LeaderTime {
    * Resynchronizes with the log if a command of an earlier leader has advanced the time. A node can be elected before
    * it has applied its log, as after every restart of the whole cluster.
    *
-   * @returns Whether it began again.
+   * @returns Whether the clock was resynchronized.
    */
   catchUp(): boolean {
     if (this.#state.uptimeMs <= this.#lastUptimeMs) return false;

@@ -55,10 +55,13 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly storage: NodeStorage;
   readonly transport: Transport;
   readonly defer: Defer;
-  /** Random text, different for each process. */
+  /** Random string that identifies this process. */
   readonly token: string;
   readonly tickMs?: number;
-  /** Number of commands between two snapshots. The log keeps a tenth of it. Default: as for the engine. */
+  /**
+   * Number of commands between two snapshots. After a snapshot, the log retains a tenth of this number of entries.
+   * Default: as for the engine.
+   */
   readonly snapshotEntries?: number;
   /** Addresses of the nodes. `undefined` if the transport needs none. */
   readonly addresses?: PeerAddresses;
@@ -368,7 +371,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     try {
       let last: Uint8Array | undefined;
       while (!this.#isClosed && signal?.aborted !== true) {
-        // Taken before reading, so that no later change is missed.
+        // Get the promise before reading, so that a change during the read is not missed.
         const change = this.#changes.next;
         const staleMs = last === undefined ? 0 : Number.POSITIVE_INFINITY;
         const outcome = await this.#read(query, staleMs, callTimeoutMs, signal).catch((error: unknown) => {
@@ -439,7 +442,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     else if (event.type === 'stateDiverged' && event.differing.includes(this.id))
       this.#fail(diverged(this.id));
     if (event.type !== 'leaderChanged') return;
-    // A node whose state differs still votes, but as leader it would block the cluster.
+    // A node whose state has diverged can still be elected, but as leader it would block the cluster.
     if (this.#failure !== undefined && event.leader === this.id)
       this.#parts.defer(() => void this.#replica?.close().catch(() => undefined));
     if (this.#isClosed) return;
@@ -447,7 +450,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#tasks?.stop();
     this.#tasks =
       event.leader === this.id ? new LeaderTasks(this.#parts, this.#running(), this.#machine) : undefined;
-    // The replica is still processing the event.
+    // Deferred, because the replica is still processing the event.
     this.#parts.defer(() => this.#calls.leaderChanged(this.#leader));
   }
 
@@ -493,7 +496,7 @@ function outcomeOf<Value>(query: () => Value): () => Value {
   }
 }
 
-/** Returns whether an error ends by itself, such as the absence of a leader. */
+/** Returns whether an error is transient, such as the absence of a leader. */
 function isPassing(error: unknown): boolean {
   return isSynodError(error) && error.retryable && !['OVERLOADED', 'TIMED_OUT'].includes(error.code);
 }

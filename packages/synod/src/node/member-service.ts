@@ -1,6 +1,6 @@
 /**
  * Changes the members of the cluster from any node. The leader makes each change in short steps, and the node that was
- * called repeats its request until the change is complete: so it continues after an election.
+ * called repeats its request until the change is complete. The change therefore continues even if the leader changes.
  */
 
 import {
@@ -75,7 +75,7 @@ const stepMs = 1000;
 const travelMs = 1000;
 /** Time between two steps, in milliseconds. */
 const pauseMs = 50;
-/** Errors after which the same request can be made again, besides those that say so. */
+/** Error codes after which the request is retried, in addition to the errors that are marked as retryable. */
 const passingCodes: readonly string[] = ['CONFLICT', 'OUTCOME_UNKNOWN'];
 
 /** Implements {@link Members}. */
@@ -223,7 +223,7 @@ export class MemberService implements Members {
     if (request.type === 'remove')
       return request.isRepeated && !isMember ? undefined : planRemoval(current, request.id);
     const { id, address, replaces } = request;
-    // No node could start with an address in its log that the transport refuses.
+    // Validate the address before it enters the log. If the transport refused it later, no node could start.
     if (address !== undefined) parseAddress(address, `the address of ${id}`);
     const scheme = this.#parts.addresses?.of(this.#parts.id)?.split('//')[0];
     if (!isMember && replaces !== id && scheme !== undefined && address === undefined)

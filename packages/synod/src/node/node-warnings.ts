@@ -5,7 +5,10 @@ import type { TransportEvent } from '@synod/transport-ws';
 
 /** Time before a problem of the same type is reported again, in milliseconds. */
 const againMs = 60_000;
-/** Number of seconds for which a node must wait before that is reported. Elections and restarts are shorter. */
+/**
+ * Number of seconds for which a node must be unable to answer calls before a warning is emitted. Normal elections and
+ * restarts take less time.
+ */
 const waitingSeconds = 5;
 
 /** Emits a warning of the type `SynodWarning`, which Node.js prints. */
@@ -17,7 +20,7 @@ export function warn(message: string): void {
 export class NodeWarnings {
   readonly #id: NodeId;
   readonly #reportedMs = new Map<string, number>();
-  /** The last problem with a connection, as the end of a message. */
+  /** The last connection problem, formatted to be appended to a warning. */
   #connection = '';
   #timer: NodeJS.Timeout | undefined;
 
@@ -25,7 +28,7 @@ export class NodeWarnings {
     this.#id = id;
   }
 
-  /** Reports when a node fails or waits for long, until it is closed. */
+  /** Emits a warning when the node fails or cannot answer calls for a long time. Stops when the node is closed. */
   follow(node: { readonly failed: Promise<never>; readonly waitsFor: string | undefined }): void {
     let seconds = 0;
     this.#timer = setInterval(() => {

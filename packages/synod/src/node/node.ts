@@ -48,11 +48,11 @@ export interface Node<State, Commands> {
   read<Value>(select: (state: State) => Value, options?: ReadOptions): Promise<Value>;
 
   /**
-   * Follows a part of the state. Yields its value now, and again whenever it has changed. Values that were replaced
-   * before the loop asked for the next one are skipped. The loop ends when the node is closed or the signal is aborted,
-   * and throws when the node has failed.
+   * Watches a part of the state. Yields the current value, and then the new value after each change. If the value
+   * changes several times before the consumer asks for the next one, only the latest value is yielded. The loop ends
+   * when the node is closed or the signal is aborted, and throws when the node has failed.
    *
-   * @param select - Returns what to follow, as plain data, as for {@link Node.read}.
+   * @param select - Returns the value to watch, as plain data, as for {@link Node.read}.
    * @param options - Signal.
    *
    * @example

@@ -1,6 +1,6 @@
 /**
- * Calls of this node that have no answer yet. All calls of one turn are sent in one request. Each call is sent to the leader again until it is applied here or its time is
- * over: after an election, after a refusal, and when no answer arrives.
+ * Calls of this node that have no answer yet. All calls of one turn are sent in one request. A call is resent to the
+ * leader after an election, after a refusal, and when no answer arrives, until it is applied on this node or times out.
  */
 
 import { type Clock, type NodeId, SynodError } from '@synod/core';
@@ -17,7 +17,7 @@ export interface CallParts {
   /** This node. */
   readonly id: NodeId;
   readonly clock: Clock;
-  /** Random text of this process. */
+  /** Random string that identifies this process. */
   readonly token: string;
   /** Newest version of the machine that this node has. */
   readonly version: number;
@@ -70,7 +70,7 @@ const againMs = 500;
 /** Errors that another attempt would not change. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
-/** Counts as the refusal of a request for which there was no leader or no connection. */
+/** Error that stands in for a refusal when a request cannot be sent, because there is no leader or no connection. */
 const notSent = new SynodError({ code: 'NO_LEADER', message: 'there is no leader', retryable: true });
 
 /** The open calls of one node. */
@@ -132,14 +132,14 @@ export class OpenCalls {
         againMs: 0,
         ignoreSignal: signal === undefined ? undefined : this.#listen(number, signal),
       });
-      // An event is not emitted again for a signal that was aborted before.
+      // A signal that is already aborted does not emit the `abort` event again.
       if (signal?.aborted === true) this.#abort(number, signal);
       this.#send(number);
       this.#startTimer();
     });
   }
 
-  /** Another node leads. Sends all calls to it. */
+  /** Called when the leader changes. Resends all calls to the new leader. */
   leaderChanged(leader: NodeId | undefined): void {
     if (leader === undefined) return;
     this.#openAgainMs = Number.NEGATIVE_INFINITY;
@@ -152,7 +152,7 @@ export class OpenCalls {
   /** An attempt was refused. */
   refused(attempt: number, error: SynodError): void {
     const batch = this.#batches.get(attempt);
-    // Without calls, it was the request for a session.
+    // An attempt without a batch of calls was the request to open a session.
     if (batch === undefined) this.#openAgainMs = Number.NEGATIVE_INFINITY;
     this.#batches.delete(attempt);
     for (const number of batch?.numbers ?? []) {
@@ -181,7 +181,7 @@ export class OpenCalls {
     }
     const call = this.#take(number);
     if (outcome.type === 'failed') call?.reject(outcome.error);
-    // The replicated state keeps the original.
+    // Return a copy, because the original result is part of the replicated state.
     else call?.resolve(copyPlain(outcome.result, 'the result'));
   }
 
@@ -241,7 +241,7 @@ export class OpenCalls {
     const numbers = [...this.#unsent].filter((number) => this.#calls.has(number));
     this.#unsent = new Set();
     if (numbers.length === 0) return;
-    // When the session is open, all calls are sent.
+    // Without a session, request one first. The pending calls are sent once it is open.
     if (this.#session === undefined) this.#open();
     else
       for (let start = 0; start < numbers.length; start += batchCallsMax)
@@ -267,7 +267,7 @@ export class OpenCalls {
       return;
     }
     const attempt = ++this.#attempts;
-    // Recorded first, so that a refusal is counted whenever it arrives.
+    // Record the batch before sending it, so that even an immediate refusal finds it.
     this.#batches.set(attempt, { numbers, open: open.length });
     for (const call of open) call.attempts = [...call.attempts, attempt];
     const sentTo = this.#parts.send(attempt, request);

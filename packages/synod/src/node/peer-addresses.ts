@@ -37,7 +37,7 @@ export class PeerAddresses {
   readonly #clock: Clock;
   #membership: Membership | undefined;
   #index: LogIndex = 0;
-  /** Members from the last start, or from the node at which this one joined. */
+  /** Members that were saved before the last restart, or received in response to the join request. */
   #received: KnownMembers | undefined;
   #connected: readonly PeerAddress[] = [];
   /** Cancels the disconnection of removed members. */
@@ -70,7 +70,7 @@ export class PeerAddresses {
     return this.#configured.get(id) ?? (this.#isLogNewest ? (logged ?? received) : (received ?? logged));
   }
 
-  /** Connects to members that this node knows from elsewhere than the log. */
+  /** Connects to members that were learned from the address file or a join response instead of the log. */
   receive(known: KnownMembers): void {
     this.#received = known;
     this.#update();
@@ -111,7 +111,10 @@ export class PeerAddresses {
     return this.#index >= (this.#received?.index ?? 0);
   }
 
-  /** The members, and other known nodes while the log is incomplete or does not contain this node. */
+  /**
+   * Returns the peers to connect to: the members in the log. While the log is out of date or does not list this node,
+   * also includes the nodes that are known from other sources.
+   */
   #peers(): readonly PeerAddress[] {
     const { members = [], outgoingVoters = [] } = this.#membership ?? {};
     const ids = [...members.map(({ id }) => id), ...outgoingVoters];

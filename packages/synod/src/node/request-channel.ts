@@ -1,8 +1,8 @@
 /**
  * Sends requests from any node to the leader, over the transport that the consensus engine uses. Requests can be lost
- * or arrive twice: sessions ensure that each command is executed once. A request with calls gets no answer except a
- * refusal, because the node that sent it sees the results when it applies the commands. {@link RequestChannel.ask} is
- * for the few messages that need an answer, such as membership changes.
+ * or arrive twice: sessions ensure that each command is executed once. The leader responds to a request with calls only
+ * to refuse it. On success, the sender sees the results when it applies the commands. {@link RequestChannel.ask} is for
+ * the few messages that need an answer, such as membership changes.
  */
 import {
   ByteReader,
@@ -54,9 +54,15 @@ export class RequestChannel implements Transport {
   #handler: RequestHandler | undefined;
   #answer: ((question: unknown) => Promise<unknown>) | undefined;
   readonly #questions = new Map<number, OpenQuestion>();
-  /** Number of the last question. It differs after a restart, so that a late answer is ignored. */
+  /**
+   * Id of the last question sent by `ask`. It starts at a random value, so that a late answer to a question from before
+   * a restart is ignored.
+   */
   #lastQuestion = Math.floor(Math.random() * 2 ** 40);
-  /** Added to the numbers of attempts, so that a late refusal for the last process is not taken for one of this. */
+  /**
+   * Random offset for attempt numbers, so that a late refusal of a request from before a restart is not matched to a
+   * request of this process.
+   */
   readonly #attemptOffset = this.#lastQuestion;
 
   /**

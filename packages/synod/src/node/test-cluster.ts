@@ -101,7 +101,7 @@ export async function openCluster<State, Commands>(
 
 /** Length of a tick in milliseconds, a tenth of the default. */
 const tickMs = 5;
-/** Number of commands between two snapshots: so few that tests restore snapshots too. */
+/** Number of commands between two snapshots. It is small, so that tests also exercise restoring snapshots. */
 const snapshotEntries = 100;
 
 class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
@@ -155,7 +155,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     if (storage === undefined || this.#nodes.has(id))
       throw new InvalidArgumentError(`${id} cannot be started: give a node that was stopped`);
     this.#storages.set(id, storage.reopen());
-    // The types of the versions differ, but the nodes of a cluster are in one list.
+    // The cast is needed because all nodes are kept in one list, although their machine versions have different types.
     const started: unknown = await this.#start(id, machine as Machine<State, Commands> | undefined);
     return started as Node<NewState, NewCommands>;
   }

@@ -63,7 +63,9 @@ export class Capture {
     return (isSized ? container.size : Object.keys(container).length) - added;
   }
 
-  /** Returns the keys that a container had. It may change while they are read. */
+  /**
+   * Returns the keys that a container had at the time of the capture. The container may change during the iteration.
+   */
   *keys(container: Keyed): Generator<Key, undefined> {
     let count = 0;
     if (container instanceof Map || container instanceof Set) {

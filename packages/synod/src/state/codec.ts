@@ -42,7 +42,10 @@ export function decode(bytes: Uint8Array, start = 0): unknown {
   }
 }
 
-/** Returns whether bytes contain a byte order mark in UTF-8. Almost none do, and their texts need not be visited. */
+/**
+ * Returns whether bytes contain a byte order mark in UTF-8. This is rare, and without a mark there is no need to check
+ * each string.
+ */
 function hasMark(bytes: Uint8Array, start: number): boolean {
   for (let at = bytes.indexOf(0xef, start); at >= 0; at = bytes.indexOf(0xef, at + 1))
     if (bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf) return true;
@@ -58,7 +61,7 @@ function unescapeMark(text: string): string {
 }
 
 function mapTexts(root: unknown, change: (text: string) => string): unknown {
-  // Each name is changed once, because a short message can have very many objects with the same long name.
+  // Cache the converted property names, because a short message can contain very many objects with the same long name.
   const names = new Map<string, string>();
   const rename = (name: string) => {
     if (!names.has(name)) names.set(name, change(name));

@@ -1,9 +1,14 @@
-/** The contract between a transaction and the drafts of its containers. */
+/**
+ * The interface between a transaction and its drafts. A draft is a proxy for one container of the state, which records
+ * a handler's changes without applying them.
+ */
 import type { StateTree } from './state-tree.js';
 
 /** Functions that drafts need from their transaction. */
 export interface DraftOwner {
-  /** Returns what the handler sees of a value of the state that is within `depth` containers. */
+  /**
+   * Returns the value that a handler sees in place of a value of the state. `depth` is the nesting depth of the value.
+   */
   view(value: unknown, depth: number): unknown;
   /** Returns the handler's copy of a date or byte array of the state, if it has changed that copy in place. */
   changedCopy(value: unknown): object | undefined;

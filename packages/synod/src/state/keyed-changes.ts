@@ -10,7 +10,7 @@ const deleted: unique symbol = Symbol('deleted');
 export class KeyedChanges implements Edit {
   readonly #base: Keyed;
   readonly #owner: DraftOwner;
-  /** Number of containers that its values are within. */
+  /** Nesting depth of this container's values. */
   readonly #depth: number;
   /** New values by key, in the order in which new keys were added. */
   #values: Map<Key, unknown> | undefined;
@@ -68,7 +68,10 @@ export class KeyedChanges implements Edit {
     return true;
   }
 
-  /** Returns the keys in their order. Keys that are added or deleted meanwhile are considered, as for a `Map`. */
+  /**
+   * Returns the keys in their order. As with a `Map`, the iterator reflects keys that are added or deleted during the
+   * iteration.
+   */
   *keys(): Generator<Key, undefined> {
     this.#owner.checkReadable();
     for (const key of keysOf(this.#base)) {

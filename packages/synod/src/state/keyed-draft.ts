@@ -1,4 +1,4 @@
-/** What a handler sees of the objects, maps and sets of the state. */
+/** Drafts of objects, maps and sets: the proxies through which a handler reads and changes them. */
 import type { Key } from './container.js';
 import type { KeyedChanges } from './keyed-changes.js';
 import { checkKey, checkName } from './plain-data.js';
@@ -51,7 +51,8 @@ export class ObjectTraps extends PlainTraps implements ProxyHandler<object> {
   }
 
   ownKeys(): string[] {
-    // An object lists integer keys first. Its own order is used, so that it is the same before and after the changes.
+    // JavaScript objects list integer keys first. Pass the keys through a real object, so that the handler sees the
+    // order that they will have once the changes are applied.
     return Object.keys(Object.fromEntries([...this.#changes.keys()].map((key) => [key, 0])));
   }
 

@@ -1,4 +1,6 @@
-/** What a handler sees of an array of the state. The array is copied at the first change. */
+/**
+ * Draft of an array: the proxy through which a handler reads and changes it. The array is copied at the first change.
+ */
 import { isCopied } from './container.js';
 import type { DraftOwner, Edit } from './draft-owner.js';
 import { PlainTraps } from './keyed-draft.js';
@@ -6,7 +8,10 @@ import { copyPlain } from './plain-data.js';
 import { StateAccessError } from './state-access-error.js';
 import type { StateTree } from './state-tree.js';
 
-/** Maximum number of elements that one assignment adds. An index from an input could otherwise use up the memory of all nodes. */
+/**
+ * Maximum number of elements that one assignment adds. A huge array index in a command's input could otherwise use up
+ * the memory of all nodes.
+ */
 const growthMax = 100_000;
 
 /** An object that the handler has put into the array, as opposed to one of the state. */
@@ -22,7 +27,7 @@ class Inserted {
 export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Edit {
   readonly #base: unknown[];
   readonly #owner: DraftOwner;
-  /** Number of containers that its values are within. */
+  /** Nesting depth of this array's elements. */
   readonly #depth: number;
   #changed: unknown[] | undefined;
   /** Whether a date or byte array was read. */
@@ -42,7 +47,8 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     if (position !== undefined) return this.#view(this.#list[position]);
     const method = fastMethods.get(name);
     if (method !== undefined) return (...args: unknown[]) => method(this, args, proxy);
-    // With an index from an input, a handler could otherwise change the prototype of all objects.
+    // Hide `__proto__`. Otherwise a handler that uses its input as an index could be made to pollute a global
+    // prototype.
     if (name === '__proto__') return undefined;
     // The other methods of arrays read and write through this proxy.
     return Reflect.get(Array.prototype, name);
@@ -57,7 +63,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
       throw new StateAccessError(
         `an array of ${list.length} elements was extended to ${length}: at most ${growthMax} can be added at once, so use a Map`,
       );
-    // There are no holes, because they would not survive a snapshot.
+    // Fill the gap with `undefined`, because a snapshot cannot represent the holes of a sparse array.
     while (list.length < length) list.push(undefined);
     if (position === undefined) list.length = length;
     else list[position] = insert(value);

@@ -1,7 +1,7 @@
 /**
  * Copies plain data, which is what state, commands and results consist of. A copy is a tree: an object that occurs in
  * two places becomes two objects. Values that the encoding would change are normalized here, so encoding and decoding a
- * copy does not change it: `-0` becomes `0`, and halves of surrogate pairs become U+FFFD.
+ * copy does not change it: `-0` becomes `0`, and lone surrogates become U+FFFD.
  */
 import { isBytes, SynodError } from '@synod/core';
 import type { Key } from './container.js';
@@ -25,9 +25,9 @@ const allowed =
 /**
  * Copies a value deeply.
  *
- * @param value - Any value. Proxies of a transaction are copied as they look.
+ * @param value - Any value. Proxies of a transaction are copied with their pending changes.
  * @param subject - Name of the value, for the error message.
- * @param depth - Number of containers that the copy is put into.
+ * @param depth - Nesting depth at which the copy will be stored.
  * @throws {@link PlainDataError} when it contains anything but plain data.
  */
 export function copyPlain(value: unknown, subject: string, depth = 0): unknown {

@@ -5,7 +5,7 @@
  * - an object is a record that contains only scalars;
  * - anything else is a scalar, a date or a byte array.
  *
- * Each piece is the length of its tokens in MessagePack (four bytes, little-endian) and the tokens.
+ * Each piece consists of a length (four bytes, little-endian), followed by that many bytes of tokens in MessagePack.
  */
 import { ByteWriter, DecodeError } from '@synod/core';
 import type { Capture } from './capture.js';

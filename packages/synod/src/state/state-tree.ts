@@ -8,14 +8,14 @@ import { StateReader, writeState } from './snapshot-format.js';
 
 /**
  * Maximum number of snapshots that are written at the same time. At the limit, a new snapshot cancels the oldest, which
- * was probably abandoned: nothing reports when a snapshot is not read to its end.
+ * was probably abandoned: the tree is not notified when a reader stops early.
  */
 const capturesMax = 4;
 
 /** Key of the root under which a snapshot has the digest. */
 const digestKey = 'digest';
 
-/** A tree of plain data. All changes go through its methods, except those of a new tree. */
+/** A tree of plain data. Once a tree has been built, all changes must go through these methods. */
 export class StateTree {
   /** Old values for the snapshots that are being written, oldest first. */
   #captures: readonly Capture[] = [];
@@ -55,7 +55,8 @@ export class StateTree {
    * @param root - The root of the tree.
    */
   snapshot(root: Keyed): Iterable<Uint8Array> {
-    // The digest continues after a restore. It is not part of the changes itself.
+    // Store the digest in the root, so that a restored tree can continue from it. This write bypasses `set`, because it
+    // must not change the digest itself.
     for (const earlier of this.#captures) earlier.keep(root, digestKey, false);
     setKey(root, digestKey, this.#digest.value);
     const capture = new Capture();

@@ -20,9 +20,9 @@ interface Draft {
 /** Changes of one handler, or the view of one query. */
 export class Transaction implements DraftOwner {
   readonly #drafts: Draft[] = [];
-  /** The same by container, once there are many. */
+  /** The drafts, indexed by container. Built only when there are many. */
   #draftsByBase: Map<Container, Draft> | undefined;
-  /** The handler's copies of dates and byte arrays, which cannot have proxies. */
+  /** The handler's copies of dates and byte arrays, which cannot be wrapped in proxies. */
   #copies: Map<unknown, Date | Uint8Array> | undefined;
   readonly #isReadOnly: boolean;
   #isOpen = true;
