@@ -24,7 +24,7 @@ const readBytes = 1 << 18;
  * @param bytes - The backup.
  * @returns The backup's header, trailer and length.
  * @throws InvalidArgumentError when the file exists.
- * @throws {@link BackupDamagedError} when the bytes are not a complete, valid backup. The file is deleted then.
+ * @throws {@link BackupDamagedError} when the bytes are not a complete, valid backup. In that case the file is deleted.
  */
 export async function writeBackupFile(file: string, bytes: Chunks): Promise<BackupSummary> {
   const reader = new BackupReader();
@@ -73,12 +73,12 @@ export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> 
 export interface VerifiedBackup extends BackupSummary {
   /** Number of open sessions. */
   readonly sessions: number;
-  /** Digest of the whole state, as in the status of a node with the same state. */
+  /** Digest of the whole state. A node with the same state reports the same digest in its status. */
   readonly hash: string;
 }
 
 /**
- * Verifies a backup by restoring the store from it in memory, as a node does that starts from it.
+ * Verifies a backup by restoring the store in memory, in the same way as a node that starts from the backup.
  *
  * @param file - The file.
  * @throws {@link BackupDamagedError} when it is damaged.

@@ -10,9 +10,9 @@
  *           all those bytes
  * ```
  *
- * The frame of chunk k is sealed with a salt derived from the header's bytes and k, and so is the trailer. A chunk from
- * another backup or at another position therefore fails validation. Nothing follows the trailer, and a file without a
- * trailer is not a valid backup.
+ * The frame of chunk k is sealed with a salt derived from the header's bytes and from k. The trailer is sealed in the
+ * same way. A chunk from another backup or at another position therefore fails validation. Nothing follows the trailer,
+ * and a file without a trailer is not a valid backup.
  */
 import {
   ByteReader,

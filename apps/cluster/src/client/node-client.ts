@@ -1,6 +1,6 @@
 /**
- * HTTP client for one node with persistent connections. It distinguishes failures before the request was sent, which
- * are definite, from later ones, whose outcome is unknown.
+ * HTTP client for one node with persistent connections. It distinguishes two kinds of failure. If the request was not
+ * sent yet, it definitely had no effect. Otherwise its outcome is unknown.
  */
 import * as http from 'node:http';
 import * as https from 'node:https';
@@ -34,7 +34,7 @@ export interface NodeResponse {
   readonly body: Buffer;
 }
 
-/** No complete response arrived. `effect` is `none` exactly when nothing of the request was sent. */
+/** No complete response arrived. `effect` is `none` exactly when no part of the request was sent. */
 export class NodeUnreachableError extends SynodError {
   /**
    * @param url - URL of the node.
@@ -66,7 +66,10 @@ export class NodeClient {
   readonly #connectionsMax: number;
   #security: ClientSecurity;
   #agent: http.Agent;
-  /** Agents with earlier certificates. Their connections may still have requests in flight. */
+  /**
+   * HTTP agents that were replaced when the certificate was renewed. Their connections may still have requests in
+   * flight.
+   */
   readonly #previousAgents: http.Agent[] = [];
 
   /**
@@ -89,7 +92,7 @@ export class NodeClient {
    * Replaces the TLS and token settings. Requests in flight continue on their connections.
    *
    * @param security - TLS and token settings.
-   * @throws Error when the certificate cannot be used; nothing is changed then.
+   * @throws Error when the certificate cannot be used. In that case nothing is changed.
    */
   renew(security: ClientSecurity): void {
     const { ca, cert, key } = security;
@@ -133,7 +136,8 @@ export class NodeClient {
         else socket.once(this.#secure ? 'secureConnect' : 'connect', () => (wasSent = true));
       });
       outgoing.on('error', (error) => {
-        // With TLS 1.3, the client can send before the server has verified the client's certificate.
+        // With TLS 1.3, the client can send before the server has verified the client's certificate. If the server
+        // refuses the certificate, it has not read the request.
         if (isCertificateAlert(error)) wasSent = false;
         fail(error.message, error);
       });
@@ -170,7 +174,8 @@ export class NodeClient {
     const options = {
       keepAlive: true,
       maxSockets: this.#connectionsMax,
-      // Responses arrive in batches, so most connections are idle for a moment even under full load.
+      // Keep all idle connections. Responses arrive in batches, so most connections are idle for a moment even under
+      // full load.
       maxFreeSockets: this.#connectionsMax,
       noDelay: true,
       // The client closes idle connections before the server does. Otherwise a request could be sent on a connection

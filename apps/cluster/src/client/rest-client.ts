@@ -97,7 +97,7 @@ export class RestClient {
     return { document: counts, node: nodeOf(response) };
   }
 
-  /** Returns the state of all nodes from a gateway, or the state of the one node that the endpoint is. */
+  /** Returns the state of all nodes if the endpoint is a gateway, or the endpoint's own state if it is a node. */
   async status(): Promise<ClusterDocument | NodeStatusDocument> {
     const response = await this.#send('GET', '/v1/cluster');
     const document = this.#document(
@@ -136,7 +136,7 @@ export class RestClient {
   }
 
   /**
-   * Replaces the state of the connected node by a snapshot of the leader's.
+   * Replaces the state of the connected node with a snapshot from the leader.
    *
    * @returns Id of the node.
    */

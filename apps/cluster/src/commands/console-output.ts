@@ -1,6 +1,7 @@
 /**
- * Writes standard output completely. Node.js writes to pipes asynchronously, so a process that exits early loses what
- * the reader has not read yet. It writes to files with a single call, which a full disk may cut short without an error.
+ * Ensures that standard output is not truncated. Node.js writes to pipes asynchronously, so a process that exits early
+ * loses what the reader has not read yet. It writes to files with a single call, which a full disk may cut short
+ * without an error.
  */
 import * as fs from 'node:fs';
 import { SynodError } from '@synod/core';

@@ -106,7 +106,10 @@ async function change(
   print(await withClient(flags, (client) => complete(client, request, waitS)), flags);
 }
 
-/** Repeats the request until the change is complete. Each step is refused if the members have changed since the last one. */
+/**
+ * Repeats the request until the change is complete. Each step is refused if the members have changed since the previous
+ * step.
+ */
 async function complete(
   client: RestClient,
   request: Extract<MemberRequest, { type: 'set' | 'remove' }>,

@@ -113,7 +113,8 @@ async function runNode(flags: Flags): Promise<void> {
   let options: NodeOptions | undefined;
   try {
     options = await readOptions(flags);
-    // Opening a long log takes time. A crash during it is harmless, so a node that is asked to stop does not finish it.
+    // Opening a long log takes time, and interrupting it is as safe as a crash. So a shutdown request does not wait for
+    // the startup to finish.
     const node = await Promise.race([startNode(options, threshold), requested]);
     if (node === undefined) return;
     report({ type: 'listening', clientUrl: node.clientUrl, peerUrl: node.peerUrl });
@@ -145,7 +146,7 @@ function openLog({ logFormat = process.stdout.isTTY ? 'text' : 'json' }: Flags, 
   };
 }
 
-/** Returns the options that an initial member would need to join at the running node `peer`. */
+/** Returns the options that an initial member would need to join the cluster through the running node `peer`. */
 function joinFlagsOf({ id, peers, clientUrls, ...listeners }: NodeOptions, peer: string) {
   const { hostname } = new URL(peers.find((each) => each.id === id)?.url ?? '');
   const isAdvertised = isWildcard(listeners.peer.host) || isWildcard(listeners.client.host);

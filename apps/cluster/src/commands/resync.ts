@@ -1,4 +1,4 @@
-/** `synod resync`: replaces the state of a node by the leader's, after the node's own state was found to differ. */
+/** `synod resync`: replaces the state of a diverged node with a snapshot from the leader. */
 import type { Command } from 'commander';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';

@@ -14,8 +14,8 @@ const closeTimeoutMs = 4_000;
 /**
  * Resolves when the process is asked to shut down. A second Ctrl-C ends the process immediately.
  *
- * @remarks Ctrl-C in a terminal reaches every process there. A process with a parent ignores it, because the parent
- * asks each of its children once. If the parent is killed, the IPC channel closes and the child shuts down.
+ * @remarks A terminal sends Ctrl-C to the whole process group. A child process ignores it, because its parent sends
+ *   each child one shutdown request. If the parent is killed, the IPC channel closes and the child shuts down.
  */
 export async function shutdownRequested(): Promise<void> {
   ignoreOutputErrors();
@@ -38,7 +38,7 @@ export async function shutdownRequested(): Promise<void> {
 }
 
 /**
- * Lets a node run, and then drains and closes it.
+ * Waits for a shutdown request, then drains and closes the node.
  *
  * @param node - The node.
  * @param requested - Resolves when it must stop.

@@ -53,8 +53,8 @@ export function alignColumns(rows: readonly (readonly string[])[]): readonly str
  * Prints events that an operator must know about to standard error, both those in the history and future ones.
  *
  * @param events - Events of a gateway.
- * @param from - Only events of this node. The feed of a gateway contains the events of all nodes, which print their
- * own.
+ * @param from - Only events from this source are printed. The feed of a gateway also contains the events of all nodes,
+ *   but the nodes print those themselves.
  */
 export function printNotices(events: EventFeed, from: string): void {
   const print = ({ node, event }: EventDocument): void => {

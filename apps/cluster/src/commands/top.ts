@@ -73,7 +73,7 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
   }
 }
 
-/** Resolves at q or Ctrl-C. Node.js restores the mode of the terminal at exit. */
+/** Resolves when the user presses q or Ctrl-C. Node.js restores the mode of the terminal at exit. */
 function quitPressed(): Promise<void> {
   return new Promise((resolve) => {
     if (!process.stdin.isTTY) return;
@@ -112,7 +112,10 @@ function linesOf(
   ];
 }
 
-/** Uses the uptime of the node, so that neither a clock step nor a restart gives a wrong rate. */
+/**
+ * Computes the rate between two samples. Time is measured by the node's uptime, so that neither a clock step nor a
+ * restart gives a wrong rate.
+ */
 function rateOf(now: NodeSummary, before: NodeSummary | undefined): number | undefined {
   if (now.commitIndex === undefined || before?.commitIndex === undefined) return undefined;
   const elapsedMs = (now.uptimeMs ?? 0) - (before.uptimeMs ?? 0);

@@ -26,7 +26,7 @@ export interface ClusterFlags extends EngineFlags, ClusterSecurityFlags {
   readonly data?: string;
   /** `--host`. */
   readonly host: string;
-  /** `--port`. The default port may be replaced by a free one. */
+  /** `--port`. If it is not given and the default port is in use, a free port is chosen. */
   readonly port?: string;
   /** `--strategy`. */
   readonly strategy: string;

@@ -152,7 +152,7 @@ async function readConfiguration(file: string, notes: string[]): Promise<Readonl
     const prefix = sections.get(key);
     const name = canonical(key);
     if (prefix === undefined) {
-      // Go's durations are numbers of nanoseconds in the file.
+      // In the configuration file, a duration can be an integer number of nanoseconds, as in Go.
       const isNanoseconds = typeof value === 'bigint' && /^experimental-.*-(time|interval)$/.test(name);
       if (isBooleanFlag.has(name)) values.set(name, `${String(value)}${isNanoseconds ? 'ns' : ''}`);
       else notes.push(`${key} in ${file} is unknown; ${nearest(name)}`);

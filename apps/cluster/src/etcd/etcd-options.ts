@@ -20,7 +20,10 @@ interface EtcdStart {
   readonly newRecord: MemberRecord | undefined;
 }
 
-/** Higher than for `synod node`, because each etcd client and each JSON watch keeps a connection open. */
+/**
+ * Maximum number of client connections. It is higher than for `synod node`, because each etcd client and each JSON
+ * watch keeps a connection open.
+ */
 const connectionsMax = 16_384;
 
 /**

@@ -1,4 +1,7 @@
-/** Translates etcd's TLS flags. A flag that restricts access is either enforced or prevents the start. */
+/**
+ * Translates etcd's TLS flags. A flag that restricts access is never ignored: if it cannot be enforced, the node
+ * refuses to start.
+ */
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -81,7 +84,8 @@ export async function readEtcdTls(
 }
 
 /**
- * Returns the files of a generated certificate. An earlier one is kept until it expires, because clients may trust it.
+ * Returns the files of a generated certificate. A certificate from an earlier start is reused until it expires, because
+ * clients may trust it.
  */
 async function generatedFiles(directory: string, urls: readonly EtcdUrl[], years: number): Promise<TlsFiles> {
   const files = { cert: path.join(directory, 'cert.pem'), key: path.join(directory, 'key.pem') };

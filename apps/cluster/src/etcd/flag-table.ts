@@ -74,7 +74,10 @@ export const flagAliases: ReadonlyMap<string, FlagName> = new Map([
 /** Flags that Synod does not implement. */
 interface UnsupportedFlags {
   readonly reason: string;
-  /** Whether they prevent the start, because ignoring them would be unsafe or would create another cluster. */
+  /**
+   * Whether the node refuses to start with these flags, because ignoring them would be unsafe or would create another
+   * cluster.
+   */
   readonly areRefused?: true;
   /** A value that is not refused. */
   readonly allowed?: string;
@@ -165,7 +168,7 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
 ];
 
 /**
- * Returns whether a word of the command line is a flag that `synod etcd` has and `synod` has not.
+ * Returns whether a word of the command line is a flag of `synod etcd` but not of `synod`.
  *
  * @param word - The word.
  */

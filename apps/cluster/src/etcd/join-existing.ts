@@ -36,7 +36,7 @@ export async function findAddedMember(
   let problem = '--initial-cluster must also list the running members';
   while (otherUrls.length > 0 && performance.now() < endMs) {
     const answers = await Promise.allSettled(otherUrls.map((url) => fetchDescription(url, security)));
-    // A member that is behind may still list a removed member with the same URL.
+    // Use the newest answer, because a member that is behind may still list a removed member with the same URL.
     const [newest] = answers
       .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
       .sort((left, right) => right.index - left.index);

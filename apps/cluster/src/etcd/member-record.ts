@@ -21,7 +21,7 @@ import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 import { findAddedMember } from './join-existing.js';
 
-/** A member, and its cluster at the member's first start. */
+/** The identity of a member, and the description of its cluster at the time of the member's first start. */
 export interface MemberRecord extends ClusterDescription {
   readonly id: NodeId;
 }
@@ -160,7 +160,7 @@ function advertisedPeerUrls(flags: EtcdFlags): readonly string[] {
 }
 
 function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMember {
-  // A single member that was restored under the default name may start under any other.
+  // A single member that was restored under the default name may start under any other name.
   const isAlone = members.length === 1 && !flags.has('initial-cluster');
   const own = members.find(({ name }) => isAlone || name === flags.text('name'));
   if (own !== undefined) return own;

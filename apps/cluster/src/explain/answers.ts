@@ -1,4 +1,7 @@
-/** Answers the four questions of an operator from the findings. */
+/**
+ * Uses the findings to answer four questions of an operator: why there is no leader, why writes wait, why a node is
+ * behind, and why requests were refused.
+ */
 import type { ExplainDocument } from '../rest/explain-documents.js';
 import { formatDuration } from '../signals/quantities.js';
 import { type ClusterView, lagOf, type Symptom } from './cluster-view.js';

@@ -6,9 +6,9 @@ import { limits } from '../signals/limits.js';
 
 /** The input of a diagnosis. */
 export interface Observation {
-  /** The node that collected it, or `gateway`. */
+  /** The node that collected the observation, or `gateway`. */
   readonly observer: NodeId;
-  /** Its time in milliseconds since 1970. */
+  /** Time of the observation, in milliseconds since 1970. */
   readonly timeMs: number;
   readonly nodes: readonly ObservedNode[];
   readonly gatewayTraffic?: TrafficSignals;
@@ -30,7 +30,7 @@ export interface Link extends PeerSignals {
   readonly from: NodeId;
 }
 
-/** The status of a node that reports signals. */
+/** The status of a node that includes `signals`, its recent measurements of links, disk, clock and clients. */
 export type Report = NodeStatusDocument & { readonly signals: SignalsDocument };
 
 /** An observation, and values derived from it. */
@@ -64,7 +64,8 @@ export function viewOf(observation: Observation): ClusterView {
     .flatMap(({ status }) => status?.engine ?? [])
     .sort((left, right) => right.term - left.term);
   const leading = engines.find(({ role }) => role === 'leader');
-  // A follower still names a dead leader until the election timeout, so trust it only if its link to the leader works.
+  // A follower keeps reporting a dead leader until its election timeout expires. So use a follower's report only if its
+  // link to that leader works.
   const following = engines.find(
     ({ id, leader }) =>
       links.some((link) => link.from === id && link.peer === leader && works(link)) &&
@@ -102,7 +103,7 @@ export function lagOf({ leading }: ClusterView, { id, status }: ObservedNode): n
   // Statuses are from different moments, so only indexes within one status are compared.
   const stored = leading.peers.find((peer) => peer.id === id)?.matchIndex ?? leading.commitIndex;
   const { commitIndex = 0, appliedIndex = 0 } = status?.engine ?? {};
-  // A new leader starts with 0 for each peer.
+  // A new leader starts with a match index of 0 for each peer, so 0 may only mean that the index is unknown.
   if (stored === 0 && status === undefined) return undefined;
   return Math.max(0, leading.commitIndex - Math.max(stored, commitIndex), commitIndex - appliedIndex);
 }

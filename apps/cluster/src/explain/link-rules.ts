@@ -8,7 +8,10 @@ import { linkFacts } from './link-facts.js';
 /** If both directions of a link fail at once, the two ends receive their last pings within this time of each other. */
 const pingSkewMs = 1_700;
 
-/** Returns at most one finding for each pair of nodes. Links to the `absent` nodes are explained already. */
+/**
+ * Returns at most one finding for each pair of nodes. Links to the nodes in `absent` are skipped, because those nodes
+ * already have a finding.
+ */
 export function linkFaults(view: ClusterView, absent: ReadonlySet<NodeId>): readonly Symptom[] {
   return view.links.flatMap((link) => {
     const { from, peer } = link;
@@ -16,7 +19,7 @@ export function linkFaults(view: ClusterView, absent: ReadonlySet<NodeId>): read
     if (absent.has(from) || absent.has(peer) || (back !== undefined && peer < from)) return [];
     const ends = back === undefined ? [link] : [link, back];
     if (ends.every(works)) return slow(link, ends);
-    // Without any sign that the peer runs, nothing shows that the link is at fault.
+    // Blame the link only if there is evidence that the peer is running.
     const peerRuns = back !== undefined || link.refusal !== undefined || link.probe?.result === 'responds';
     if (!peerRuns || ends.some(({ silentMs }) => silentMs <= limits.silentMs)) return [];
     const symptom = broken(link, ends);
@@ -52,7 +55,10 @@ export function clockFaults({ reports, links }: ClusterView): readonly Symptom[]
   });
 }
 
-/** Both ends must agree, because a pause of one process also delays its own pings. */
+/**
+ * Reports a slow or lossy link. Both ends must have measured the problem, because a pause of one process also makes its
+ * own pings look slow.
+ */
 function slow({ from, peer }: Link, ends: readonly Link[]): readonly Symptom[] {
   const isLossy = ends.every(({ loss }) => loss >= limits.loss);
   if (!isLossy && !ends.every(({ roundTripMs = 0 }) => roundTripMs > limits.roundTripMs)) return [];

@@ -19,7 +19,7 @@ interface Member extends ObservedNode {
 
 type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
 
-/** What to correct, by the code of a refused hello. */
+/** Maps the error code of a refused handshake to the option that must be corrected. */
 const optionsByRefusal: Readonly<Record<string, string>> = {
   WRONG_CLUSTER: 'the --cluster of the others (synod etcd: --initial-cluster and --initial-cluster-token)',
   UNAUTHENTICATED: 'the --peer-token-file of the others',

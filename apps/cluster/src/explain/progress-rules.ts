@@ -1,4 +1,7 @@
-/** Rules for consequences: no leader, no commits, lag, no status. The other rules look for their causes. */
+/**
+ * Rules that detect symptoms: there is no leader, nothing commits, or a node lags or reports no status. The other rules
+ * look for their causes.
+ */
 import { limits } from '../signals/limits.js';
 import { type ClusterView, lagOf, type ObservedNode, type Symptom, works } from './cluster-view.js';
 

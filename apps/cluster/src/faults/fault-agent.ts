@@ -12,7 +12,8 @@ let faults: NodeFaults;
 
 // Worker threads preload this file too, but have no IPC channel.
 if (process.send !== undefined) {
-  // The node starts only after the first message, because the faults of a machine outlast a restart.
+  // Delay the node's startup until the first list of faults has arrived, because injected faults must stay in effect
+  // across a restart.
   await new Promise<void>((resolve) => {
     process.on('message', (message: NodeFaults) => {
       faults = message;

@@ -1,6 +1,7 @@
 /**
  * Applies the faults of a disk to `node:fs/promises`. A full disk behaves like a copy-on-write file system that another
- * program has filled: every write needs space, and only what the log releases from its file `reserve` is available.
+ * program has filled: every write needs space, and the only free space is what the write-ahead log releases by
+ * shrinking its file `reserve`.
  */
 import { fstatSync, promises, statSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

@@ -10,12 +10,12 @@ interface Packet {
   readonly deliver: (done: () => void) => void;
 }
 
-/** The least retransmission timeout of Linux, in milliseconds. */
+/** The minimum retransmission timeout of Linux, in milliseconds. */
 export const retransmitMs = 200;
 const retransmitMsMax = 3_200;
 const windowBytes = 1 << 20;
 
-/** Delivers packets in order, as late as the faults require. */
+/** Delivers packets in order, with the delays that the current faults cause. */
 export class FaultyPath {
   readonly #faults: () => PathFaults;
   readonly #random: () => number;
@@ -23,7 +23,10 @@ export class FaultyPath {
   #bytes = 0;
   #timer: NodeJS.Timeout | undefined;
   #timeoutMs = retransmitMs;
-  /** Packets that were due by this time belong to a transmission that has arrived. */
+  /**
+   * Time of the last successful transmission. Packets that were due by then count as part of it, so they cannot be lost
+   * separately.
+   */
   #arrivedMs = Number.NEGATIVE_INFINITY;
 
   /**

@@ -29,7 +29,7 @@ export interface PathFaults {
 }
 
 /**
- * Returns what the faults of a cluster mean for one node.
+ * Returns the faults of a cluster that affect one node.
  *
  * @param peerPorts - The port for peers of each node.
  */

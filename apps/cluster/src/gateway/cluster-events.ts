@@ -11,7 +11,7 @@ import type { KnownNode } from './node-directory.js';
 
 const reconnectMs = 500;
 const clockErrorMsMax = 1_000;
-/** Time after connecting in which old events are expected, in milliseconds. */
+/** Time after connecting during which a node is assumed to be replaying its past events, in milliseconds. */
 const replayMs = 1_000;
 /**
  * Time without data after which a connection counts as dead, in milliseconds. Longer than the heartbeat interval of a

@@ -20,12 +20,12 @@ export class ClusterSamples {
   #failed = 0;
   #sampledAtMs = performance.now();
   #commitIndex: number | undefined;
-  /** The last write since the last sample that waited for a former leader. */
+  /** Describes the latest write, since the previous sample, that was delayed by a leader change. */
   #slowWrite: string | undefined;
 
   /**
    * @param directory - The nodes.
-   * @param publish - Called at most once per second, if a write has waited for a former leader.
+   * @param publish - Called at most once per second, if a write was delayed by a leader change.
    */
   constructor(
     directory: Pick<NodeDirectory, 'nodes' | 'leader'>,
@@ -106,7 +106,11 @@ export class ClusterSamples {
     return this.#commitIndex - before;
   }
 
-  /** The node's own status can be older than the leader's, and a new leader knows no match index yet, so both are used. */
+  /**
+   * Returns how many committed entries a node lacks. Uses the greater of the node's own commit index and the leader's
+   * match index for it, because either can be too low: the node's status can be outdated, and a new leader starts with
+   * a match index of 0.
+   */
   #lagOf({ id, status }: KnownNode): number | undefined {
     const leader = this.#directory.leader()?.status?.engine;
     if (leader?.role !== 'leader') return undefined;

@@ -1,7 +1,8 @@
 /**
  * Forwards requests from the gateway to nodes. A read goes to any healthy node and is retried on another one if it
- * fails, because it has no effect. A write goes to the leader. It is retried only when the failure was definite or when
- * the client's session makes a repeat harmless; otherwise the client gets the error `OUTCOME_UNKNOWN`.
+ * fails, because reads have no side effects. A write goes to the leader. It is retried only when the failed attempt
+ * definitely had no effect, or when the client's session makes a repeat harmless; otherwise the client gets the error
+ * `OUTCOME_UNKNOWN`.
  */
 import { RetryBudget } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
@@ -53,8 +54,8 @@ type Attempt =
 const pauseMs = 50;
 const attemptTimeoutMs = 2_000;
 /**
- * Time by which the node's deadline is earlier than the gateway's, in milliseconds. So the node's response, which has
- * the exact outcome, arrives first.
+ * Time by which the node's deadline is earlier than the gateway's, in milliseconds. This margin lets the node's
+ * response, which states the exact outcome, arrive before the gateway times out.
  */
 const responseGraceMs = 250;
 
@@ -129,7 +130,7 @@ export class Forwarder {
    * it may have taken effect.
    */
   async write(request: ForwardedRequest): Promise<ForwardedResponse> {
-    // The members are read from the leader in the same way.
+    // Requests for the member list also take this path, because they go to the leader. They count as reads.
     this.counters[request.method === 'GET' ? 'reads' : 'writes'] += 1;
     const deadline = performance.now() + request.timeoutMs;
     let last: RestError | NodeUnreachableError | undefined;
@@ -143,7 +144,7 @@ export class Forwarder {
         const attempt = await this.#attempt(leader, request, allowed);
         last = attempt.error;
         if (attempt.type === 'response' && !isRetryableWrite(attempt, request.repeatable)) {
-          // A definite error applies only to this attempt; an earlier attempt may have taken effect.
+          // An error with the effect `none` describes only this attempt. An earlier attempt may have taken effect.
           if (unknown && attempt.error !== undefined) throw this.#countFailure(outcomeUnknown(attempt.error));
           return { node: leader.id, attempts, ...attempt.response };
         }
@@ -166,7 +167,8 @@ export class Forwarder {
     load.inFlight += 1;
     try {
       const headers = {
-        // A refusal tells the gateway who the new leader is.
+        // Ask a follower to refuse a write instead of forwarding it, because the refusal tells the gateway who the new
+        // leader is.
         'synod-leader-only': 'true',
         ...request.headers,
         'synod-timeout-ms': String(Math.max(1, Math.round(timeoutMs))),
@@ -209,12 +211,15 @@ function remaining(deadline: number): number {
   return Math.max(0, deadline - performance.now());
 }
 
-/** Whether an attempt shows that its node is faulty. A node that knows no leader or is overloaded is not. */
+/**
+ * Whether an attempt shows that its node is faulty. A node that knows no leader or is overloaded does not count as
+ * faulty.
+ */
 function hasFailed(attempt: Attempt): boolean {
   return attempt.type === 'unreachable' || (attempt.error !== undefined && attempt.response.status === 500);
 }
 
-/** Whether another node may succeed. Errors of the client and an overloaded node are final responses. */
+/** Whether a retry on another node may succeed. Client errors and overload responses are not retried. */
 function isRetryableRead({
   response,
   error,
@@ -240,7 +245,7 @@ function noHealthyNode(last: Error | undefined): RestError {
 }
 
 function noLeader(last: Error | undefined): RestError {
-  // A leader exists, and its error says what to do.
+  // There is a leader, but its disk is full. Return its error, which tells the user what to do.
   if (last instanceof RestError && last.code === 'STORAGE_FULL') return last;
   const because = last === undefined ? 'a majority of the nodes may be down' : last.message;
   const message = `no leader accepted this write in time, so it had no effect (${because}): try again`;

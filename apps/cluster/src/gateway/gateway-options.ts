@@ -15,13 +15,13 @@ export interface FaultControl {
   restart(id: NodeId): Promise<void>;
   /** Returns the faults that have not been healed. */
   active(): readonly ActiveFault[];
-  /** Replaces these faults. If one is not possible, throws and changes nothing. */
+  /** Replaces the active faults. If any of the new faults cannot be applied, throws and changes nothing. */
   apply(faults: readonly ActiveFault[]): void;
 }
 
 /** Options of a gateway. */
 export interface GatewayOptions {
-  /** The nodes behind it. */
+  /** The nodes to which the gateway forwards requests. */
   readonly nodes: readonly NodeAddress[];
   /** Host to bind. */
   readonly host: string;

@@ -205,14 +205,15 @@ export class NodeDirectory {
     }
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
     const { pollMs = pollMsDefault } = this.#options;
-    // Without a leader, writes wait. Polls more often to find a new leader quickly.
+    // Writes are blocked while no leader is known, so poll more often to find the new leader quickly.
     this.#pollAfter(node, this.#leader === undefined ? Math.min(pollMs, 50) : pollMs);
   }
 
   #handleStatus(node: KnownNode, status: NodeStatusDocument | undefined): void {
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
     this.#identities.polled(node.id, status);
-    // This response may have changed which cluster is served.
+    // The gateway serves the cluster to which most nodes belong. This response may have changed that majority, so
+    // recheck the other nodes.
     for (const other of this.#nodes.values())
       if (other !== node && other.reachable && other.status !== undefined) this.#accepts(other, other.status);
     if (status?.id !== node.id) {
@@ -237,7 +238,7 @@ export class NodeDirectory {
     this.#updateLeader();
   }
 
-  /** Returns whether a status is from the cluster that is served. If not, the node is no longer used. */
+  /** Returns whether a status is from the cluster that this gateway serves. If not, the node is no longer used. */
   #accepts(node: KnownNode, status: NodeStatusDocument): boolean {
     const mismatch = this.#identities.mismatchOf(node.id, status);
     if (mismatch === undefined) return true;
@@ -286,7 +287,10 @@ export class NodeDirectory {
     else this.#findMembers();
   }
 
-  /** Follows the membership of the leader. New nodes are found by their addresses in the log. */
+  /**
+   * Updates the set of nodes from the membership that the leader reports. The addresses of new nodes come from that
+   * membership.
+   */
   #updateMembers(leader: NodeId): void {
     const members = membersIn(this.#nodes.get(leader)?.status?.engine);
     if (members.length === 0) return;

@@ -17,8 +17,8 @@ export interface ReadPick {
 /** Time until a returning node gets its full share, in milliseconds. */
 const slowStartMs = 5_000;
 /**
- * Ejection times in milliseconds. The first is short: a killed node has failed several reads but is often back after a
- * second or two, and should not be excluded longer.
+ * Ejection times in milliseconds. The first ejection is short: a killed node has failed several reads but is often back
+ * after a second or two, and should not be excluded longer.
  */
 const ejectionMs = 2_000;
 const ejectionMostMs = 60_000;

@@ -61,7 +61,7 @@ function hostNameOf(request: HttpRequest): string {
     .toLowerCase();
 }
 
-/** An attacker can make a host name resolve to any address, but cannot do so with an IP address. */
+/** Returns whether a host is an IP address. IP addresses are safe from DNS rebinding, which needs a host name. */
 function isAddress(host: string): boolean {
   return /^\d{1,3}(\.\d{1,3}){3}$/.test(host) || /^[0-9a-f:.]*:[0-9a-f:.]*$/.test(host);
 }

@@ -44,7 +44,7 @@ export class EventFeed {
     this.#lastId += 1;
     const numbered: EventDocument = { id: this.#lastId, ...event };
     this.#history.push(numbered);
-    // Removes events in blocks, because removing one event moves the whole array.
+    // Remove old events in batches, because each removal from the front shifts the whole array.
     if (this.#history.length >= this.#eventsMax * 2)
       this.#history.splice(0, this.#history.length - this.#eventsMax);
     for (const reader of this.#readers) reader(numbered);

@@ -1,7 +1,7 @@
 /**
  * Divides the process' file descriptors between its parts. The log needs a descriptor for each new segment or snapshot,
- * and the node must stop if it gets none. So the number of connections is limited to what the log and the peers leave
- * over.
+ * and the node must stop if it gets none. So the number of connections is limited to the descriptors that remain after
+ * reserving enough for the log and the peers.
  */
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
@@ -14,7 +14,10 @@ const platformDescriptors = 32;
  * lock file.
  */
 const logDescriptors = 24;
-/** Connections per peer: one, and more while it is being replaced. */
+/**
+ * Descriptors reserved per peer. A peer normally needs one connection, but more while that connection is being
+ * replaced.
+ */
 const descriptorsPerPeer = 3;
 /** Minimum number of client connections. With fewer, the process refuses to start. */
 const clientsMin = 16;
@@ -71,7 +74,8 @@ export function nodeConnections(
  * @throws {@link InvalidArgumentError} when the limit is too low for a gateway.
  */
 export function gatewayConnections(nodes: number, limit = descriptorLimit()): GatewayConnections {
-  // A supervisor has pipes to its nodes, and the events and status of each node use their own connections.
+  // Reserve descriptors for each node: the pipes to its process under `synod up`, and the connections for its events
+  // and its status.
   const reserved = platformDescriptors + nodes * 6;
   const left = limit - reserved;
   checkRemaining(left, limit, reserved, 'a gateway');

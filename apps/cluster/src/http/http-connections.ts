@@ -16,8 +16,8 @@ export class HttpConnections {
   readonly #connectionsMax: number;
   readonly #onRefused: (reason: 'CONNECTION_CROWDED_OUT' | 'CONNECTIONS_EXHAUSTED') => void;
   /**
-   * Connections by remote address and port, because a TLS connection has two socket objects. `#unused` has those
-   * without a request so far, oldest first; `#used` has the others, longest idle first.
+   * Connections are keyed by remote address and port instead of by socket, because a TLS connection has two socket
+   * objects. `#unused` has those without a request so far, oldest first; `#used` has the others, longest idle first.
    */
   readonly #unused = new Map<string | Socket, OpenConnection>();
   readonly #used = new Map<string | Socket, OpenConnection>();

@@ -165,7 +165,7 @@ export class HttpServer {
    * Replaces the certificate. Open connections are kept.
    *
    * @param tls - Certificate and key.
-   * @throws Error when they cannot be used; nothing is changed then.
+   * @throws Error when they cannot be used. In that case nothing is changed.
    */
   renew(tls: TlsMaterial): void {
     this.#secure?.setSecureContext({ ...tls, minVersion: 'TLSv1.2', ...this.#security.policy?.protocol });
@@ -191,7 +191,8 @@ export class HttpServer {
     const listener = await listenOn({ ...kind, host, port }, option, (socket) =>
       this.#accept(socket, schemes),
     );
-    // Node.js starts to enforce the timeouts of requests at this event.
+    // Node.js enforces request timeouts only after the event `listening`. These servers never listen themselves, so
+    // emit the event for them.
     if (this.#listeners.length === 0) for (const server of this.servers) server.emit('listening');
     this.#listeners.push(listener);
     const address = listener.address();
@@ -339,8 +340,8 @@ export class HttpServer {
   }
 
   /**
-   * Closing the connection immediately would make the operating system reset it, and the client would not receive the
-   * response.
+   * Reads and discards the rest of a refused body. Closing the connection immediately would make the operating system
+   * reset it, and the client would not receive the response.
    */
   #discardRest(incoming: http.IncomingMessage): void {
     if (incoming.complete || incoming.destroyed) return;

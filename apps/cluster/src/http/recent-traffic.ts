@@ -5,10 +5,13 @@ const periodMs = 5_000;
 const clientsMax = 1_024;
 const refusalAgeMsMax = 300_000;
 
-/** The recent traffic of a port. Times are by `performance.now()`. */
+/** The recent traffic of a port. Times come from `performance.now()`. */
 export class RecentTraffic {
   #period = 0;
-  /** Requests by address. Those beyond {@link clientsMax} addresses are counted under `undefined`. */
+  /**
+   * Requests by address. Once {@link clientsMax} addresses are tracked, requests from further addresses are counted
+   * under the key `undefined`.
+   */
   #current = new Map<string | undefined, number>();
   #previous = new Map<string | undefined, number>();
   readonly #refusals = new Map<string, { readonly count: number; readonly atMs: number }>();

@@ -1,8 +1,8 @@
 /**
  * Chooses ports for a cluster on one machine. Nodes must know each other's ports before they start and keep them across
- * restarts, so the ports are chosen in advance. If any port will do, it is below the range that systems use for
- * outgoing connections (Linux: 32768, IANA: 49152). Otherwise an outgoing connection could take the port of a killed
- * node.
+ * restarts, so the ports are chosen in advance. Automatically chosen ports lie below the ephemeral port range, which
+ * starts at 32768 on Linux and at 49152 according to IANA. Otherwise an outgoing connection could take the port of a
+ * killed node.
  */
 import * as net from 'node:net';
 import { SynodError } from '@synod/core';
@@ -41,8 +41,8 @@ async function tryPort(host: string, port: number): Promise<Error | undefined> {
 }
 
 /**
- * Chooses the ports of a cluster: the gateway's port, the following ones for the nodes' clients, and those 50 higher
- * for peers.
+ * Chooses the ports of a cluster. The nodes' client ports follow the gateway's port, and each peer port is 50 above the
+ * node's client port.
  *
  * @param host - Host of the gateway; the nodes listen on 127.0.0.1.
  * @param nodes - Number of nodes.

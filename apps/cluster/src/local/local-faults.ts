@@ -44,7 +44,7 @@ export class LocalFaults implements FaultControl {
   }
 
   active(): readonly ActiveFault[] {
-    // A pause ends with its process.
+    // A pause fault is no longer active once the paused process has exited.
     return this.#active.filter(
       ({ type, nodes }) => type !== 'pause' || nodes.every((id) => this.#process(id).isPaused),
     );

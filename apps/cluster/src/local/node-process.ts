@@ -1,6 +1,6 @@
 /**
- * Runs a node as a child process. The child shuts down on a signal, or when its parent has exited: the IPC channel
- * between them closes in any case.
+ * Runs a node as a child process. The child shuts down on a signal, or when its parent has exited. It detects the
+ * parent's exit through the IPC channel, which closes even if the parent is killed.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

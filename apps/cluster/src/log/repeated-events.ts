@@ -1,4 +1,7 @@
-/** Counts events that repeat while a fault lasts, so that they do not displace its cause from history and log. */
+/**
+ * Coalesces events that repeat while a fault lasts. Otherwise they would crowd the event that shows the cause out of
+ * the event history and the log.
+ */
 import type { EventDocument } from '../rest/rest-documents.js';
 
 type Event = EventDocument['event'];
@@ -53,7 +56,7 @@ export class RepeatedEvents {
   }
 
   #count(event: Event, nowMs: number): void {
-    // Numbers in the text, such as ports and indexes, differ although the reason is the same.
+    // Ignore numbers in the text, such as ports and indexes, because they vary between events with the same reason.
     const text = JSON.stringify(event.reason ?? event.refusal ?? event.message ?? '').replaceAll(
       /\b\d+/g,
       '',

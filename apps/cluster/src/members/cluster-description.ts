@@ -1,5 +1,6 @@
 /**
- * What a member of `synod etcd` must know to start. Running members serve it on their peer URLs for those that join.
+ * The cluster description that a member of `synod etcd` needs in order to start. Running members serve it on their peer
+ * URLs, where joining members fetch it.
  */
 import { type EngineKind, isNodeId, type LogIndex } from '@synod/core';
 import { fieldOf } from '../rest/rest-errors.js';
@@ -12,7 +13,7 @@ export const descriptionPath = '/synod/cluster';
 export interface ClusterDescription {
   readonly cluster: string;
   readonly engine: EngineKind;
-  /** Log index of the members; 0 for the founding members. */
+  /** Log index of the membership entry; 0 for the founding members. */
   readonly index: LogIndex;
   readonly members: readonly NamedMember[];
 }

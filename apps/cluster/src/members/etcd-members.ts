@@ -1,7 +1,7 @@
 /**
- * etcd's member calls, on top of the member service. Roles and transport addresses are in the log's membership; names
- * and URLs are in the store's metadata. A new voter is a learner until it has caught up, and the leader then promotes
- * it, so adding a member that never starts does not cost the quorum.
+ * Implements etcd's membership API on top of the member service. Roles and transport addresses are in the log's
+ * membership; names and URLs are in the store's metadata. A new voter is a learner until it has caught up, and the
+ * leader then promotes it, so adding a member that never starts cannot cause a loss of quorum.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -74,7 +74,7 @@ export class ClusterMembers implements EtcdMembers {
     const ifIndex = this.#index;
     const peer = this.#addressFor(id, peerURLs);
     if (this.#parts.isStrict && !isLearner) this.#checkHealth();
-    // Written first, because metadata without a member is harmless.
+    // Write the metadata before adding the member. If the addition fails, the leftover metadata is harmless.
     await this.#write(id, {
       name: '',
       peerURLs: peerURLs.join(' '),
@@ -98,7 +98,7 @@ export class ClusterMembers implements EtcdMembers {
     const ifIndex = this.#index;
     const { id } = this.#find(memberId);
     const peer = this.#addressFor(id, peerURLs);
-    // Written first, because the new address may disconnect this node.
+    // Write the metadata before changing the address, because the change may disconnect this node.
     await this.#write(id, { peerURLs: peerURLs.join(' ') });
     await this.#change({ type: 'set', id, urls: { peer }, ifIndex });
   }

@@ -166,7 +166,7 @@ export class MemberService {
     throw new RestError({ code: 'INVALID_ARGUMENT', message });
   }
 
-  /** Makes a node record the incarnations of its peers. Returns whether it has done so. */
+  /** Makes a node record the incarnations (storage directory ids) of its peers. Returns whether it has done so. */
   async #record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean> {
     try {
       await this.#parts.transport.call(to, calls.record, encode(peers), { timeoutMs: callTimeoutMs });

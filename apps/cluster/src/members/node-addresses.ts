@@ -1,6 +1,6 @@
 /**
- * Addresses of the nodes. The log contains the addresses of all members since the first one was added or replaced. The
- * command line has precedence, so that an operator can move a node to another address.
+ * Addresses of the nodes. Once any member has been added or replaced, the log contains the addresses of all members.
+ * The command line has precedence, so that an operator can move a node to another address.
  */
 import type { LogIndex, Membership, NodeId, PeerAddress } from '@synod/core';
 

@@ -148,7 +148,8 @@ export class ClientPorts {
   /** REST does not check key permissions, so it requires the role root while etcd's authentication is enabled. */
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
-    // Local routes must work without a leader. Instead of catching up first, they authorize again before responding.
+    // Routes that use only local state must work without a leader. So they do not catch up before checking
+    // authorization, and instead check it a second time before responding.
     const isLocal = route.method === 'GET' ? route.path !== '/v1/backup' : route.path === '/v1/resync';
     // Only these routes wait for a leader. The others fail immediately, so that the client can try another node.
     const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);

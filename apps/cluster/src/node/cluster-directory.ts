@@ -1,6 +1,6 @@
 /**
  * Data directory of a cluster on one machine: one subdirectory for each node, and a small file with the cluster's
- * identity. The file prevents a start with other nodes than those whose votes are stored in the directory.
+ * identity. The file prevents the cluster from being restarted with a different set of nodes.
  */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';

@@ -84,7 +84,7 @@ export async function checkJoiningDirectory(
 
 /**
  * Compares `--peers` with the members in the log. The option only provides addresses, but a list that differs suggests
- * that the operator wants to change the members with it.
+ * that the operator wants to change the members with it, which it cannot do.
  *
  * @param founders - The founding members.
  * @param membership - Current members according to the local log.

@@ -1,14 +1,14 @@
 /**
  * Starts an election without waiting for the election timeout when there is evidence that no leader exists: the node is
- * the only voter, or its connection to the leader was closed, as it is when the leader's process dies. If only this one
- * connection failed, the other voters refuse the pre-vote (Raft dissertation §9.6), and the leader stays.
+ * the only voter, or its connection to the leader was closed, which happens when the leader's process dies. If only
+ * this one connection failed, the other voters refuse the pre-vote (Raft dissertation §9.6), and the leader stays.
  */
 import { votersOf } from '@synod/core';
 import type { HostEvent, Replica } from '@synod/replica';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;
-/** Time between the campaigns of two voters, in milliseconds. They campaign in turn to avoid a split vote. */
+/** Delay between the campaigns of successive voters, in milliseconds. They campaign in turn to avoid a split vote. */
 const turnMs = 60;
 
 /**

@@ -116,8 +116,8 @@ export class EtcdMember {
   }
 
   /**
-   * Waits for a read barrier, once per leader change. After a restart or a partition, this node may not know that
-   * authentication is enabled.
+   * Waits for a read barrier, once per leader change. This is needed because after a restart or a partition, this node
+   * may not know that authentication is enabled.
    */
   async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasCaughtUp) return;
@@ -184,7 +184,7 @@ export class EtcdMember {
     if (this.#open === undefined) return answer(503, 'the member is starting');
     const { replica, members } = this.#open;
     const { membership, membershipIndex: index = 0 } = replica.status().engine;
-    // The newest member is the most likely sender.
+    // Check the certificate against the newest member first, because that member most likely sent the request.
     const ids = membership.members.map(({ id }) => id).reverse();
     if (certificateNames !== undefined && !ids.some(certificateNames))
       return answer(403, 'the certificate is not accepted for any member');

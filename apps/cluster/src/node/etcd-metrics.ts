@@ -74,7 +74,8 @@ export class EtcdMetrics {
       synod_client_watches: server.watches,
       grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
       grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
-      // Dashboards subtract handled from started calls to show open streams, so each started method needs a series.
+      // Dashboards compute the number of open streams as started calls minus handled calls. So every method with a
+      // started call needs a series here, even if its value is 0.
       grpc_server_handled_total: [
         ...handled,
         ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),

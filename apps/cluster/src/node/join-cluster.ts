@@ -102,7 +102,10 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
   };
 }
 
-/** Repeats a join for up to 30 seconds while other changes of members refuse it, as when several nodes start at once. */
+/**
+ * Retries a join for up to 30 seconds while it conflicts with other membership changes, as happens when several nodes
+ * start at once.
+ */
 async function retryConflicts(join: () => Promise<JoinRecord>): Promise<JoinRecord> {
   const deadline = performance.now() + 30_000;
   for (;;) {

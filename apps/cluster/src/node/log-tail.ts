@@ -22,7 +22,10 @@ const blockBytes = 32 * 1024;
 export class LogTail {
   readonly #entriesMax: number;
   readonly #entries: StoredEntry[] = [];
-  /** The copies of commands share blocks, because a buffer for each would be expensive to allocate and collect. */
+  /**
+   * Commands are copied into shared blocks of memory, because one buffer per command would be expensive to allocate and
+   * garbage-collect.
+   */
   #block = new Uint8Array(0);
   #blockUsed = 0;
 

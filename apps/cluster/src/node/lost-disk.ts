@@ -1,4 +1,7 @@
-/** The error of a node whose disk was lost. It contains the commands that replace the node at the same addresses. */
+/**
+ * The error of a node whose disk was lost. Its message lists the shell commands that replace the node with a new one at
+ * the same addresses.
+ */
 import * as path from 'node:path';
 import { SynodError } from '@synod/core';
 
@@ -9,7 +12,7 @@ const nodeOptions = [
   ...clientOptions,
 ];
 
-/** Options of the lost node. `join` is the address for clients of another node, if one is known. */
+/** Options of the lost node. `join` is the client address of another node, if one is known. */
 type LostNode = { readonly [Name in (typeof nodeOptions)[number]]?: string | undefined } & {
   readonly id: string;
   readonly data: string;
@@ -39,7 +42,8 @@ export function lostDiskError(node: LostNode, cause?: unknown): SynodError {
 export function describeReplacement(node: LostNode): string {
   const [, base = node.id, replacements = '0'] = /^(.*)-r(\d+)$/.exec(node.id) ?? [];
   const id = `${base}-r${Number(replacements) + 1}`;
-  // The refused start has already written to the old directory, and its parent may not be writable.
+  // The replacement needs a new directory, because the failed start has already written to the old one. Use a
+  // subdirectory, since the parent may not be writable, unless the old directory is named after the node.
   const data = path.join(path.basename(node.data) === node.id ? path.dirname(node.data) : node.data, id);
   const { join = 'URL' } = node;
   const sentences = [

@@ -49,7 +49,7 @@ export interface NodeParts {
   /**
    * Shows or changes the members.
    *
-   * @throws RestError `STARTING` until the node can.
+   * @throws RestError `STARTING` while the node is starting.
    */
   members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument>;
   /** Streams backups. */

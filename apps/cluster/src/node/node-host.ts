@@ -104,7 +104,8 @@ const removalDelayMs = 5_000;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferTimeoutMs = 1_500;
 /**
- * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer waits this long for its leader.
+ * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer may have to wait this long
+ * until the leader reconnects to it.
  */
 const reconnectMsMax = 500;
 
@@ -494,7 +495,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
     return new RestError({ code: 'STARTING', message, retryable: true });
   }
 
-  /** The status needs no etcd user, so by default it names no clients while authentication is enabled. */
+  /**
+   * Returns the status. It can be read without logging in as an etcd user, so by default it omits client addresses
+   * while authentication is enabled.
+   */
   #status(withHash: boolean, withClients = this.etcd.server?.isAuthEnabled === false): NodeStatusDocument {
     const { id, cluster } = this.#options;
     const { version } = this.#options;

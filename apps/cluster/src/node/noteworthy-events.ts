@@ -1,6 +1,6 @@
 /**
- * Frequent events that are not kept in the bounded history: those of every batch or heartbeat would displace the rare
- * ones.
+ * Frequent events that are not kept in the bounded history. Events that occur for every batch or heartbeat would
+ * displace the rare ones.
  */
 
 const routine: ReadonlySet<string> = new Set([

@@ -145,7 +145,7 @@ export class ReplicatedStore {
       await this.#propose(command, { ...options, freesSpace: true }),
     );
     if (this.#host.isDiskFull() && Number.isFinite(this.#machine.historyLimit)) {
-      // The deletion has succeeded even if this fails, and the next one tries again.
+      // The deletion has succeeded even if this compaction fails. The next deletion retries the compaction.
       this.#propose(encodeCompact(revision), { freesSpace: true, credentials: options.credentials }).catch(
         () => undefined,
       );
@@ -259,7 +259,7 @@ export class ReplicatedStore {
   ): Promise<Value> {
     const query = () => run(this.#machine);
     if (consistency === 'linearizable') return await this.#replica.read(query, options);
-    // Also through the replica, which refuses to read a state that has diverged.
+    // Stale reads go through the replica too, because it refuses to read a state that has diverged.
     const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY, ...options };
     return (await this.#replica.readBounded(query, anyAge)).value;
   }

@@ -22,7 +22,7 @@ export interface ChangesQuery {
 const scannedMax = 20_000;
 const keysPerLeaseMax = 10;
 
-/** Returns the newest kept versions and deletions of a key. */
+/** Returns the most recent versions and deletions of a key that have not been compacted. */
 export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: number): HistoryDocument {
   const { revision, compactRevision } = machine;
   const page = new ChangePage(limit);
@@ -35,7 +35,7 @@ export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: numbe
 }
 
 /**
- * Returns the changes of the next revisions.
+ * Returns the changes from the revision `since` onwards.
  *
  * @throws CommandRefusedError `COMPACTED` when the first revision is no longer kept.
  */
@@ -113,7 +113,7 @@ function* locksOf(
   }
 }
 
-/** Collects changes up to a number and a size. */
+/** Collects changes, up to a maximum count and a maximum total size. */
 class ChangePage {
   readonly changes: ChangeDocument[] = [];
   readonly #limit: number;

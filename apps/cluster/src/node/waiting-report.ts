@@ -7,7 +7,8 @@ import type { HostStatus, ReplicaStatus } from '@synod/replica';
 import type { TransportEvent } from '@synod/transport-ws';
 
 /**
- * Time for which a node must wait before the reason is reported, in milliseconds. Elections and restarts are shorter.
+ * Time for which a node must wait before the reason is reported, in milliseconds. Normal elections and restarts finish
+ * sooner, so they are not reported.
  */
 const reportAfterMs = 3_000;
 
@@ -104,7 +105,8 @@ export function describeWaiting(
     ? `${host.id} is running, but has problems with some peers`
     : `${host.id} has no leader: ${explanation}`;
   const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
-  // An admitted node has not lost its disk: its directory and that of the peer may come from two clusters.
+  // This node was admitted, so it has not lost its disk. If a peer still reports `INCARNATION_LOST`, the two data
+  // directories may have been restored separately, as two different clusters.
   const mayBeRestored = !hasLeader && host.admission.admitted && text.includes('INCARNATION_LOST');
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
 }

@@ -1,7 +1,8 @@
 /**
  * Determines the committed log of a stopped cluster from its disks. The consensus engines are started in memory from
- * what the disks contain, exchange messages, elect a leader, and let it answer a linearizable read. So there is no
- * second implementation of the protocols that decides what was acknowledged, and nothing is written to the disks.
+ * the contents of the disks. They exchange messages and elect a leader, which then answers a linearizable read. So
+ * there is no second implementation of the protocols that decides what was acknowledged, and nothing is written to the
+ * disks.
  */
 import {
   type ConsensusEngine,
@@ -28,7 +29,7 @@ export interface CommittedLog {
   readonly confirmed: boolean;
 }
 
-/** Runs engines in memory until one of them can answer a linearizable read, or none ever will. */
+/** Runs engines in memory until one of them can answer a linearizable read, or the tick limit is reached. */
 export class InMemoryElection<Message extends EngineMessage> {
   readonly #nodes: ReadonlyMap<NodeId, Participant<Message>>;
   readonly #messages: Message[] = [];
@@ -61,7 +62,8 @@ export class InMemoryElection<Message extends EngineMessage> {
   }
 
   /**
-   * Returns the log that these nodes know to be committed without an election. Used for disks that may not vote.
+   * Returns the log that these nodes know to be committed without an election. Used for disks whose votes cannot be
+   * trusted, such as wiped or repaired ones.
    *
    * @returns The committed log of the node with the highest applied index.
    */

@@ -42,7 +42,7 @@ export interface OfflineBackup extends BackupSummary {
   readonly confirmed: boolean;
   /** Number of log entries left out of the backup because they are not known to be committed. */
   readonly entriesAfter: number;
-  /** Nodes whose disks could not be read or may not vote, with the reason. */
+  /** Nodes whose disks could not be read or were excluded from the election, with the reason. */
   readonly unreadable: ReadonlyMap<NodeId, string>;
 }
 
@@ -94,7 +94,7 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       const message = `no disk could be read: ${[...unreadable.values()].join('; ')}`;
       throw new SynodError({ code: 'STORAGE_CORRUPT', message });
     }
-    // Directories that were created before nodes recorded their identity get it from cluster.json.
+    // Older data directories do not record their node's identity. For those, it is taken from cluster.json.
     const owner = disks.map(({ contents }) => contents.identity.node).find(Boolean);
     const founders = createMembership(
       [...(identityFile?.nodes ?? ownerOf(owner, disk.directory).founders)].sort(),
@@ -107,8 +107,8 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
 }
 
 /**
- * Excludes disks that were wiped or retired, or whose node was never admitted: their votes prove nothing about
- * acknowledged writes.
+ * Excludes disks that were wiped, that were retired (a repair deleted acknowledged data), or whose node was never
+ * admitted: their votes prove nothing about acknowledged writes.
  */
 function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, string>): Disk {
   const { identity, retired } = disk.contents;

@@ -1,8 +1,8 @@
 /**
  * Creates a new cluster from a backup. Its nodes start with the backup as their snapshot, at its original log index, so
- * revisions and sessions continue from there. The identity is new: the cluster's name, and the incarnation of each
- * node, which all other nodes have recorded from the start. So no node of the old cluster can join by mistake, and the
- * first start needs only a majority of the nodes instead of all.
+ * revisions and sessions continue from there. The cluster gets a new name and each node a new incarnation (storage
+ * directory id), so no node of the old cluster can join by mistake. Each directory already records the incarnations of
+ * all other nodes, so the first start needs only a majority of the nodes.
  */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
@@ -57,7 +57,9 @@ const group = 0;
 /** Suffix of the directory name while the directory is being created. */
 const unfinishedSuffix = '.restoring';
 
-/** Number of ordinals per Paxos round. The lowest digits of a ballot contain the ordinal of the member that made it. */
+/**
+ * A Paxos ballot is its round times this value, plus the ordinal (a small unique number) of the member that created it.
+ */
 const ordinalsPerRound = 1_024;
 
 /**
@@ -173,7 +175,8 @@ async function storeState(
 }
 
 /**
- * Converts the term of a Raft backup for Paxos: a ballot of the first member, in the round with the number of the term.
+ * Converts the term of a Raft backup to a Paxos ballot. The ballot's round equals the term, and its proposer is the
+ * first member.
  */
 function termFor(engine: EngineKind, header: { readonly engine: EngineKind; readonly term: Term }): Term {
   if (engine === header.engine || engine === 'raft') return header.term;

@@ -10,7 +10,7 @@ export interface SignalsDocument {
   readonly peers: readonly PeerSignals[];
   readonly disk: DiskSignals;
   readonly traffic: TrafficSignals;
-  /** Number of times that the process did not run for more than half a second. */
+  /** Number of times that the process was paused or blocked for more than half a second. */
   readonly stalls: number;
   readonly lastStall?: { readonly durationMs: number; readonly ageMs: number } | undefined;
   /** The last jump of the wall clock; positive is forwards. */
@@ -49,7 +49,7 @@ export interface PeerSignals {
   readonly clockOffsetMs?: number | undefined;
   /** Why the last connection or attempt ended; absent while connected. */
   readonly failure?: string | undefined;
-  /** The last refused hello since the last connection. */
+  /** The last refused handshake since the peer was last connected. */
   readonly refusal?:
     | { readonly by: 'us' | 'peer'; readonly code: string; readonly reason: string; readonly ageMs: number }
     | undefined;
@@ -88,7 +88,9 @@ export interface TrafficSignals {
   readonly requests: number;
   /** The three addresses that sent most of them. */
   readonly clients: readonly { readonly address: string; readonly requests: number }[];
-  /** Refusals by code, with the age of the last one. A code is dropped after five minutes without one. */
+  /**
+   * Refusals by code, with the age of the latest refusal. A code is dropped when it has not occurred for five minutes.
+   */
   readonly refusals: readonly { readonly code: string; readonly count: number; readonly ageMs: number }[];
 }
 
@@ -139,7 +141,7 @@ export interface Finding {
   readonly cause: string;
   /** What follows from it, in one sentence. */
   readonly effect: string;
-  /** The measurements on which it rests, each with the node that made it. */
+  /** The measurements that support the finding, each with the node that made it. */
   readonly evidence: readonly { readonly node: NodeId; readonly fact: string }[];
   /** What to do or run next. */
   readonly next: string;

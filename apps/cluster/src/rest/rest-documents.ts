@@ -94,7 +94,10 @@ export interface LeasesDocument {
   }[];
   /** Whether the limit excluded some leases. */
   readonly more: boolean;
-  /** Locks and elections of these keys: name, lease and revision of the holder, and number of other contenders. */
+  /**
+   * The locks and elections that the listed keys belong to. Each has its name, the lease and revision of its holder,
+   * and the number of other contenders.
+   */
   readonly locks: readonly (KeyName & {
     readonly lease: string;
     readonly createRevision: number;
@@ -166,7 +169,7 @@ export interface ProblemDocument {
   readonly message: string;
 }
 
-/** A certificate. For several authorities: the one that expires last. */
+/** A certificate. If a file contains several CA certificates, this describes the one that expires last. */
 export interface CertificateDocument {
   /** Purpose of the certificate. */
   readonly use: string;
@@ -250,7 +253,7 @@ export interface MembersDocument {
   readonly founders: readonly NodeId[];
   /** The leader, while one is known. */
   readonly leader?: NodeId;
-  /** Log index of the current members, for `ifIndex` of a change. */
+  /** Log index of the current membership. Pass it as `ifIndex` to make a change conditional on this membership. */
   readonly index: number;
   /** The members. */
   readonly members: readonly MemberDocument[];
@@ -343,7 +346,10 @@ export interface NodeViewDocument {
   readonly status?: NodeStatusDocument;
 }
 
-/** One second of `GET /v1/cluster/samples`. Reads, failures and latencies are those of this gateway's clients. */
+/**
+ * One sample, covering one second, in the response to `GET /v1/cluster/samples`. Reads, failures and latencies are
+ * those of this gateway's clients.
+ */
 export interface SampleDocument {
   /** End of the second in milliseconds since 1970. It does not jump with the wall clock. */
   readonly timeMs: number;
@@ -357,11 +363,11 @@ export interface SampleDocument {
   readonly writeP99Ms?: number | undefined;
   readonly nodes: readonly {
     readonly id: NodeId;
-    /** Number of reads that it answered. */
+    /** Number of reads that the node answered. */
     readonly reads: number;
-    /** Recent median time of its disk to make a write durable. */
+    /** Median time that the node's disk recently took to make a write durable. */
     readonly syncMs?: number | undefined;
-    /** Number of committed entries that it lacks; absent without a leader. */
+    /** Number of committed entries that the node lacks; absent without a leader. */
     readonly lagEntries?: number | undefined;
   }[];
 }

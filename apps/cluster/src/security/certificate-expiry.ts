@@ -54,8 +54,8 @@ export class CertificateExpiry {
    */
   follow(use: string, { cert, ca }: CertificatesInUse): void {
     const own = certificatesIn(cert);
-    // All certificates of the own chain must be valid, so the earliest expiry counts. A file of authorities may still
-    // contain expired ones, so the latest expiry counts.
+    // All certificates in this process's own chain must be valid, so the earliest expiry counts. A file of authorities
+    // may still contain expired ones, so the latest expiry counts.
     this.#set(use, own, Math.min);
     this.#set(`authority of the ${use}`, certificatesIn(ca), Math.max);
     this.#look();
@@ -95,8 +95,8 @@ export class CertificateExpiry {
     const expiresAtMs = pick(...certificates.map(({ validTo }) => Date.parse(validTo)));
     const found = certificates.find(({ validTo }) => Date.parse(validTo) === expiresAtMs);
     const lastsMs = expiresAtMs - Date.parse(found?.validFrom ?? '');
-    // Omits warnings that are longer ahead than the certificate's total validity: a certificate issued for two days is
-    // not late when two days are left.
+    // Skip warnings whose lead time is not shorter than the certificate's lifetime. Otherwise a certificate that is
+    // valid for two days would trigger a warning as soon as it is issued.
     const days = noticeDays.filter((day) => day * dayMs < lastsMs);
     this.#followed.set(use, { expiresAtMs, noticeDays: days, told: 0 });
   }

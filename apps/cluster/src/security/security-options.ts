@@ -57,7 +57,9 @@ export interface TlsPolicy {
 export interface PeerSecurity {
   /** Files of the certificate, for renewal, and their contents. */
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
-  /** Further rules. With them, the certificate of a peer must name the host of its address instead of its id. */
+  /**
+   * Further TLS rules. If they are set, the certificate of a peer must name the host of its address instead of its id.
+   */
   readonly policy?: TlsPolicy;
   /** Whether certificates are not verified, because each node has generated its own. */
   readonly isUnverified?: boolean;
@@ -71,7 +73,7 @@ export interface ClientPortSecurity {
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
   /** Further rules. */
   readonly policy?: TlsPolicy;
-  /** Host names that requests without TLS may use, against DNS rebinding. Default: any. */
+  /** Host names that requests without TLS may use, as a protection against DNS rebinding. Default: any. */
   readonly hosts?: readonly string[];
   /** Accepted tokens. A client must send one of them. */
   readonly tokens?: readonly string[];

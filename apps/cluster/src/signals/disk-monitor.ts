@@ -30,7 +30,7 @@ export class DiskMonitor {
   /** Records whether writes are in flight, and reads the free space. */
   async sample(isSaving: boolean): Promise<void> {
     this.#blockedAtMs = isSaving ? (this.#blockedAtMs ?? performance.now()) : undefined;
-    // On a blocked disk, further calls would occupy all threads of the pool.
+    // Allow only one call at a time. On a blocked disk, further calls would occupy all threads of Node's thread pool.
     if (this.#isReadingSpace) return;
     this.#isReadingSpace = true;
     this.#space = await statfs(this.#directory).then(

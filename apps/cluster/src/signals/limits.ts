@@ -3,16 +3,16 @@ import type { DiskSignals, TrafficSignals } from '../rest/explain-documents.js';
 
 /** The limits. Times are in milliseconds. */
 export const limits = {
-  /** Two missed pings. */
+  /** Time without an answer after which a peer counts as silent. It corresponds to two missed pings. */
   silentMs: 2_500,
-  /** A fifth of the default election timeout. */
+  /** Sync time above which a disk counts as slow: a fifth of the default election timeout. */
   syncMs: 100,
   /** Time without progress of a disk or of the commit index. */
   blockedMs: 2_000,
   roundTripMs: 150,
   loss: 0.3,
   clockMs: 250,
-  /** The default election timeout. */
+  /** Length of a process pause that counts as a stall. It equals the default election timeout. */
   stallMs: 500,
   lagEntries: 5_000,
   /** Time for which a stall or a refusal counts as current. */

@@ -9,13 +9,13 @@ import { median } from './quantities.js';
 const pingsKept = 10;
 const pingLateMs = 1_000;
 const pingTimeoutMs = 3_000;
-/** Silence after which the port is tested. */
+/** Time without an answer after which the peer's port is probed, in milliseconds. */
 const probeAfterMs = 1_500;
 const probeTimeoutMs = 1_500;
 /** Number of probe source ports to keep. More than one, because the peer may not see every half-open connection. */
 const sourcePortsKept = 4;
 
-/** Answers the pings of peers with the wall clock. `linkTo` returns the monitor of a peer. */
+/** Answers the pings of peers with this node's wall-clock time. `linkTo` returns the monitor of a peer. */
 export function answerPings(
   transport: WebSocketTransport,
   linkTo: (peer: NodeId) => LinkMonitor | undefined,
@@ -32,7 +32,7 @@ export class LinkMonitor {
   #isConnected: boolean;
   #answeredAtMs = performance.now();
   #pingedAtMs: number | undefined;
-  /** Infinite for a ping without an answer. */
+  /** Recent round-trip times. An unanswered ping is recorded as `Infinity`. */
   #roundTripsMs: number[] = [];
   #clockOffsetMs: number | undefined;
   #failure: string | undefined;
@@ -83,7 +83,7 @@ export class LinkMonitor {
       .call(this.#peer.id, 'ping', new Uint8Array(), { timeoutMs: pingTimeoutMs })
       .then(
         (answer) => Number(Buffer.from(answer).toString()),
-        // An older release answers with this error.
+        // Older releases have no method `ping`. Their error still counts as an answer, but has no clock reading.
         (error: unknown) => (isSynodError(error) && error.code === 'NO_SUCH_METHOD' ? Number.NaN : undefined),
       );
     const roundTripMs = peerTimeMs === undefined ? Number.POSITIVE_INFINITY : performance.now() - startMs;
@@ -97,7 +97,7 @@ export class LinkMonitor {
     return roundTripMs;
   }
 
-  /** Tests the port of the peer if it is silent and no refusal explains that. */
+  /** Probes the peer's port if the peer is silent, unless a refused handshake already explains the silence. */
   async probe(): Promise<void> {
     const lastSignMs = (): number => Math.max(this.#answeredAtMs, this.#refusedAtMs + limits.silentMs);
     const startMs = performance.now();

@@ -94,7 +94,7 @@ export class NodeSignals {
   #checkClocks(): void {
     const atMs = performance.now();
     const baseMs = Date.now() - atMs;
-    // A pause between the readings of the two clocks would look like a step.
+    // A pause between the readings of the two clocks would look like a jump of the wall clock.
     if (performance.now() - atMs > 10) return;
     const durationMs = Math.round(atMs - (this.#tickedAtMs ?? atMs) - tickMs);
     const stepMs = Math.round(baseMs - this.#clockBaseMs);
@@ -104,7 +104,8 @@ export class NodeSignals {
       this.#stalls += 1;
       this.#stall = { durationMs, atMs };
       for (const link of this.#links.values()) link.resumed();
-      // A write that was in flight has waited for the process, not for the disk.
+      // A write that was in flight was delayed by the stall of this process, so do not count that time against the
+      // disk.
       void this.disk.sample(false);
       this.#publish('processStalled', `the process was paused or busy for ${formatDuration(durationMs)}`, {
         durationMs,

@@ -52,8 +52,8 @@ export function probePort(address: string, timeoutMs: number): Promise<PortProbe
 }
 
 /**
- * Returns the source ports of the connections to a local port that are in the state `SYN_RECV`: the request arrived and
- * was answered, but the answer was not confirmed (RFC 9293 §3.3.2). Empty on systems without `/proc/net/tcp`.
+ * Returns the source ports of the connections to a local port that are in the state `SYN_RECV`: the SYN arrived and the
+ * SYN-ACK was sent, but the final ACK has not arrived (RFC 9293 §3.3.2). Empty on systems without `/proc/net/tcp`.
  */
 export async function readHalfOpenPorts(localPort: number): Promise<readonly number[]> {
   const tables = await Promise.all(
