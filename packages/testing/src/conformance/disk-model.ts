@@ -29,7 +29,7 @@ export class DiskModel {
     if (write.hardState !== undefined) this.hardState = write.hardState;
   }
 
-  /** Returns whether an entry is durable, in the log or under a snapshot. */
+  /** Returns whether an entry is durable, either stored in the log or covered by a snapshot. */
   holds({ index, term }: Entry): boolean {
     return (this.snapshot?.index ?? 0) >= index || this.entries.get(index)?.term === term;
   }

@@ -101,7 +101,7 @@ export class EngineCluster<Message extends EngineMessage> {
     return this.#cut.has(`${from}>${to}`) || this.down.has(from) || this.down.has(to);
   }
 
-  /** Steps an input into one node and executes its effects. */
+  /** Passes an input to one node and executes its effects. */
   step(id: NodeId, input: EngineInput<Message>): void {
     if (this.down.has(id)) return;
     this.node(id).engine.step(input);
@@ -133,7 +133,7 @@ export class EngineCluster<Message extends EngineMessage> {
   }
 
   /**
-   * Loses one message. If it offered a snapshot, reports the failed transfer to the sender, as the contract requires.
+   * Drops one message. If it offered a snapshot, reports the failed transfer to the sender, as the contract requires.
    */
   lose(message: Message): void {
     if (this.#codec.offeredSnapshot(message) === undefined) return;
@@ -195,7 +195,7 @@ export class EngineCluster<Message extends EngineMessage> {
     });
   }
 
-  /** Requests a membership change on a node; `n1 n2 (n4)` has one learner. */
+  /** Requests a membership change on a node. Learners are written in parentheses, as in `n1 n2 (n4)`. */
   change(id: NodeId, members: string, proposal: number, admitLagging = false): void {
     const change = { target: membersOf(members), admitLagging };
     this.step(id, { type: 'changeMembership', change, proposal });

@@ -30,7 +30,7 @@ export interface EngineUnderTest<Message extends EngineMessage> {
 
 /** One test case for an engine. */
 export interface ConformanceCase {
-  /** The tested requirement, worded to follow the name of the engine as the subject of a sentence. */
+  /** The tested requirement, as a phrase that completes the sentence "The engine ...". */
   readonly name: string;
   /** Runs the case; throws a {@link ConformanceError} that describes the failure. */
   readonly run: () => void;

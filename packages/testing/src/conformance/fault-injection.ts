@@ -1,8 +1,8 @@
 /**
- * Fault injection runs for engines: random loss, duplication and reordering of messages, one-way partitions, crashes that
- * lose unsaved work, slow disks, and if requested membership changes, leadership transfers and leases. After every step
- * the safety properties must hold (Raft figure 3; Paxos Made Simple §2.1), and every read must see what was applied
- * before it was requested. Reproducible by their seeds.
+ * Fault injection runs for engines: random loss, duplication and reordering of messages, one-way partitions, crashes
+ * that lose unsaved work, slow disks, and optionally membership changes, leadership transfers and leases. After every
+ * step the safety properties must hold (Raft figure 3; Paxos Made Simple §2.1), and every read must see what was
+ * applied before it was requested. Each run can be reproduced from its seed.
  */
 import {
   type EngineMessage,
@@ -24,13 +24,13 @@ export interface FaultInjection<Message extends EngineMessage> {
   readonly create: (nodes: FaultedNodes) => EngineCluster<Message>;
   /** Number of random steps before the recovery phase. Default 3000. */
   readonly steps?: number;
-  /** Whether a majority may be down at the same time. Default `false`: always a minority. */
+  /** Whether a majority may be down at the same time. Default `false`: at most a minority is down. */
   readonly majorityCrashes?: boolean;
   /** What an operator does during the run, besides forcing elections. Default: there is no operator. */
   readonly operator?: { readonly changes?: boolean; readonly transfers?: boolean };
   /** Whether reads by lease are requested. All clocks then run equally fast. */
   readonly leases?: boolean;
-  /** Draws the mode of the other reads. Default: always `index`. */
+  /** Chooses the mode of the reads that do not use a lease. Default: always `index`. */
   readonly readMode?: (random: Random) => ReadMode;
 }
 
@@ -44,7 +44,7 @@ export interface FaultedNodes {
   readonly random: Random;
 }
 
-/** What happened in a run. A run in which nothing happened proves nothing. */
+/** Statistics of a run, with which a test can check that the run made progress and did not pass trivially. */
 export interface FaultInjectionResult {
   /** Number of committed entries. */
   readonly commits: number;
@@ -83,7 +83,7 @@ class FaultRun<Message extends EngineMessage> {
   readonly #safety = new SafetyCheck();
   readonly #loss: number;
   readonly #repetition: number;
-  /** Nodes that did not get their tick in this round, if all clocks run equally fast. */
+  /** Nodes that have not been ticked yet in this round. Used only when all clocks run equally fast. */
   #due: NodeId[] = [];
   #proposals = 0;
 

@@ -4,7 +4,7 @@ import { assert } from './contract-check.js';
 import { assertRejected, assertState, entryAt, reopen, writeOf } from './storage-trial.js';
 import type { StorageCase, StorageDisk, StorageUnderTest } from './storage-under-test.js';
 
-/** Number of pauses within which a storage must report that its disk is full. */
+/** Number of calls of `pause` within which a storage must report that its disk is full. */
 const turnsMax = 1000;
 
 /** Returns the cases about disk faults. Faults that the disk under test cannot simulate are skipped. */

@@ -25,7 +25,7 @@ export interface StorageUnderTest {
 
 /** One test case for a storage. */
 export interface StorageCase {
-  /** The tested requirement, worded to follow the name of the storage as the subject of a sentence. */
+  /** The tested requirement, as a phrase that completes the sentence "The storage ...". */
   readonly name: string;
   /** Runs the case; rejects with a {@link ConformanceError} that describes the failure. */
   readonly run: () => Promise<void>;

@@ -1,7 +1,7 @@
 /**
  * One file on a simulated drive. It is stored twice: as processes see it, and as it would be after a power loss. The
- * two differ by the changes that were not synced yet. In a crash, each of them may be kept, lost, or kept partly: in
- * blocks and in any order, like on a disk with a write cache.
+ * two differ by the changes that were not synced yet. In a crash, each of them may be kept, lost, or partly kept. Any
+ * subset of a write's blocks may survive, as on a disk with a write cache.
  */
 import type { Random } from '@synod/core';
 
@@ -75,7 +75,7 @@ export class DriveFile {
     this.#change({ type: 'truncate', length });
   }
 
-  /** Makes the changes durable up to this number. */
+  /** Makes the first `changed` changes durable. */
   sync(changed: number): void {
     const done = this.#changes.splice(0, Math.max(0, changed - this.#changed + this.#changes.length));
     for (const change of done) applyTo(this.#durable, change);
@@ -158,15 +158,15 @@ function applyTo(image: FileImage, change: Change): void {
 }
 
 /**
- * Returns how much of the beginning of a write is kept, for a random length: blocks are written completely or not at
- * all.
+ * Returns the length of the prefix that survives an interrupted write. Unless the write is complete, the random length
+ * `drawn` is rounded down to a block boundary, because blocks are written atomically.
  */
 export function wholeBlocks(position: number, drawn: number, length: number, blockBytes: number): number {
   const end = position + drawn;
   return drawn === length ? length : Math.max(0, end - (end % blockBytes) - position);
 }
 
-/** Applies an unsynced change randomly: not at all, completely, its beginning, or some of its blocks. */
+/** Applies a random part of an unsynced change: nothing, all of it, a prefix, or some of its blocks. */
 function tear(
   image: FileImage,
   change: Change,

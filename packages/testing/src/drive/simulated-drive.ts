@@ -32,7 +32,7 @@ export interface DriveOptions {
  * A simulated drive.
  *
  * @remarks After a crash, an unsynced write is kept, lost, or kept partly: its beginning, or some of its blocks.
- * Unsynced names are lost, latest change first.
+ * Unsynced changes of a directory are kept up to a random point, and the later ones are lost.
  *
  * @example An unsynced file may be lost in a crash.
  * ```ts
@@ -83,7 +83,7 @@ export class SimulatedDrive {
     return new SimulatedFileSystem(this.#access());
   }
 
-  /** Ends the process without a power loss: written data is still there, but not more durable than before. */
+  /** Ends the process without a power loss: unsynced data can still be read, but a later power loss may lose it. */
   kill(): void {
     this.#run++;
     this.#crashAt = Number.POSITIVE_INFINITY;
@@ -145,8 +145,8 @@ export class SimulatedDrive {
   }
 
   /**
-   * Flips one durable bit (bit rot). The range of a file's last sync is excluded unless it was the only one, because at
-   * the end of a log, corruption cannot be distinguished from an incomplete write.
+   * Flips one durable bit (bit rot). The range of a file's last sync is excluded unless the file was synced only once,
+   * because at the end of a log, corruption cannot be distinguished from an incomplete write.
    *
    * @returns The position, or `undefined` if no byte qualifies.
    */

@@ -1,6 +1,6 @@
 /**
- * Checks claims. A claim states what a scenario demonstrates. It is checked on every run and never rewritten.
- * `claim n1 role=leader log=1,1,2 x=applied` is about one node, `claim leaders=n1` about all.
+ * Checks claims. A claim states what a scenario demonstrates. It is checked on every run. Unlike the expected output,
+ * it is never regenerated. `claim n1 role=leader log=1,1,2 x=applied` is about one node, `claim leaders=n1` about all.
  */
 import type { EngineMessage } from '@synod/core';
 import type { ScenarioCluster } from './scenario-cluster.js';

@@ -401,8 +401,8 @@ function change<Message extends EngineMessage>(
 }
 
 /**
- * Returns the new membership. Members keep their ordinals; a new member gets the position at which its node was added
- * to the scenario.
+ * Returns the new membership. Members keep their ordinals; the ordinal of a new member is its position among the nodes
+ * of the scenario.
  */
 function membershipOf<Message extends EngineMessage>(
   cluster: ScenarioCluster<Message>,

@@ -1,5 +1,5 @@
 /**
- * Golden interaction scenarios: readable scripts with inputs to a small cluster of consensus engines and, after each
+ * Scenarios are golden-file tests: readable scripts with inputs to a small cluster of consensus engines and, after each
  * input, the resulting messages, saves, logs and decisions. They serve as documentation and are run as tests. Any
  * engine that implements `ConsensusEngine` can be used.
  *

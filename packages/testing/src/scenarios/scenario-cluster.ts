@@ -48,7 +48,7 @@ export class ScenarioCluster<Message extends EngineMessage> implements ScenarioE
     if (this.#silent === 0) this.#lines.push('  '.repeat(this.#depth) + line);
   }
 
-  /** Runs a function without writing its results. */
+  /** Runs a function without adding its output to the scenario. */
   withoutOutput(action: () => void): void {
     this.#silent++;
     action();
@@ -63,8 +63,8 @@ export class ScenarioCluster<Message extends EngineMessage> implements ScenarioE
   }
 
   /**
-   * Creates the group with its founding members. The first effects only save the start of the group, so they are not
-   * written.
+   * Creates the group with its founding members. The first effects only save the initial state, so they are left out of
+   * the output.
    */
   found(
     voters: readonly NodeId[],
@@ -127,7 +127,7 @@ export class ScenarioCluster<Message extends EngineMessage> implements ScenarioE
     else this.network.send(envelope);
   }
 
-  /** Loses a message. Nodes are not informed, except that the sender of a snapshot learns that it was not delivered. */
+  /** Drops a message. Nodes are not informed, except that the sender of a snapshot learns that it was not delivered. */
   lose(envelope: Envelope<Message>): void {
     this.#lose(envelope);
     this.nodes.get(envelope.message.from)?.settle();

@@ -58,7 +58,7 @@ export class ScenarioNode<Message extends EngineMessage> {
   slowMachine = false;
   /** Whether the node is busy: it accepts inputs but executes no effects. */
   busy = false;
-  /** Whether the node learns only on request whether its snapshots were delivered. */
+  /** Whether reports about the delivery of this node's snapshots are held back until the scenario releases them. */
   slowReports = false;
   reports: SnapshotReport[] = [];
   /** Number of times that the node campaigned. */

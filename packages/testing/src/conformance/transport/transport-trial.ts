@@ -11,9 +11,9 @@ import type {
 import { assert } from '../contract-check.js';
 import type { TransportCase, TransportClusterUnderTest, TransportUnderTest } from './transport-under-test.js';
 
-/** Number of pauses after which an expected event counts as missing. */
+/** Number of calls of `pause` after which an expected event counts as missing. */
 const pausesMax = 5000;
-/** Number of pauses during which an unwanted event must not happen. */
+/** Number of calls of `pause` during which an unwanted event must not happen. */
 const quietPauses = 50;
 
 /** A payload that a node received. */

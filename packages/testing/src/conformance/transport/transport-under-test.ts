@@ -24,7 +24,7 @@ export interface TransportUnderTest {
 
 /** One test case for a transport. */
 export interface TransportCase {
-  /** The tested requirement, worded to follow the name of the transport as the subject of a sentence. */
+  /** The tested requirement, as a phrase that completes the sentence "The transport ...". */
   readonly name: string;
   /**
    * Runs the case; rejects with a {@link ConformanceError} that describes the failure. Closes everything that it opened.
