@@ -207,7 +207,8 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
   }
 
   #applyEntry(entry: Entry): void {
-    // An installed snapshot can be newer than the requested one. Otherwise this is the next entry: see `commit`.
+    // Skip entries that the installed snapshot covers, since it can be newer than the requested one. `commit` has
+    // checked that all other entries arrive in order.
     if (entry.index <= this.index) return;
     const { id, disk, ledger } = this.#environment;
     check(

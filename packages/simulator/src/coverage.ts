@@ -1,6 +1,6 @@
 /**
- * Counts the situations that runs reach. A batch that never reaches a situation does not test it, and without these
- * counts this would remain unnoticed.
+ * Counts how often runs reach each situation: a named event, such as a log truncation. The counts reveal situations
+ * that a batch of runs never reaches, and therefore does not test.
  */
 
 /** Counts situations by name. */

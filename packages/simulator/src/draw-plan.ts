@@ -1,6 +1,6 @@
 /**
- * Draws the requests of operators: mostly one node more or less, sometimes several at once, sometimes an invalid
- * request.
+ * Generates random membership changes for the simulated operators. Most add or remove one node, some change several
+ * nodes at once, and some are invalid.
  */
 import type { NodeId, Random } from '@synod/core';
 import { pick } from './drawing.js';
@@ -26,7 +26,7 @@ export function drawPlan(random: Random, ids: NodesOfScript): MembershipPlan {
   return {
     ...plan,
     stopUs: random.chance(0.4) ? pick(random, [second / 5, 4 * second, 1_000 * second]) : undefined,
-    // A node that is added again immediately is usually back in the same term.
+    // The shortest delay usually adds the node again within the term in which it was removed.
     backAfterUs: random.chance(0.5) ? pick(random, [1_000, 100_000, second, 8 * second]) : undefined,
   };
 }

@@ -1,7 +1,7 @@
 /**
- * Draws scripts by swarm testing (Groce, Zhang, Eide, Chen and Regehr, "Swarm testing", 2012): each seed selects the
- * kinds of faults and their frequency, because some bugs show only when other faults are absent. Each kind of fault
- * has its own random stream, so that a new kind does not change the others.
+ * Generates random scripts by swarm testing (Groce, Zhang, Eide, Chen and Regehr, "Swarm testing", 2012): each seed
+ * selects the kinds of faults and their frequency, because some bugs show only when other faults are absent. Each kind
+ * of fault has its own random stream, so that adding a new kind does not change the faults of the other kinds.
  */
 import { type Random, Random as SeededRandom } from '@synod/core';
 import { drawPlan, type NodesOfScript } from './draw-plan.js';
@@ -43,13 +43,13 @@ export interface ScriptOptions {
 interface FaultProfile {
   /** Probability that a kind of fault is absent. */
   readonly absent: number;
-  /** Possible factors of the mean time between faults of one kind. */
+  /** Factors by which the mean time between faults of one kind may be multiplied. */
   readonly rarity: readonly number[];
   /** Maximum number of triggered faults; 0 for none. */
   readonly triggeredMax: number;
 }
 
-/** From runs with many random faults to runs with almost only triggered faults. */
+/** The profiles range from many faults at random times to almost only triggered faults. */
 const profiles: readonly FaultProfile[] = [
   { absent: 0.5, rarity: [0.2, 1, 4, 20], triggeredMax: 0 },
   { absent: 0.5, rarity: [1, 4, 20], triggeredMax: 3 },

@@ -1,7 +1,8 @@
 /**
- * Draws the triggered faults of a seed. Half of them are random combinations. The others follow known bugs of
- * consensus implementations: leaders that fail before they replicate, voters that crash between vote and response,
- * messages of one term that arrive in another, and leaders that are paused during the next election.
+ * Generates the triggered faults of a seed: faults that fire after an event, such as an election, instead of at a fixed
+ * time. Half of them are random combinations. The others follow known bugs of consensus implementations: leaders that
+ * fail before they replicate, voters that crash between vote and response, messages of one term that arrive in another,
+ * and leaders that are paused during the next election.
  */
 import type { NodeId, Random } from '@synod/core';
 import { drawPlan, type NodesOfScript } from './draw-plan.js';
@@ -203,7 +204,8 @@ export function drawOldTerms(
 ): readonly ScriptStep[] {
   const leader = pick(random, founders);
   const follower = pick(random, founders);
-  // In a group of three, these two nodes would be a majority, and nothing would be overwritten.
+  // Requires at least five nodes. In a group of three, the leader and the follower would be a majority, so their
+  // entries would not be overwritten.
   if (random.chance(0.3) || founders.length < 5 || leader === follower) return [];
   const steps: ScriptStep[] = [];
   let atUs = Math.floor(random.float() * (untilUs / 2));

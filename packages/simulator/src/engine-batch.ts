@@ -103,7 +103,7 @@ export class Tally {
   /**
    * Adds a run.
    *
-   * @param run - Its report, or the summed parts of it.
+   * @param run - Its report, or just the fields that are summed.
    */
   add(run: Pick<RunReport, 'virtualUs' | 'events' | 'answered' | 'faults' | 'coverage'>): void {
     this.#seeds++;

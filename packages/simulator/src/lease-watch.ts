@@ -27,8 +27,9 @@ export class LeaseWatch {
   readonly #endsMemberships: boolean;
 
   /**
-   * @param endsMemberships - Whether a membership can decide nothing after the entry that ends it, such as a
-   * stop-sign. A leader elected by replaced members then cannot commit writes and violates no lease.
+   * @param endsMemberships - Whether the old members lose the power to decide slots once a membership change is
+   * decided, as in Multi-Paxos. A leader that only the old members have elected then cannot commit writes, so its
+   * election violates no lease.
    */
   constructor(nodes: () => readonly LeaseHolder[], coverage: Coverage, endsMemberships: boolean) {
     this.#nodes = nodes;

@@ -153,7 +153,7 @@ export class Links {
     for (const link of this.#links) {
       link.cuts = 0;
       link.clogs = 0;
-      // These are new connections: new frames need not wait for those in flight.
+      // Healed links count as new connections, so new frames need not wait for those in flight.
       link.latestUs = 0;
       link.held = [];
     }
@@ -235,7 +235,7 @@ function greatest(values: readonly number[]): number {
   return most;
 }
 
-/** Whether an event with these rates occurs. Draws no random number without a rate. */
+/** Decides at random whether a fault with these rates occurs. Consumes no random number if the list is empty. */
 function happens(random: Random, rates: readonly number[]): boolean {
   return rates.length > 0 && random.chance(greatest(rates));
 }

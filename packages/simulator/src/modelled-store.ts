@@ -87,8 +87,8 @@ export class ModelledStore implements NodeStore {
     this.#owner.later(outcome === 'crashes' ? this.#syncUs() / 2 : this.#syncUs(), () => {
       if (outcome !== 'succeeds') return this.#fail(outcome);
       this.#isSyncing = false;
-      // One after the other, as real storages do. The second write may truncate what the first one appends, and
-      // messages that wait for the second must not be sent after the first.
+      // Complete the writes one at a time, as real storages do. A later write may truncate what an earlier one
+      // appended, so each write is acknowledged before the next one is applied.
       for (let position = 0; position < count; position++) {
         const save = this.#saves.shift();
         if (save === undefined) break;

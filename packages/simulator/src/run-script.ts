@@ -1,8 +1,8 @@
 /**
  * Runs a script: first the fault injection phase, then the recovery phase. In the recovery phase, all faults end and
  * only a bare majority of the nodes remains. A leader must be elected, every client must get an answer, and all states
- * must become equal. A run pauses where promises of real storages may have to settle; with the storage model it never
- * does.
+ * must become equal. With a real storage, a run yields whenever pending promises may have to settle. With the storage
+ * model it never yields.
  */
 import type { EngineMessage, StateMachine } from '@synod/core';
 import { InvalidArgumentError, Random } from '@synod/core';
@@ -150,8 +150,8 @@ function* untilTime(loop: EventLoop, untilUs: number, reached: () => boolean = (
 }
 
 /**
- * Does the same without a generator, which would be slow for every event. Returns `undefined` when promises may have
- * to settle.
+ * Like `untilTime`, but a plain function, because resuming a generator for every event would be slow. Returns
+ * `undefined` when promises may have to settle.
  */
 function untilActivity(
   { queue, asyncActivity }: EventLoop,
@@ -190,7 +190,7 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
     'liveness',
     () => `no leader was elected within ${leaderTicksMax} ticks of the recovery phase`,
   );
-  // First some time of normal operation, then no new requests.
+  // Run normally for a while, then stop the clients from sending new requests.
   const { coverage } = cluster;
   const termBefore = cluster.nodeAt('leader')?.term;
   const campaignsBefore = coverage.count('removed node campaigned');
@@ -222,7 +222,7 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
         .map((node) => `${node.id} through ${node.machineIndex}`)
         .join(', ')}`,
   );
-  // Only for current members, because a removed node may never receive the answer.
+  // Check only the current members, because a removed node may never receive the answer.
   check(
     !faults.hasPendingChange(members().map(({ id }) => id)),
     'liveness',
@@ -243,9 +243,9 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
 }
 
 /**
- * Selects the nodes that remain: the smallest set of nodes with intact disks that contains a quorum of every membership
- * that may still decide. Also keeps half of the other nodes, because learners must catch up and removed nodes must not
- * disrupt the group.
+ * Selects the nodes that keep running in the recovery phase: a minimal set of nodes with intact disks that contains a
+ * quorum of every membership that may still decide. Also keeps about half of the non-voters, because learners must
+ * catch up and removed nodes must not disrupt the group.
  */
 function chooseSurvivors<M extends EngineMessage, S extends StateMachine<O>, I, O>(
   cluster: AnyCluster<M, S, I, O>,

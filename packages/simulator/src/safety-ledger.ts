@@ -119,7 +119,7 @@ export class SafetyLedger {
 
   /** Checks the membership that a node uses: it must be the latest one in its log (§6). */
   checkMembership(id: NodeId, membership: Membership): void {
-    // With separately decided slots, a membership in the log may be undecided.
+    // Does not apply to Paxos, where a membership in the log takes effect only once its slot is decided.
     if (this.#voteBallot !== undefined) return;
     const expected = this.#logs.get(id)?.memberships.latest.membership ?? membership;
     check(
@@ -159,7 +159,7 @@ export class SafetyLedger {
   /** Memberships that may still decide something: the latest committed one, and all later ones in any log. */
   activeMemberships(): readonly Membership[] {
     const { index, membership } = this.memberships.latest;
-    // The previous members must be kept until a quorum of the new ones has the entry on disk.
+    // The previous members still count as active until a quorum of the new ones has the entry on disk.
     const isHeld = isQuorum(membership, (id) => this.#disks.get(id)?.holdsThrough(index) === true);
     const before = isHeld ? [] : [this.memberships.at(index - 1)];
     return [
@@ -187,7 +187,7 @@ export class SafetyLedger {
       log.lastIndex = Math.min(log.lastIndex, truncateFrom - 1);
     }
     for (const entry of write.entries) {
-      // Separately decided slots do not depend on the previous entry.
+      // In Paxos, each slot is decided separately, so an entry does not depend on the previous one.
       const before = this.#voteBallot === undefined ? log.termAt(entry.index - 1) : 0;
       this.#matchEntry(id, entry, before ?? 0);
       if (entry.kind === 'membership') this.#matchMembership(id, log, entry);
@@ -306,11 +306,11 @@ export class SafetyLedger {
   }
 
   /**
-   * Checks that an entry is on the disks of a quorum: of the members at its index, or of a later membership in any
-   * log, which the leader may have used already.
+   * Checks that an entry is on the disks of a quorum. The quorum may be one of the membership at the entry's index, or
+   * of a later membership in any log, because the leader may already have been using that one.
    */
   #checkQuorum(id: NodeId, entry: Entry, holds: (id: NodeId) => boolean): void {
-    // With separately decided slots, the members after the previous slot decide.
+    // In Paxos, a slot is decided by the membership that is in effect after the previous slot.
     const { index } = entry;
     const isBySlot = this.#voteBallot !== undefined;
     if (this.#decides(this.memberships.at(isBySlot ? index - 1 : index), holds)) return;
@@ -328,9 +328,9 @@ export class SafetyLedger {
   }
 
   /**
-   * Checks at every commit, instead of at the next election, that leader completeness cannot be violated (Raft
-   * §5.4.3): no node without the entry could be elected by the members and logs on disk. This detects figure 8 before
-   * an entry is overwritten.
+   * Checks at every commit, instead of at the next election, that leader completeness cannot be violated (Raft §5.4.3):
+   * no node without the entry could be elected, given the memberships and logs on disk. This detects the scenario of
+   * figure 8 before an entry is overwritten.
    */
   #checkNoRival(id: NodeId, entry: Entry): void {
     for (const [rival, disk] of this.#disks) {

@@ -4,7 +4,10 @@
  */
 import { DecodeError, type NodeId } from '@synod/core';
 
-/** A node, the current leader, or, in a triggered fault, the node that triggered it: `it`. */
+/**
+ * The node that a fault affects: a node id, `leader` for the current leader, or `it` for the node that triggered a
+ * triggered fault.
+ */
 export type Target = NodeId | 'leader' | 'it';
 
 /** A situation of a node that can trigger a fault. */
@@ -85,7 +88,7 @@ export type PlainFault =
       readonly side: readonly NodeId[];
       readonly forUs: number;
     }
-  /** Each node reaches only its neighbours in a row. */
+  /** The nodes form a chain in which each node reaches only its neighbours. */
   | { readonly type: 'chain'; readonly forUs: number }
   /** A link fails and recovers periodically. */
   | {

@@ -46,7 +46,7 @@ export interface SimulationOptions<
   readonly seconds?: number;
   /** Faults that may be injected. Default: all. */
   readonly faults?: readonly RuntimeFaultKind[];
-  /** Whether a failing run is reduced to the faults that it needs. Default true. */
+  /** Whether a failing run is reduced to the faults that are needed to reproduce the failure. Default true. */
   readonly shrinks?: boolean;
   /** Runs this script instead of seeds: `failure.script` of an earlier report, or its JSON. */
   readonly script?: RuntimeScript | string;

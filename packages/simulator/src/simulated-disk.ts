@@ -29,7 +29,10 @@ export class SimulatedDisk {
   readonly #entries = new Map<LogIndex, Entry>();
   #lastIndex: LogIndex = 0;
   #snapshot: StoredSnapshot | undefined;
-  /** The memberships in the log, after the one at its start; `undefined` for the initial members. */
+  /**
+   * The membership at the start of the log, followed by those in its entries. `undefined` stands for the initial
+   * members.
+   */
   #memberships: { readonly index: LogIndex; readonly membership: Membership | undefined }[] = [
     { index: 0, membership: undefined },
   ];

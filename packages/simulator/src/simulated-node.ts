@@ -313,7 +313,8 @@ export class SimulatedNode<
   #execute(effects: Effects<Message>): void {
     const { save } = effects;
     if (save !== undefined) {
-      // Checks only entries that it wrote as leader of its last reported term. It may have lost its leadership since.
+      // Check only the entries that the node wrote as leader of its last reported term. It may have lost its leadership
+      // since.
       const { isLeader, term } = this;
       if (isLeader && save.entries.some((entry) => entry.kind === 'membership' && entry.term === term))
         this.#environment.ledger.changesMembers(this.id, term, this.#requireEngine().status().commitIndex);

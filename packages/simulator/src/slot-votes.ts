@@ -18,7 +18,8 @@ interface BallotVotes {
 interface SlotRecord {
   readonly ballots: Map<Term, BallotVotes>;
   /**
-   * Nodes whose vote is unknown, because they had already voted in a later ballot when they reported the earlier vote.
+   * Nodes for which the value of a reported vote is unknown, because a vote in a later ballot had already replaced it
+   * on disk.
    */
   readonly overtaken: Set<NodeId>;
   /** The applied value, and the lowest ballot in which a quorum of the slot's members voted for it. */
@@ -132,8 +133,8 @@ export class SlotVotes {
       () =>
         `slot ${index} is decided in ballot ${ballot}, which was promised only by ${this.#namePromisers(ballot)}`,
     );
-    // If the proposer has voted again since, the earlier vote may have been lost in a crash. Only certain votes are
-    // used here.
+    // If the proposer has voted in a later ballot since, its earlier vote may never have become durable. The following
+    // check therefore counts only votes that are known for certain.
     const certainly = (id: NodeId, ballot: Term) => votedIn(id) === ballot;
     const certain = this.#ballotChosenIn(record, value, membership, certainly, new Set());
     if (certain === undefined) return;

@@ -58,7 +58,8 @@ export interface CheckedEngine<Message extends EngineMessage> {
   voteBallot?(hardState: Uint8Array | undefined, entry: Entry): Term | undefined;
   /**
    * Whether nodes that store an entry durably can decide it. Default: a majority of each set of voters in the
-   * membership. With other quorums, use scripts without a recovery phase, because only bare majorities remain in it.
+   * membership. With other quorums, use scripts without a recovery phase, because that phase keeps only a bare majority
+   * of the nodes running.
    *
    * @param membership - The membership in effect at the index of the entry.
    * @param holds - Whether a node stores the entry.

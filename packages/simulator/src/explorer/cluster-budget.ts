@@ -16,7 +16,7 @@ export interface ClusterBudget {
   /** Number of heartbeat rounds, over all leaders. Default 0. */
   readonly heartbeats?: number;
   /**
-   * Number of messages that are lost although later messages on the same link are delivered. Only for the network
+   * Number of messages that may be lost while later messages on the same link are delivered. Only for the network
    * `links`: in an unordered network any message can be delayed forever without using up this budget. Default 0.
    */
   readonly drops?: number;

@@ -203,8 +203,9 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
   }
 
   /**
-   * Returns `undefined` for a message without effect, because that is equivalent to a message that is still in flight.
-   * On an ordered link the message must be removed, because others wait behind it.
+   * Returns the state after a message is delivered. In an unordered network, returns `undefined` if the message has no
+   * effect, because delivering it is equivalent to leaving it in flight. On an ordered link even such a message must be
+   * removed, because others wait behind it.
    */
   #delivered(state: ClusterState, number: number, isCopy: boolean): ClusterState | undefined {
     const { to, message, link } = this.#parts.message(number);

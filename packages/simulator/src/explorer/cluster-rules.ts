@@ -110,7 +110,7 @@ function checkLeaderCompleteness<Message extends EngineMessage>(
   }
 }
 
-/** No node without the last committed entry may be electable according to the logs on disk (§5.4.3). */
+/** Checks that, given the logs on disk, a node that lacks the last committed entry cannot win an election (§5.4.3). */
 function checkNoRival<Message extends EngineMessage>(
   most: CheckedNode<Message>,
   last: Entry,

@@ -154,7 +154,10 @@ export function explore<State, Action>(
   return search.result();
 }
 
-/** Searches for a path that ends without the property, among the states in which it never held. */
+/**
+ * Searches for a counterexample to an `eventually` property: a path to a terminal state on which the property never
+ * holds.
+ */
 function findUnfulfilled<State, Action>(
   model: Model<State, Action>,
   property: Property<State>,
@@ -288,7 +291,10 @@ class Search<State, Action> {
     if (this.#visited.size >= this.#statesMax) this.#complete = false;
   }
 
-  /** Finds the actions to a state by repeating the transitions between the stored hashes. */
+  /**
+   * Reconstructs the actions that lead to a state. Only the hashes along its path are stored, so each transition is
+   * found by trying the possible actions.
+   */
   #pathTo(number: number): Action[] {
     const path = this.#visited.pathTo(number);
     const [begin = 0, ...rest] = path;

@@ -1,5 +1,5 @@
 /**
- * State of one node in an exploration: its engine, its disk, its pending writes, and the past that the invariants
+ * State of one node in an exploration: its engine, its disk, its pending writes, and the history that the invariants
  * need. The result of an input and all checks of a single node are computed here, once for all cluster states that
  * contain this node state.
  */

@@ -101,7 +101,7 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
   restore(): StateMachineRestore {
     this.#called('restore()');
     const restore = this.#machine.restore();
-    // Passed on unchanged, because the runtime reports what is wrong with it.
+    // Return an invalid result unchanged, so that the runtime detects and reports it.
     if (typeof restore?.write !== 'function' || typeof restore.finish !== 'function') return restore;
     return {
       write: (chunk) => {

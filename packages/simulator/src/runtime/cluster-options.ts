@@ -111,7 +111,8 @@ export function drawGroupOptions(
     limits: {
       savesInFlightMax: pick(random, [1, 2, 16, 16]),
       payloadBytesGoal: pick(random, [1, 500, 1 << 20]),
-      // Virtual time does not advance within a turn, so only the number of entries can end a slice.
+      // Virtual time does not advance while entries are applied, so only this limit, and never `applySliceMs`, makes
+      // the apply loop yield.
       applyEntriesMax: pick(random, [1, 3, 1000]),
       snapshotChunkBytes: pick(random, [50, 200, Math.min(256 << 10, payloadBytesMax / 2)]),
       snapshotWindowChunks: pick(random, [1, 4]),

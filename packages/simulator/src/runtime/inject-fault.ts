@@ -54,8 +54,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   },
   pause: async ({ cluster, node, random, durationMs }) => {
     node.machine.pauseFor(durationMs);
-    // A resumed machine is often reachable only later. Until then it does not learn that the others have elected a new
-    // leader.
+    // The network of a resumed machine often comes back with a delay. Until then the node does not learn that the
+    // others have elected a new leader.
     if (random.chance(0.5)) await isolate(cluster, node, durationMs + 50);
     else await cluster.pause(durationMs);
   },
@@ -127,7 +127,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     const leader = cluster.leaderOf(group)?.replica;
     if (leader === undefined) return;
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
-    // A deposed leader can be far behind the other nodes.
+    // The index may already be applied, because a deposed leader can be far behind the other nodes.
     if (cluster.commands[group]?.wasApplied(index) === true) return;
     if (random.chance(0.5)) return cluster.throwing.add(group, index);
     // If this node were a majority by itself, it could skip a command that no other node skips.
@@ -142,7 +142,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     return startWrongly(fault, { membershipIds: [node, ...others].map(({ id }) => id) });
   },
   otherEngine: async (fault) => {
-    // The engine is recorded by the first save of a group.
+    // A wrong engine can be detected only after the group's first save has recorded the right one.
     const isRecorded = [...fault.node.groups.values()].every(
       ({ replica }) => replica.status().engine.commitIndex > 0,
     );
@@ -310,7 +310,7 @@ async function changeTiming<Message extends EngineMessage, State extends StateMa
   options.timing = timing;
   const leader = cluster.leaderOf(group)?.replica.id;
   const others = nodes.filter(({ id }) => id !== leader);
-  // An isolated leader trusts its lease while the others restart, so they must still respect its old length.
+  // An isolated leader trusts its lease while the others restart, so they must still respect the old lease duration.
   const isolated = hasLeases && random.chance(0.5) ? cluster.node(leader ?? '') : undefined;
   const isolation = isolated === undefined ? undefined : isolate(cluster, isolated, durationMs);
   // The leader is restarted last, so that the leadership moves only once.

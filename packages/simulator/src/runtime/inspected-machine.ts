@@ -92,7 +92,7 @@ export class InspectedMachine<Machine extends StateMachine<Output>, Output> impl
     this.#unread = undefined;
     this.#result = undefined;
     const restore = this.#parts.machine.restore();
-    // Passed on unchanged, because the runtime reports what is wrong with it.
+    // Return an invalid result unchanged, so that the runtime detects and reports it.
     if (typeof restore?.write !== 'function' || typeof restore.finish !== 'function') return restore;
     return {
       // Each chunk is split in two, because a state machine must accept chunks of any size.

@@ -87,7 +87,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
 
   async run(): Promise<void> {
     const { world, founders, nodes } = this.#cluster;
-    // For a single founder, starting alone is correct.
+    // Skipped for a cluster with one founding member, where starting alone is not a misconfiguration.
     if (this.#script.startsAlone && founders.length > 1) {
       const areAllAlone = new Random(this.#script.seed).fork('alone').chance(0.5);
       await (areAllAlone ? this.#startAllAlone() : this.#startOneAlone());
@@ -108,7 +108,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     await recover(this.#cluster);
     this.recoveryMs = world.nowMs - repairedMs;
     await answered;
-    // The last operations may have been answered after the recovery.
+    // Wait for recovery again, because the last client operations may have completed after the first one.
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
@@ -152,8 +152,8 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
   }
 
   /**
-   * In half of the runs, a leader loses power while it saves the last command. No later command follows that could hide
-   * a fault.
+   * In half of the runs, a leader loses power while it saves the last command. The cluster must then converge without
+   * further commands, which could mask a bug.
    */
   async #crashLast(): Promise<void> {
     const { world, options, workloads } = this.#cluster;

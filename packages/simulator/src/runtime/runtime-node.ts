@@ -376,7 +376,8 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     this.#end('process');
     world.say(this.id, () => `does not start: ${String(error)}`);
     const code = isSynodError(error) ? error.code : undefined;
-    // Any other error would not tell the operator which option is wrong.
+    // A misconfigured node must fail with `IDENTITY_MISMATCH`, because only this error tells the operator which option
+    // is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     const isFull = code === 'STORAGE_FULL';
     if (code === 'STATE_MACHINE_FAILED') return world.fail('state machine contract', String(error));

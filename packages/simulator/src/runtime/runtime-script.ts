@@ -111,7 +111,7 @@ export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = 
   const random = new Random(seed).fork('script');
   const durationMs = options.durationMs ?? random.integer(5, 31) * 1000;
   const allowed = options.faults ?? runtimeFaultKinds;
-  // Few kinds in one run, so that faults of the same kinds often overlap.
+  // Use only a few kinds in each run, so that faults of the same kinds often overlap.
   const kinds = allowed.filter(() => random.chance(0.4));
   const isMisconfigured = misconfigurationKinds.some((kind) => allowed.includes(kind));
   const startsAlone = isMisconfigured && random.chance(0.2);

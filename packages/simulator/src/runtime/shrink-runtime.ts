@@ -59,7 +59,10 @@ export async function shrinkRuntime(
   return smallest;
 }
 
-/** Shortens the time with faults: up to the violation, up to the end of the last fault, or to half. */
+/**
+ * Tries to shorten the fault injection phase: ends it at the violation, at the end of the last fault, or after half of
+ * its duration.
+ */
 async function shorten(
   { script, finding }: RuntimeReport,
   attempt: (script: RuntimeScript) => Promise<boolean>,

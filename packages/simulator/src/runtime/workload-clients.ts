@@ -7,7 +7,7 @@ import type { ReportFailure, RuntimeClient, RuntimeWorkload } from './runtime-su
 
 /** State of a client between its requests. */
 interface ClientState {
-  /** Id of the client. It gets a new one after a request with an unknown outcome that it does not repeat. */
+  /** Id of the client. The client gets a new id when it gives up on a request whose outcome is unknown. */
   number: number;
   /** Number of its last request. */
   sequence: number;

@@ -47,7 +47,7 @@ export class RealStore implements NodeStore {
   #storage: GroupStorage | undefined;
   #identity: NodeStorage['incarnations']['own'] | undefined;
   #saves: Save[] = [];
-  /** Writes without acknowledgement, including those before failed starts. */
+  /** Writes that were not acknowledged. They are kept across failed starts, until the storage has been recovered. */
   #unconfirmed: DurableWrite[] = [];
   /** Snapshots that may be stored although they were not acknowledged. */
   #attempted: StoredSnapshot[] = [];

@@ -1,6 +1,6 @@
 /**
- * Waits until every promise that can settle has settled. Virtual time must not continue before, so that everything
- * that remains is in the event queue and the same seed gives the same run.
+ * Waits until every promise that can settle has settled. Virtual time must not advance until then. This ensures that
+ * all remaining work is in the event queue, so that the same seed gives the same run.
  */
 import { InvalidArgumentError } from '@synod/core';
 
@@ -25,8 +25,8 @@ export function promiseSettler(): Settle {
   const settledAlready = Promise.resolve();
   let settled = 0;
   return (callback) => {
-    // Called from a microtask, because a callback of `nextTick` that is scheduled outside of one runs before all
-    // microtasks.
+    // Call `nextTick` from a microtask, so that its callback runs after all microtasks. If it were called directly, the
+    // callback would run before them.
     if (++settled % settlesPerTurn === 0) turn(callback);
     else void settledAlready.then(() => nextTick(callback));
   };
