@@ -282,7 +282,8 @@ function decodeEntries(reader: ByteReader, prevLogIndex: number, prevLogTerm: nu
   const count = reader.count(appendEntriesMax, 'entries');
   if (count === 0) return [];
   const first = decodeEntry(reader, prevLogIndex + 1, prevLogTerm);
-  // An array literal with one item reserves room for only one, and most appends of a quiet group have one entry.
+  // Start with an array literal, which allocates room for exactly one item. Under light load, most appends have only
+  // one entry.
   const entries = [first];
   let { term } = first;
   for (let position = 2; position <= count; position++) {

@@ -80,8 +80,8 @@ export function rememberDropped(state: RaftState, entries: readonly Entry[]): vo
 }
 
 /**
- * Refuses a dropped membership change with an unknown outcome. The entry at its index does not tell the outcome,
- * because another leader may complete the change with an entry of its own.
+ * Reports an unknown outcome for a membership change whose entry was truncated. The entry that is later committed at
+ * its index does not reveal the outcome, because another leader may complete the change with an entry of its own.
  */
 function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex): void {
   state.outbox.refuse({
@@ -93,8 +93,8 @@ function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex
 }
 
 /**
- * Refuses dropped proposals at indexes that a snapshot covers, with an unknown outcome: this node will not see which
- * entries were committed there.
+ * Reports an unknown outcome for truncated proposals whose indexes a snapshot covers, because this node will never see
+ * which entries were committed there.
  */
 export function refuseDroppedThrough(state: RaftState, index: LogIndex): void {
   for (const [at, { proposal }] of state.dropped) {

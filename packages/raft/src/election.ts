@@ -31,8 +31,9 @@ export function tickElection(state: RaftState): void {
 }
 
 /**
- * A removed node does not campaign, because that would disrupt the group and prevent its quiescence. But it must forget
- * a silent leader: the node may have been added again without knowing it, and then candidates need its vote.
+ * Handles one tick of a removed node. It does not campaign, because that would disrupt the group and keep it from going
+ * idle. But it must forget a silent leader: the node may have been added again without knowing it, and then candidates
+ * need its vote.
  */
 function tickRemoved(state: RaftState): void {
   if (state.leader === undefined) return;
@@ -243,8 +244,8 @@ export function receiveVote(state: RaftState, message: Vote): void {
     preVote: message.preVote,
     granted: message.granted,
   });
-  // A granted vote identifies its campaign by the term. A refusal carries only the voter's own term, so it may be a
-  // late answer to an earlier campaign and must not replace a granted vote.
+  // A granted vote carries the term of the request, which identifies the campaign. A refusal carries only the voter's
+  // own term, so it may be a late answer to an earlier campaign and must not replace a granted vote.
   if (message.granted || !state.votes.has(message.from)) state.votes.set(message.from, message.granted);
   countVotes(state);
 }

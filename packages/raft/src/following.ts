@@ -106,8 +106,8 @@ function appendMissing(state: RaftState, message: AppendEntries): LogIndex | und
 }
 
 /**
- * Removes unsent acknowledgements of truncated entries. By the time the acknowledgements were sent, the entries would
- * no longer be on disk. To the leader this looks like lost messages.
+ * Removes unsent acknowledgements of truncated entries. If they were sent, they would acknowledge entries that are no
+ * longer on disk. To the leader this looks like lost messages.
  */
 function withdrawAcknowledgements({ outbox }: RaftState, from: LogIndex): void {
   outbox.removeUnsent((message) => message.type === 'appendAccepted' && message.matchIndex >= from);
@@ -123,7 +123,10 @@ function firstMissing({ log, commitIndex }: RaftState, entries: readonly Entry[]
   return position;
 }
 
-/** Applies changes of membership entries: a membership is in effect as long as its entry is in the log (§6). */
+/**
+ * Updates the membership after entries were appended or truncated: a membership is in effect as long as its entry is in
+ * the log (§6).
+ */
 function followMemberships(state: RaftState, message: AppendEntries, from: LogIndex): void {
   if (state.memberships.truncate(from))
     applyLatestMembership(state, `${message.from} has different entries from index ${from} on`);

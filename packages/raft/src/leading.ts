@@ -68,7 +68,8 @@ function reasonToRefuse(
       reason: `the command has ${command.data.length} bytes: at most ${entryBytesMax} are allowed`,
     };
   }
-  // One command is always accepted, so that a limit smaller than the command cannot block it forever.
+  // A command is always accepted if nothing is uncommitted. Otherwise a command larger than the limit could never be
+  // proposed.
   if (state.uncommittedBytes > 0 && state.uncommittedBytes + bytes > uncommittedBytesMax) {
     return {
       code: 'OVERLOADED',
@@ -197,8 +198,9 @@ function offerSnapshot(state: RaftState, progress: Progress): void {
 function sendRequestedSnapshot(state: RaftState, progress: Progress, index: LogIndex): void {
   const peer = progress.id;
   if (progress.state === 'snapshot' || progress.sendingRequestedSnapshot) return;
-  // The snapshot must cover one entry more than the follower has applied, and an idle group has no such entry. During a
-  // leadership transfer the log must not grow; the next leader appends a no-op anyway.
+  // The snapshot must cover one entry more than the follower has applied. If the log has no such entry yet, append a
+  // no-op. Skip this during a leadership transfer: the log must not grow then, and the next leader appends a no-op
+  // anyway.
   if (index === state.log.lastIndex + 1 && state.transfer === undefined) appendNoop(state);
   const meta = state.snapshot;
   if (meta === undefined || meta.index < index) return report(state, { type: 'snapshotWanted', peer, index });
@@ -252,8 +254,8 @@ function stream(state: RaftState, peer: NodeId, progress: Progress): void {
  */
 export function receiveAppendRefused(state: RaftState, progress: Progress, message: AppendRefused): void {
   const at = { index: message.refusedIndex, term: state.log.termAt(message.refusedIndex) ?? 0 };
-  // Acknowledged entries are never probed again. A refusal of such an index is either late, or the follower's disk
-  // returned to an older state, which the next heartbeat reveals. In both cases the next probe waits for that
+  // Ignore a refusal of an index that the follower has already acknowledged. Either the refusal is stale, or the
+  // follower has lost data, which it will detect at the next heartbeat. In both cases the next probe waits for that
   // heartbeat.
   const late = message.refusedIndex <= progress.matchIndex || message.refusedIndex >= progress.nextIndex;
   const otherProbe = progress.state === 'probe' && message.refusedIndex !== progress.nextIndex - 1;
@@ -286,7 +288,8 @@ export function receiveHeartbeatAnswer(state: RaftState, progress: Progress, mes
   }
   if (message.snapshotWanted !== undefined) sendRequestedSnapshot(state, progress, message.snapshotWanted);
   progress.probeSent = false;
-  // Without entries to send there would be no probe that could return the follower to pipelined replication.
+  // A follower that has the whole log gets no probe, because there is nothing to send. Switch it back to pipelined
+  // replication here, since no answer to a probe will do so.
   if (progress.state === 'probe' && progress.matchIndex === state.log.lastIndex)
     stream(state, message.from, progress);
   const noProgress = progress.matchIndex === progress.matchAtHeartbeat;

@@ -1,7 +1,7 @@
 /**
  * The in-memory log (Raft §5.3, §7): the entries after the discarded prefix, and up to which index they are durable. An
- * entry counts as durable only when the save that last wrote its index is durable. The receipt of an earlier save says
- * nothing about entries that have replaced the saved ones.
+ * entry counts as durable only when the save that last wrote its index is durable. The runtime confirms each durable
+ * save with a receipt. The receipt of an earlier save says nothing about entries that have replaced the saved ones.
  */
 import {
   type DurableWrite,
@@ -140,7 +140,7 @@ export class RaftLog {
   /** Returns entries from an index on, at most `bytesMax` bytes of them but at least one entry. */
   slice(from: LogIndex, bytesMax: number): LogSlice {
     const last = this.#lastSlice;
-    // All followers that keep up receive the same entries.
+    // Reuse the last slice, because all up-to-date followers receive the same entries.
     if (last !== undefined && last.from === from && last.through === this.lastIndex) return last;
     const start = from - this.#discarded.index - 1;
     const most = Math.min(this.#entries.length, start + appendEntriesMax);
@@ -212,8 +212,8 @@ export class RaftLog {
   discardThrough(index: LogIndex): LogPosition | undefined {
     const term = this.termAt(index);
     if (term === undefined || index <= this.#discarded.index) return undefined;
-    // Removed in place: an abandoned array in the old generation of the heap would keep all its entries alive. A copy
-    // here halved the commit rate of a busy group.
+    // Remove the entries in place: an abandoned array in the old generation of the heap would keep all its entries
+    // alive. A copy here halved the commit rate of a busy group.
     this.#entries.splice(0, index - this.#discarded.index);
     this.#discarded = { index, term };
     this.#discardThrough = this.#discarded;

@@ -19,8 +19,8 @@ export interface RequestVote extends EngineMessage {
   /** Term of that entry. */
   readonly lastLogTerm: Term;
   /**
-   * Whether the leader asked the candidate to take over. Then voters do not refuse the request because the leader is
-   * alive.
+   * Whether the leader asked the candidate to take over. If so, voters consider the request even though they have
+   * recently heard from the leader.
    */
   readonly transfer?: boolean | undefined;
 }
@@ -51,7 +51,11 @@ export interface AppendEntries extends EngineMessage {
   readonly entries: readonly Entry[];
   /** The leader's commit index. */
   readonly commitIndex: LogIndex;
-  /** Replication session, repeated in the answer. Absent for followers that the leader had when it was elected. */
+  /**
+   * Replication session, which the follower echoes in its answer. A leader starts a new session each time it adds a
+   * follower, so that it can ignore answers from before the node was removed and added again. Absent for followers that
+   * were already members when the leader was elected.
+   */
   readonly session?: number | undefined;
 }
 
@@ -62,13 +66,13 @@ export interface AppendAccepted extends EngineMessage {
   readonly term: Term;
   /** Last index that is durable at the follower and known to match the leader's log. */
   readonly matchIndex: LogIndex;
-  /** Replication session of the request. Identifies answers from before the follower was removed and added again. */
+  /** Replication session, copied from the request. See {@link AppendEntries.session}. */
   readonly session?: number | undefined;
 }
 
 /**
- * Refuses an append because the logs differ before its entries, with a hint where to probe next (§5.3; the hint also
- * has a term).
+ * Refuses an append because the follower's log does not match at `prevLogIndex`. Carries an index and a term as a hint
+ * where the leader should probe next (§5.3).
  */
 export interface AppendRefused extends EngineMessage {
   readonly type: 'appendRefused';
@@ -83,12 +87,13 @@ export interface AppendRefused extends EngineMessage {
   readonly hintIndex: LogIndex;
   /** Term of the entry at that index. */
   readonly hintTerm: Term;
-  /** Replication session of the request. Identifies answers from before the follower was removed and added again. */
+  /** Replication session, copied from the request. See {@link AppendEntries.session}. */
   readonly session?: number | undefined;
 }
 
 /**
- * Shows that the leader is alive, announces the commit index and carries the read round. Never waits behind entries.
+ * Shows that the leader is alive, announces the commit index and confirms the leadership for pending reads. Heartbeats
+ * are sent even when flow control holds back appends.
  */
 export interface Heartbeat extends EngineMessage {
   readonly type: 'heartbeat';
@@ -96,9 +101,12 @@ export interface Heartbeat extends EngineMessage {
   readonly term: Term;
   /** The leader's commit index, but at most the follower's match index. */
   readonly commitIndex: LogIndex;
-  /** The latest read round. An answer confirms all reads of this round and earlier ones. */
+  /**
+   * Number of the latest round of heartbeats that confirms reads. An answer confirms all reads of this round and
+   * earlier ones.
+   */
   readonly round: number;
-  /** Replication session, repeated in the answer. Absent for followers that the leader had when it was elected. */
+  /** Replication session, which the follower echoes in its answer. See {@link AppendEntries.session}. */
   readonly session?: number | undefined;
 }
 
@@ -114,7 +122,7 @@ export interface HeartbeatAnswer extends EngineMessage {
    * must cover.
    */
   readonly snapshotWanted?: LogIndex | undefined;
-  /** Replication session of the request. Identifies answers from before the follower was removed and added again. */
+  /** Replication session, copied from the request. See {@link AppendEntries.session}. */
   readonly session?: number | undefined;
 }
 
@@ -128,16 +136,16 @@ export interface InstallSnapshot extends EngineMessage {
   readonly term: Term;
   /** Index, term and membership of the snapshot. */
   readonly meta: SnapshotMeta;
-  /** Replication session, repeated in the answer. Absent for followers that the leader had when it was elected. */
+  /** Replication session, which the follower echoes in its answer. See {@link AppendEntries.session}. */
   readonly session?: number | undefined;
 }
 
-/** Requests a read barrier from the leader (dissertation §6.4). */
+/** Requests a read barrier (read index) from the leader (dissertation §6.4). */
 export interface ReadRequest extends EngineMessage {
   readonly type: 'readRequest';
   /** The follower's term. */
   readonly term: Term;
-  /** The follower's start number. Identifies answers to requests from before a restart. */
+  /** The follower's restart counter, with which it recognizes answers to requests from before a restart. */
   readonly startNumber: number;
   /** Number of the request; begins again after a restart. */
   readonly request: number;

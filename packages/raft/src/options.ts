@@ -38,7 +38,8 @@ export type RaftSettings = SharedSettings &
 const mebibyte = 1024 * 1024;
 
 /**
- * Validates options and applies defaults. Fingerprints of states cover the settings in the order of their fields.
+ * Validates options and applies defaults. The order of the returned fields matters, because state fingerprints hash
+ * them in that order.
  *
  * @param options - The caller's options.
  * @throws InvalidArgumentError naming the first option that is out of range.

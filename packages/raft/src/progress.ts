@@ -28,9 +28,9 @@ export class Progress {
   sentCommit: LogIndex = 0;
   /** Latest read round that the follower answered. */
   answeredRound = 0;
-  /** Whether the follower was heard since the last quorum check. */
+  /** Whether the follower has responded since the last quorum check. */
   heard = true;
-  /** Ticks since the follower was last heard. */
+  /** Ticks since the last message from the follower. */
   silentTicks = 0;
   /** Match index at the last heartbeat answer. If it has not changed since, appends may have been lost. */
   matchAtHeartbeat: LogIndex = 0;

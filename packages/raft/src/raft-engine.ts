@@ -205,7 +205,7 @@ function tick(state: RaftState, missed: number): void {
   if (state.progress.size > 0) tickHeartbeat(state);
 }
 
-/** Counts the ticks since the oldest pending save became the oldest. */
+/** Detects a stalled disk: counts for how many ticks the same save has been the oldest pending one. */
 function tickSaves(state: RaftState): void {
   const oldest = state.log.oldestSave;
   state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;
@@ -327,8 +327,8 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 }
 
 /**
- * Answers a message of an earlier term, so that its sender learns the higher term and steps down. Vote
- * requests might not depose a stale leader, because voters that still hear from it refuse them.
+ * Answers a message of an earlier term, so that its sender learns the higher term and steps down. A stale leader might
+ * not learn the term from vote requests, because nodes with an active leader refuse those without adopting their term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

@@ -83,7 +83,7 @@ export interface RaftState {
   electionTimeout: number;
   /** Ticks since the engine was started, including missed ones. */
   ticks: number;
-  /** Ticks since a leader of any term was last heard, up to `electionTicks`. */
+  /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
   ticksSinceLeader: number;
   /**
    * Sequence number of the oldest pending save at the last tick; `stalledTicks` counts for how many ticks it has been
@@ -173,7 +173,8 @@ export function createState(options: RaftOptions): RaftState {
     heartbeatElapsed: 0,
     electionTimeout: settings.electionTicks,
     ticks: 0,
-    // Before the restart, this node may have answered a leader whose lease depends on that answer.
+    // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
+    // whose lease depends on that answer.
     ticksSinceLeader: hardState.startNumber === 0 ? settings.electionTicks : 0,
     stalledSave: 0,
     stalledTicks: 0,
@@ -271,8 +272,9 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 }
 
 /**
- * Returns whether a voter has reported a committed membership without this node. If so, this node need not campaign.
- * Without that membership entry it cannot be elected, and with the entry it is not part of any quorum.
+ * Returns whether a voter has reported a committed membership without this node. If so, this node need not campaign. If
+ * its log lacks that membership entry, the log is too old to win an election. If its log has the entry, the node is not
+ * a voter.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;
@@ -349,8 +351,7 @@ export function changeRole(state: RaftState, role: Role, reason: string): void {
 }
 
 /**
- * Refuses the proposal of an unfinished joint change with an unknown outcome: the next leader completes or drops the
- * change.
+ * Reports an unknown outcome for an unfinished joint consensus change: the next leader completes or drops the change.
  */
 function refuseUnfinishedChange(state: RaftState, reason: string): void {
   const proposal = state.changeProposal;

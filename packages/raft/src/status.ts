@@ -157,8 +157,8 @@ function named<Value>(
 }
 
 /**
- * Adds a membership to the fingerprint. Ordinals are left out when nodes are renamed: they belong to the original
- * nodes, and Raft decides nothing by them.
+ * Adds a membership to the fingerprint. The members' ordinals are left out when nodes are renamed, because they would
+ * reveal the original ids and do not affect Raft's behaviour.
  */
 function addMembership(
   digest: FingerprintBuilder,
