@@ -1,6 +1,6 @@
 /**
- * Ballots (Paxos Made Simple §2.2). A ballot is a round and the ordinal of its proposer, packed into one number and
- * ordered by round first. 0 means no ballot and is lower than all ballots.
+ * Ballots (Paxos Made Simple §2.2). A ballot is a round and the ordinal (unique member number) of its proposer, packed
+ * into one number and ordered by round first. 0 means no ballot and is lower than all ballots.
  *
  * A proposer owns the ballots with its ordinal and must never use one for two proposals. It therefore takes a ballot
  * above the highest one that it has issued or seen, and makes it durable before sending a message with it. Then no

@@ -34,8 +34,8 @@ export function disjointByWeight(
 const unreachable = -1;
 
 /**
- * Returns for each sum of weights the position whose weight reached it first, when positions are added in ascending
- * order.
+ * Solves the subset-sum problem by adding the positions in ascending order. Returns, for each reachable sum of weights,
+ * the position whose addition first produced that sum.
  */
 function lastPositions(weights: readonly number[], most: number): Int16Array {
   const lastOf = new Int16Array(most + 1).fill(unreachable);

@@ -22,8 +22,8 @@ export type QuorumRule =
   /** More than half of the voters in both phases, as in classic Paxos. */
   | { readonly type: 'majority' }
   /**
-   * Any nodes of a given number. Each size is between 1 and the number of voters, and their sum is greater than the
-   * number of voters.
+   * Any set of `phase1` voters is a phase-1 quorum, and any set of `phase2` voters is a phase-2 quorum. Each size is
+   * between 1 and the number of voters, and their sum is greater than the number of voters.
    */
   | { readonly type: 'sizes'; readonly phase1: number; readonly phase2: number }
   /**

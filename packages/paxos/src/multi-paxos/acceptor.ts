@@ -1,7 +1,7 @@
 /**
  * The acceptor (Paxos Made Simple §2.2): promises a ballot, or votes in it, unless it has promised a higher one, and
- * answers only once this is durable. It also refuses new ballots while it hears a leader. This second rule prevents a
- * partitioned node from deposing a healthy leader. Leases depend on the rule, but agreement does not.
+ * answers only once this is durable. It also refuses new ballots while it is hearing from a leader. This second rule
+ * prevents a partitioned node from deposing a healthy leader. Leases depend on the rule, but agreement does not.
  */
 import type { LogIndex, Term } from '@synod/core';
 import { holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
@@ -24,8 +24,8 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
   if (message.ballot === state.proposer.ballot)
     return ignore(state, message, `ballot ${message.ballot} is this node's own`);
   const refusal = reasonToRefuse(state, message);
-  // A proposer that asks for the next part of the reported votes already has the promise, so no event is reported for
-  // these requests.
+  // Report an event only for a new ballot. A request for the ballot that is already promised just fetches more of the
+  // votes.
   if (message.ballot !== state.promised) {
     report(state, {
       type: 'voteAnswered',
@@ -44,7 +44,8 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
 function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined {
   if (message.ballot < state.promised) return `this node has promised ballot ${state.promised}`;
   if (message.ballot === state.promised) return undefined;
-  // A transfer counts only if no later ballot was promised: a deposed leader cannot give up the lease of its successor.
+  // A leadership transfer bypasses the checks for a live leader, but only if this node has promised no ballot after
+  // that of the transferring leader. A deposed leader cannot give up the lease of its successor.
   if (message.transferBallot > 0 && message.transferBallot >= state.promised) return undefined;
   if (message.from === state.leader) return undefined;
   if (isBoundByLease(state))
@@ -54,7 +55,7 @@ function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined
   return undefined;
 }
 
-/** Whether a leader was heard within the minimum election timeout. */
+/** Whether this node has heard from a leader within the minimum election timeout. */
 export function hasActiveLeader(state: PaxosState): boolean {
   if (state.leader === state.id) return true;
   return state.leader !== undefined && state.electionElapsed < state.settings.electionTicks;
@@ -191,7 +192,7 @@ function followLeader(state: PaxosState, message: Accept | Heartbeat): boolean {
 export function receiveHeartbeat(state: PaxosState, message: Heartbeat): void {
   if (!followLeader(state, message)) return;
   const { slots } = state;
-  // The leader never sends a higher slot than this node has acknowledged to it.
+  // `held` never exceeds what this node has acknowledged to the leader, so a shorter log means that data was lost.
   if (message.held > slots.lastIndex) {
     return haltForDataLoss(
       state,
@@ -221,7 +222,7 @@ function durablyDecided(state: PaxosState): LogIndex {
   return Math.min(state.commitIndex, state.slots.durableIndex);
 }
 
-/** Acknowledges all votes since the last acknowledgement. The message leaves once they are durable. */
+/** Acknowledges all votes since the last acknowledgement. The message is sent once they are durable. */
 export function acknowledge(state: PaxosState): void {
   if (!state.answerDue || state.leader === undefined || state.leader === state.id) return;
   state.answerDue = false;

@@ -99,8 +99,8 @@ function contradicts({ role, proposer, slots }: PaxosState, { index, term }: Ent
 export function emitCommitted(state: PaxosState): void {
   const { memberships, emittedIndex } = state;
   const stopSign = memberships.latest.index;
-  // The caller may shut down the old members as soon as the change is answered, so the leader answers only once that is
-  // safe.
+  // The leader holds back a decided membership entry until the new members can continue on their own. Applying the
+  // entry answers the caller, who may then shut down the old members immediately.
   const isHeld = state.role === 'leader' && stopSign > emittedIndex && !newMembersHaveChange(state);
   const last = isHeld ? stopSign - 1 : state.commitIndex;
   const through = Math.min(last, state.slots.durableIndex);
@@ -128,8 +128,8 @@ export function newMembersHaveChange({ memberships, quorums, progress, slots, id
 }
 
 /**
- * Removes the proposal from a membership entry if this node is no longer the leader, and refuses it with an unknown
- * outcome: this node cannot tell when the new members have the decision.
+ * If this node is no longer the leader, detaches the proposal from a membership entry and reports an unknown outcome
+ * for it. Only a leader can tell when the new members have learned the decision.
  */
 function answered(state: PaxosState, entry: Entry): Entry {
   if (entry.proposal === undefined || state.role === 'leader') return entry;
@@ -144,8 +144,8 @@ function answered(state: PaxosState, entry: Entry): Entry {
 }
 
 /**
- * Resolves a replaced proposal once its slot is decided: either another node got its value decided after all, or it
- * never will be.
+ * Resolves a replaced proposal once its slot is decided: either another node got its value decided after all, or a
+ * different value was decided in its place.
  */
 function resolveReplacedProposal(state: PaxosState, entry: Entry): Entry {
   const replaced = state.replaced.get(entry.index);
@@ -167,7 +167,7 @@ export function rememberReplaced(state: PaxosState, { index, term, proposal }: E
 }
 
 /**
- * Refuses replaced proposals in slots that a snapshot covers, with an unknown outcome: this node will not see which
+ * Reports an unknown outcome for replaced proposals in slots that a snapshot covers: this node will not see which
  * values were decided there.
  */
 export function refuseReplacedThrough(state: PaxosState, index: LogIndex): void {

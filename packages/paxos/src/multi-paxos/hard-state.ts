@@ -63,8 +63,8 @@ export function encodeHardState(state: HardState): Uint8Array {
  * Decodes the `hardState` of a durable write, for tools and checks that inspect a node's promise and votes.
  *
  * @param bytes - The `hardState` of a write or of a recovered state.
- * @returns The promised ballot, the decided index, the start number, and votes in later ballots than their value's
- *   first.
+ * @returns The promised ballot, the decided index, the start number, and the votes for values that were first proposed
+ * in an earlier ballot.
  * @throws DecodeError when the bytes are not a hard state of a known version.
  */
 export function decodeHardState(bytes: Uint8Array): HardState {

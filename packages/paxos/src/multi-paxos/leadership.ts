@@ -1,10 +1,11 @@
 /**
- * Leader election. A node that no longer hears its leader first probes: it asks whether a phase-1 quorum would promise,
- * without changing anyone's state. Nodes that hear a leader answer no, so while a phase-2 quorum hears the leader, no
- * other node can replace it, whichever links fail. Any node can be elected if it reaches enough nodes that have lost
- * their leader. It does not need the latest votes, because the promises report them. This gives the same guarantees as
- * the ballot leader election of OmniPaxos (EuroSys 2023, §5), but exchanges messages only when a leader is missing. The
- * node with the most complete log is preferred: a candidate that is behind asks that node once to campaign instead.
+ * Leader election. A node that no longer hears from its leader first sends a probe, which is like Raft's pre-vote: it
+ * asks whether a phase-1 quorum would promise, without changing anyone's state. Nodes that still hear from a leader
+ * answer no, so while a phase-2 quorum hears from the leader, no other node can replace it, whichever links fail. Any
+ * node can be elected if it reaches enough nodes that have lost their leader. It does not need the latest votes,
+ * because the promises report them. This gives the same guarantees as the ballot leader election of OmniPaxos (EuroSys
+ * 2023, §5), but exchanges messages only when a leader is missing. The node with the most complete log is preferred: a
+ * candidate that is behind asks that node once to campaign instead.
  */
 import { invariant, type NodeId, type Term } from '@synod/core';
 import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
@@ -127,8 +128,8 @@ function countProbed(state: PaxosState): void {
   if (better === undefined) return prepare(state, 'a phase-1 quorum would promise');
   state.yielded = true;
   becomeFollower(state, undefined, `${better} is more advanced`);
-  // The other node needs two round trips, for a probe and for phase 1. If it reaches too few nodes, this node campaigns
-  // again after this shorter timeout.
+  // Give the nominated node time for two round trips: its probe and its phase 1. If it reaches too few nodes, this node
+  // campaigns again after this shortened timeout.
   state.electionTimeout = Math.ceil(state.settings.electionTicks / 2);
   sendNominate(state, better, false);
 }
@@ -184,8 +185,8 @@ export function prepare(state: PaxosState, reason: string, transferBallot: Term 
 }
 
 /**
- * Forgets the leader, because the runtime knows that it is gone: this node would now promise a ballot to another one.
- * Has no effect when leases are on, because a promise could violate a lease.
+ * Forgets the leader, because the runtime knows that it is gone. This node is then willing to promise the ballot of
+ * another candidate. Has no effect when leases are on, because a promise could violate a lease.
  */
 export function forgetLeader(state: PaxosState): void {
   if (state.leader === undefined || state.leader === state.id || state.settings.lease !== undefined) return;

@@ -46,7 +46,8 @@ function reasonToRefuse(state: PaxosState, data: Uint8Array): Pick<Refusal, 'cod
       reason: `the command has ${data.length} bytes: at most ${entryBytesMax} are allowed`,
     };
   }
-  // One command is always accepted, so that a limit smaller than the command cannot block it forever.
+  // A command is always accepted if nothing is undecided. Otherwise a command larger than the limit could never be
+  // proposed.
   const bytes = state.uncommittedBytes + entryBytes(data.length);
   if (state.uncommittedBytes > 0 && bytes > uncommittedBytesMax) {
     return {

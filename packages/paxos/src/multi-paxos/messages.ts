@@ -121,7 +121,8 @@ export interface Accepted extends EngineMessage {
 }
 
 /**
- * Shows that the leader is alive, announces the decided index and carries the read round. Never waits behind values.
+ * Shows that the leader is alive, announces the decided index and confirms the leadership for pending reads. Heartbeats
+ * are sent even when flow control holds back values.
  */
 export interface Heartbeat extends EngineMessage {
   readonly type: 'heartbeat';
@@ -133,7 +134,10 @@ export interface Heartbeat extends EngineMessage {
    * Slot up to which the receiver has acknowledged everything as durable. With it, the receiver can detect lost data.
    */
   readonly held: LogIndex;
-  /** The latest read round. An answer confirms all reads of this round and earlier ones. */
+  /**
+   * Number of the latest round of heartbeats that confirms reads. An answer confirms all reads of this round and
+   * earlier ones.
+   */
   readonly round: number;
 }
 
@@ -144,7 +148,7 @@ export interface HeartbeatAnswer extends EngineMessage {
   readonly ballot: Term;
   /** Slot up to which the sender knows all decisions and has them on disk. */
   readonly decided: LogIndex;
-  /** Last slot of the consecutive slots after `decided` with a durable vote in this ballot. */
+  /** The sender has a durable vote in this ballot for every slot after `decided`, up to and including this one. */
   readonly accepted: LogIndex;
   /** Last slot up to which all values have arrived, durable or not. Values sent after it may be lost. */
   readonly received: LogIndex;
@@ -192,7 +196,7 @@ export interface ReadRequest extends EngineMessage {
   readonly type: 'readRequest';
   /** Highest ballot that the follower has promised. */
   readonly ballot: Term;
-  /** The follower's start number. Identifies answers to requests from before a restart. */
+  /** The follower's restart counter, with which it recognizes answers to requests from before a restart. */
   readonly startNumber: number;
   /** Number of the request; begins again after a restart. */
   readonly request: number;
@@ -216,7 +220,7 @@ export interface VotesRequest extends EngineMessage {
   readonly type: 'votesRequest';
   /** Highest ballot that the sender has promised. */
   readonly ballot: Term;
-  /** The sender's start number. Identifies answers to requests from before a restart. */
+  /** The sender's restart counter, with which it recognizes answers to requests from before a restart. */
   readonly startNumber: number;
   /** Number of the request; begins again after a restart. */
   readonly request: number;

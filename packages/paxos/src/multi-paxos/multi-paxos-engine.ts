@@ -205,7 +205,7 @@ function tick(state: PaxosState, missed: number): void {
   tickLeader(state);
 }
 
-/** Counts the ticks since the oldest pending save became the oldest. */
+/** Detects a stalled disk: counts for how many ticks the same save has been the oldest pending one. */
 function tickSaves(state: PaxosState): void {
   const oldest = state.slots.oldestSave;
   state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;
@@ -243,7 +243,8 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
     state.hardStateChanged || slots.hasVotedAgain || state.commitIndex > state.savedDecided;
   const { receipt, discardThrough, entries, savedThrough } = slots.takeUnsaved(state.settings.saveBytesMax);
   const decided = Math.min(state.commitIndex, savedThrough);
-  // The change may affect slots that are part of a later save, so the hard state stays marked until all are saved.
+  // The hard state may describe slots that did not fit into this save, so it stays marked as changed until all slots
+  // are saved.
   if (!slots.hasUnsaved()) state.hardStateChanged = false;
   if (withHardState) state.savedDecided = decided;
   if (withHardState && state.proposer.save === Number.POSITIVE_INFINITY)

@@ -31,7 +31,7 @@ export type MultiPaxosSettings = SharedSettings &
   Required<Pick<MultiPaxosLimits, 'acceptBytesMax' | 'acceptsInFlightMax' | 'windowSlotsMax' | 'quorums'>>;
 
 /**
- * Number of slots after the decided ones in which an acceptor votes. This limit is larger than any proposer's window,
+ * An acceptor votes at most this many slots beyond its decided index. This limit is larger than any proposer's window,
  * so it affects only nodes that are missing decisions.
  */
 export const slotsAheadMax = 1_000_000;
@@ -39,7 +39,8 @@ export const slotsAheadMax = 1_000_000;
 const mebibyte = 1024 * 1024;
 
 /**
- * Validates options and applies defaults. Fingerprints of states cover the settings in the order of their fields.
+ * Validates options and applies defaults. The order of the returned fields matters, because state fingerprints hash
+ * them in that order.
  *
  * @param options - The caller's options.
  * @throws InvalidArgumentError naming the first option that is out of range.

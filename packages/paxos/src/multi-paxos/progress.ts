@@ -25,7 +25,7 @@ export class Progress {
   sentDecided: LogIndex = 0;
   /** Latest read round that the acceptor answered. */
   answeredRound = 0;
-  /** Ticks since the acceptor was last heard. */
+  /** Ticks since the last message from the acceptor. */
   silentTicks = 0;
   /** Highest ballot above the leader's that the acceptor has promised; 0 for none. */
   promisedAbove: Term = 0;

@@ -1,8 +1,8 @@
 /**
  * The proposer (Paxos Made Simple §2.2, §3). It runs one phase 1 for all slots after the decided ones. In each slot it
  * then proposes the reported value with the highest ballot, or a no-op if no vote was reported. New values go into the
- * following slots. A membership entry is a stop-sign: the proposer pauses until the entry is decided and a phase-1
- * quorum of the new members has promised.
+ * following slots. A membership entry acts as a barrier, called a stop-sign: the proposer pauses until the entry is
+ * decided and a phase-1 quorum of the new members has promised.
  */
 import { type Entry, invariant, type LogIndex, type NodeId, type Term } from '@synod/core';
 import { holdsMembership, Lease } from '@synod/core/engine-parts';
@@ -140,7 +140,8 @@ function advancePromiser(state: PaxosState, message: PromiseGiven, promiser: Pro
 export function establish(state: PaxosState): void {
   const { proposer, quorums, id } = state;
   const result = quorums.phase1((voter) => {
-    // A ballot that is not durable could be used again after a crash, with other values.
+    // This node's own promise counts only once its ballot is durable. Otherwise the node could reuse the ballot with
+    // other values after a crash.
     if (voter === id) return proposer.save === 0 ? true : undefined;
     if (proposer.promisers.get(voter)?.complete === true) return true;
     return proposer.refusers.has(voter) ? false : undefined;

@@ -1,6 +1,6 @@
 /**
  * Linearizable reads: determines the slot up to which a node must have applied entries before it answers a read. A
- * leader knows all earlier decisions once it has decided everything that its phase 1 found. The leader then sends
+ * leader knows all earlier decisions once all slots in which its phase 1 found votes are decided. The leader then sends
  * heartbeats. If a phase-2 quorum answers in this ballot, no later ballot has decided anything, because that ballot
  * would have needed a promise from a member of this quorum.
  */
@@ -30,7 +30,7 @@ export function pendingReads({ reads, quorumReads }: PaxosState): number {
   return reads.pending + quorumReads.pending;
 }
 
-/** Whether this leader knows all earlier decisions: everything that its phase 1 found is decided. */
+/** Whether this leader knows all earlier decisions: all slots in which its phase 1 found votes are decided. */
 export function knowsDecisions({ role, proposer, commitIndex }: PaxosState): boolean {
   return role === 'leader' && proposer.established && commitIndex >= proposer.adoptedThrough;
 }

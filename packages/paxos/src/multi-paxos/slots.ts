@@ -1,7 +1,7 @@
 /**
  * The acceptor's votes in memory, by slot and possibly with gaps, and whether they are durable. A vote counts as
- * durable only when the save that last changed its slot is durable. The receipt of an earlier save says nothing about a
- * newer vote in the slot.
+ * durable only when the save that last changed its slot is durable. The runtime confirms each durable save with a
+ * receipt. The receipt of an earlier save says nothing about a newer vote in the slot.
  */
 import {
   type Entry,
@@ -29,7 +29,10 @@ interface Slot {
   save: number;
 }
 
-/** A small integer, because any other number would be a separate heap object in every slot. */
+/**
+ * Marks a vote that is not part of a save yet. It is a small integer, because V8 would store a value such as `Infinity`
+ * as a separate heap object in every slot.
+ */
 const notTaken = -1;
 
 /** The changes of slots that the next save contains. */
@@ -193,7 +196,7 @@ export class Slots {
   /** Returns consecutive values from a slot on, at most `bytesMax` bytes of them but at least one value. */
   slice(from: LogIndex, through: LogIndex, bytesMax: number): SlotSlice {
     const last = this.#lastSlice;
-    // All followers that keep up receive the same values.
+    // Reuse the last slice, because all up-to-date followers receive the same values.
     if (last !== undefined && last.from === from && last.through === through) return last;
     const entries: Entry[] = [];
     let bytes = 0;
@@ -325,7 +328,10 @@ export class Slots {
     return { receipt: { sequence, last }, discardThrough, entries, savedThrough };
   }
 
-  /** Marks repeated votes for already saved values as part of this save, whose hard state contains them. */
+  /**
+   * Assigns to this save the votes that changed only the ballot of an already saved value. They are stored in the
+   * save's hard state.
+   */
   #takeVotesAgain(sequence: number): void {
     let waiting = 0;
     for (let index = this.firstIndex; index <= this.#votedAgainThrough; index++) {

@@ -88,7 +88,8 @@ export function snapshotSaved(state: PaxosState, meta: SnapshotMeta): void {
   );
   state.snapshot = meta;
   state.memberships.forgetBefore(meta.index);
-  // The decided index must be saved, so that a restart does not take votes covered by the snapshot for undecided ones.
+  // The decided index must be saved, so that a restart does not mistake votes covered by the snapshot for undecided
+  // ones.
   state.hardStateChanged = true;
   const { retainedEntries, retainedBytes } = state.settings;
   const through = state.slots.discardThrough(

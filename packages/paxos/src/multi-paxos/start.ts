@@ -18,8 +18,8 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const slots = new Slots(recovered.discarded, recovered.entries, hardState.votesAgain);
   const covered = snapshot?.index ?? 0;
   invariant(covered >= slots.discarded.index, 'a snapshot covers the discarded slots');
-  // The snapshot may be ahead of the saved decided index. Votes in the slots between may differ from the decided
-  // values.
+  // The snapshot may be ahead of the saved decided index. This node's votes in the slots in between may differ from the
+  // decided values, so they are discarded.
   if (snapshot !== undefined && hardState.decided < covered) slots.coverThrough(snapshot);
   const commitIndex = Math.max(covered, hardState.decided);
   const memberships = new Memberships({
@@ -54,7 +54,8 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     heartbeatElapsed: 0,
     electionTimeout: settings.electionTicks,
     ticks: 0,
-    // Before the restart, this node may have answered a leader whose lease depends on that answer.
+    // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
+    // whose lease depends on that answer.
     ticksSinceLeader: hardState.startNumber === 0 ? settings.electionTicks : 0,
     stalledSave: 0,
     stalledTicks: 0,

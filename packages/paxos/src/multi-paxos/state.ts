@@ -122,7 +122,7 @@ export interface PaxosState {
   electionTimeout: number;
   /** Ticks since the engine was started, including missed ones. */
   ticks: number;
-  /** Ticks since a leader of any ballot was last heard, up to `electionTicks`. */
+  /** Ticks since the last message from a leader of any ballot, capped at `electionTicks`. */
   ticksSinceLeader: number;
   /**
    * Sequence number of the oldest pending save at the last tick; `stalledTicks` counts for how many ticks it has been

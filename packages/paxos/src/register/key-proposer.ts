@@ -3,10 +3,10 @@
  * next value, and phase 2 gets it accepted. Each vote also promises the proposer's next ballot, so that the next change
  * of this register by the same node can skip phase 1 (§2.2.1).
  *
- * A change must take effect at most once, even if a higher ballot preempts its proposer after votes were requested, so
- * that it has to retry. The highest vote that the next phase 1 finds tells the outcome. If it belongs to one of the
- * proposer's own attempts, the change took effect. If there is none, or it is older than the first attempt, the change
- * did not take effect. If it is newer and belongs to another proposer, the outcome is unknown.
+ * A change must take effect at most once, even if its proposer is preempted during phase 2 and has to retry. The
+ * highest vote that the next phase 1 finds tells the outcome. If it belongs to one of the proposer's own attempts, the
+ * change took effect. If there is none, or it is older than the first attempt, the change did not take effect. If it is
+ * newer and belongs to another proposer, the outcome is unknown.
  */
 import type { NodeId, Random, Term } from '@synod/core';
 import { ProposerClock, type ProposerTiming } from '../proposer-clock.js';
@@ -139,8 +139,8 @@ export class KeyProposer {
   }
 
   /**
-   * Refuses the changes in progress with an unknown outcome if another proposer's value was accepted after their first
-   * attempt: it may or may not be based on them.
+   * Reports an unknown outcome for the changes in progress if another proposer's value was accepted after their first
+   * attempt. That value may or may not include them.
    */
   #dropUnknown(found: Term, answers: RegisterAnswer[]): void {
     const [first] = this.#attempts.keys();
@@ -186,7 +186,8 @@ export class KeyProposer {
     this.ballot = ballot;
     this.next = next;
     this.value = value;
-    // A change that failed in a later attempt was already answered, even if an earlier attempt turns out to be chosen.
+    // Keep only the answers of changes that are still in progress. A change that failed in a later attempt was already
+    // answered, and must not be answered again if an earlier attempt turns out to be chosen.
     this.#attempts.set(
       ballot,
       answers.filter((answer) => this.#batch.some(({ id }) => id === answer.id)),

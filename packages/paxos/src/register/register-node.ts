@@ -218,7 +218,10 @@ export class RegisterNode {
     this.#sendRequests(proposer);
   }
 
-  /** Returns a ballot that is higher than all ballots that this node has issued, also before restarts, or seen. */
+  /**
+   * Returns a ballot that is higher than every ballot that this node has seen or issued, including those issued before
+   * a restart.
+   */
   #issue(): Term {
     this.#round++;
     if (this.#round > this.#reserved) {
@@ -242,7 +245,7 @@ export class RegisterNode {
   }
 
   /**
-   * Sends the current request to all voters that have not answered. It may leave immediately if the reservation of its
+   * Sends the current request to all voters that have not answered. It is sent immediately if the reservation of its
    * ballots is durable; otherwise it waits for the save.
    */
   #sendRequests(proposer: KeyProposer): void {

@@ -6,8 +6,8 @@ export type SynodInput =
   /** Propose a value. If this node has already proposed one, the first is kept. */
   | { readonly type: 'propose'; readonly value: Uint8Array }
   /**
-   * Learn the chosen value without proposing one. Several requests get one common outcome, which is valid for the
-   * latest of them. Each further request can delay the outcome `nothing` by one round trip.
+   * Learn the chosen value without proposing one. Concurrent requests share one outcome, which is at least as recent as
+   * the last request. Each further request can delay the outcome `nothing` by one round trip.
    */
   | { readonly type: 'learn' }
   /**
@@ -41,8 +41,8 @@ export type SynodOutcome =
 
 /**
  * The effects since they were last taken. The order is mandatory: make `save` durable and send `sendNow` in parallel.
- * Once this save and all earlier ones are durable, step `saved` and send `sendAfterSave`. Effects without a save also
- * wait for earlier saves.
+ * Once this save and all earlier ones are durable, pass the input `saved` to the node and send `sendAfterSave`. Effects
+ * without a save also wait for earlier saves.
  */
 export interface SynodEffects {
   /** The write to make durable. */

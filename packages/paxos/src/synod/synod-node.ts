@@ -2,8 +2,8 @@
  * One node of a single-decree Synod, which combines a proposer, an acceptor and a learner. The nodes choose exactly one
  * value (Lamport, Paxos Made Simple, 2001, §2).
  *
- * The answers of a node's acceptor to its own proposer do not use the network, but they also wait until they are
- * durable.
+ * The answers of a node's acceptor to its own proposer do not use the network, but like all answers they are delivered
+ * only once the acceptor's state is durable.
  */
 import {
   type Fingerprint,
