@@ -71,7 +71,7 @@ export class ByteWriter {
     let rest = value;
     for (; rest > 0x7fffffff; rest = Math.floor(rest / 0x80))
       this.#buffer[this.#length++] = (rest % 0x80) | 0x80;
-    // Values below 2^31 can use fast bit shifts. Most numbers are that small from the start.
+    // Values below 2^31 can use fast bit shifts. Most values are that small and need only this loop.
     for (; rest >= 0x80; rest >>>= 7) this.#buffer[this.#length++] = (rest & 0x7f) | 0x80;
     this.#buffer[this.#length++] = rest;
   }

@@ -1,9 +1,9 @@
 /**
  * The contract between engines and storage. An engine requests a {@link DurableWrite}; the storage makes it durable
- * atomically, and the receipt goes back to the engine. Messages that depend on a write are sent only after that. One
- * format serves both protocols: a Raft log is contiguous and is truncated on conflict, while Multi-Paxos accepts slots
- * out of order and may accept a slot again under a higher ballot. Therefore an entry replaces the previous one at its
- * index, and truncation is always explicit.
+ * atomically, and the engine then gets the write's receipt as confirmation. Messages that depend on a write are sent
+ * only after that. One format serves both protocols: a Raft log is contiguous and is truncated on conflict, while
+ * Multi-Paxos accepts slots out of order and may accept a slot again under a higher ballot. Therefore an entry replaces
+ * the previous one at its index, and truncation is always explicit.
  */
 import type { Entry } from './entry.js';
 import type { EngineKind, GroupId, Incarnation, LogIndex, LogPosition, NodeId } from './ids.js';
@@ -147,8 +147,8 @@ export interface GroupStorage {
 
 /**
  * Identifies the node that owns a storage, and the cluster it was founded with. Written once, when the node is first
- * admitted. Every later start must match this record, because the log is valid only for this node id and these founding
- * members.
+ * admitted to vote. Every later start must match this record, because the log is valid only for this node id and these
+ * founding members.
  */
 export interface NodeIdentity {
   /** The node's id. */
@@ -208,8 +208,8 @@ export interface StorageSpace {
   /** Whether the disk is full. Saves may still succeed, from the space that the storage has reserved. */
   readonly isFull: boolean;
   /**
-   * While the disk is full, the remaining share of the reserved space, from 0 to 1. If absent, only writes that cannot
-   * be refused may be saved.
+   * While the disk is full, the remaining share of the reserved space, from 0 to 1. If absent, only essential writes,
+   * such as votes, may be saved.
    */
   readonly reserveLeft?: number;
   /**
@@ -231,8 +231,8 @@ export interface NodeStorage {
   /** Free space on the disk; absent in a storage that fails permanently when the disk is full. */
   readonly space?: StorageSpace;
   /**
-   * Maximum length in bytes of one write that {@link GroupStorage.save} accepts: its entries, each counted by
-   * `entryBytes`, its hard state and 64 bytes. Absent in a storage without this limit.
+   * Maximum length in bytes of one write that {@link GroupStorage.save} accepts. The length of a write is the sum of
+   * `entryBytes` over its entries, plus its hard state, plus 64 bytes. Absent in a storage without this limit.
    */
   readonly writeBytesMax?: number;
   /** Completes pending writes and closes the files. */

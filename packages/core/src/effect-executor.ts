@@ -22,7 +22,7 @@ export interface PendingSave<Message extends EngineMessage> {
   readonly messages: readonly Message[];
 }
 
-/** Functions that execute single effects. Lists are never empty. */
+/** Functions that execute single effects. They are never called with an empty list. */
 export interface EffectHandlers<Message extends EngineMessage> {
   /**
    * Passes the receipt of a durable save to the engine. The messages that wait for the save are sent after this call.
@@ -45,9 +45,10 @@ export interface EffectHandlers<Message extends EngineMessage> {
    */
   readonly save: (save: PendingSave<Message>) => void;
   /**
-   * Starts to transfer the stored snapshot to a peer. The caller then steps `snapshotSent`.
+   * Starts to transfer the stored snapshot to a peer. When the transfer ends, the caller passes `snapshotSent` to the
+   * engine.
    *
-   * @param offer - The peer, and the message to step there.
+   * @param offer - The peer, and the message to pass to the peer's engine.
    */
   readonly sendSnapshot: (offer: SnapshotOffer<Message>) => void;
   /**
@@ -57,7 +58,7 @@ export interface EffectHandlers<Message extends EngineMessage> {
    */
   readonly install: (meta: SnapshotMeta) => void;
   /**
-   * Applies committed entries, now or later. The caller then steps `applied`.
+   * Applies committed entries, now or later. The caller then passes `applied` to the engine.
    *
    * @param entries - The entries, in order.
    */
@@ -141,8 +142,8 @@ export class EffectExecutor<Message extends EngineMessage> {
   }
 
   /**
-   * Stops permanently, also from within a handler: no further handler is called, and no save is pending. For a process
-   * that ends or fails.
+   * Stops the executor permanently, when its process ends or fails. No handler is called afterwards, and pending saves
+   * are forgotten. May be called from within a handler.
    */
   stop(): void {
     this.#isStopped = true;

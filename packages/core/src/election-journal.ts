@@ -13,7 +13,7 @@ import type { EngineStatus } from './status.js';
 export interface LeadershipExplanation {
   /** The leader that a majority of voters follows; `undefined` when there is none. */
   readonly leader: NodeId | undefined;
-  /** Sentences for people, most relevant first. Empty when there is a leader and everything is committed. */
+  /** Human-readable sentences, most relevant first. Empty when there is a leader and everything is committed. */
   readonly reasons: readonly string[];
 }
 
@@ -28,8 +28,8 @@ interface Campaign {
 /**
  * Records the last election of each node and explains the current leadership.
  *
- * @remarks Memory is bounded by the number of nodes: a node's next campaign replaces its previous one. Take the events
- * of each node in order. A voter's answer is recorded only if the campaign that it answers was recorded before.
+ * @remarks Memory is bounded by the number of nodes: a node's next campaign replaces its previous one. Record the
+ * events of each node in order. A voter's answer is recorded only if the campaign that it answers was recorded before.
  *
  * @example
  * ```ts

@@ -126,9 +126,10 @@ export type EngineInput<Message extends EngineMessage> =
   /**
    * The state machine of this node is damaged and must be replaced by a peer's snapshot, even though the log would be
    * sufficient to catch up. The engine stops returning committed entries and waits for a snapshot beyond the last entry
-   * that it returned. It then returns an `install` effect. Log, votes and acknowledgements continue meanwhile. A leader
-   * ignores this input, and a node that becomes leader cancels the request and returns committed entries again:
-   * transfer the leadership first, then repeat the request. Engines without this feature ignore it.
+   * that it returned. It then returns an `install` effect. Meanwhile the node still appends entries, votes and sends
+   * acknowledgements. A leader ignores this input, and a node that becomes leader cancels the request and returns
+   * committed entries again: transfer the leadership first, then repeat the request. Engines without this feature
+   * ignore it.
    */
   | { readonly type: 'requestSnapshot' }
   /** The transport lost the connection to a peer, or dropped messages to it. */
@@ -168,13 +169,13 @@ export interface Refusal {
     | { readonly type: 'proposal'; readonly proposal: ProposalId }
     | { readonly type: 'read'; readonly context: ReadContext }
     | { readonly type: 'transfer' };
-  /** Reason, for programs. */
+  /** Machine-readable reason. */
   readonly code: RefusalCode;
   /** Whether the request may have taken effect. */
   readonly effect: Effect;
   /** The leader to try instead, if known. */
   readonly leader?: NodeId;
-  /** Reason, for people. */
+  /** Human-readable reason. */
   readonly reason: string;
 }
 
@@ -210,9 +211,10 @@ export type SnapshotOffer<Message extends EngineMessage> = Extract<
 /**
  * Everything to be done since effects were last taken. The runtime must keep this order:
  * 1. `save`, and in parallel `sendNow`;
- * 2. when this save and all earlier ones are durable: step `saved`, then send `sendAfterSave`. Effects without a `save`
- *    also wait for the earlier ones;
- * 3. `snapshots` of type `install`, then apply `committed`, then answer `reads` that wait for the applied index.
+ * 2. when this save and all earlier ones are durable: pass the input `saved` to the engine, then send `sendAfterSave`.
+ *    Effects without a `save` also wait for the earlier ones;
+ * 3. execute the `snapshots` of type `install`, then apply `committed`, then answer `reads` that wait for the applied
+ *    index.
  *
  * {@link EffectExecutor} implements this order. `refused` and `events` may be processed at any time.
  *

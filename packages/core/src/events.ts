@@ -60,7 +60,7 @@ export type EngineEvent =
       readonly at: LogPosition;
       readonly hint: LogPosition;
     }
-  /** The replication state of a peer changed. */
+  /** The leader's replication state of a peer changed. */
   | {
       readonly type: 'progressChanged';
       readonly peer: NodeId;
@@ -85,7 +85,8 @@ export type EngineEvent =
   /** Entries at the start of the log were discarded. */
   | { readonly type: 'logDiscarded'; readonly through: LogPosition }
   /**
-   * This node found that its disk returned to an older state or contradicts committed entries: it stops taking part.
+   * This node found that its disk was rolled back to an older state or contradicts committed entries: it stops taking
+   * part.
    */
   | { readonly type: 'dataLossFound'; readonly reason: string }
   /**

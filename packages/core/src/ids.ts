@@ -19,7 +19,7 @@ export type GroupId = number;
 export const groupIdMax = 0xffff_ffff;
 
 /**
- * A Raft term, or a Paxos ballot packed into one ordered number. 0 means "before any"; at most 2^53 - 1.
+ * A Raft term, or a Paxos ballot packed into one ordered number. 0 means "no term yet"; at most 2^53 - 1.
  *
  * @remarks A Paxos ballot is the pair (round, proposer) of Paxos Made Simple §2.2, compared by round first. It is
  * packed as `round * 1024 + ordinal`, where the ordinal is the proposer's {@link Member.ordinal}. So both engines

@@ -200,7 +200,8 @@ function checkIds(ids: readonly NodeId[], what: string): void {
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
   const { members, ordinalMax } = membership;
   const isExtended = ordinalMax !== undefined || members.some(({ address }) => address !== undefined);
-  // No membership is empty, so a count of 0 marks the form with addresses.
+  // A membership is never empty, so a member count of 0 can mark the extended format, which has addresses and
+  // `ordinalMax`.
   if (isExtended) {
     writer.varint(0);
     writer.varint(ordinalMax ?? 0);

@@ -58,8 +58,8 @@ export interface StateMachine<Result> {
   /**
    * Applies one committed command.
    *
-   * @remarks Must not throw: return a result that reports an invalid command. An exception stops the node, and every
-   * other node at the same command.
+   * @remarks Must not throw: return a result that reports an invalid command. An exception stops this node, and every
+   * other node will stop when it applies the same command.
    * @param index - Index of the command in the log; ascending, possibly with gaps.
    * @param command - The command's bytes.
    * @returns The result for the proposer, passed by reference: do not change it afterwards. A promise or an iterator

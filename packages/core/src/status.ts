@@ -82,6 +82,6 @@ export interface EngineStatus {
   readonly peers: readonly PeerProgress[];
   /** Number of reads that wait for their barrier. */
   readonly pendingReads: number;
-  /** One sentence for people: what this node is waiting for, if anything. */
+  /** A human-readable sentence: what this node is waiting for, if anything. */
   readonly explanation: string;
 }

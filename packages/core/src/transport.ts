@@ -52,9 +52,9 @@ export type HelloRefusalCode =
 
 /** Explains why one node refused another. */
 export interface HelloRefusal {
-  /** Reason, for programs. */
+  /** Machine-readable reason. */
   readonly code: HelloRefusalCode;
-  /** Reason for people: what was wrong, and what is expected. */
+  /** Human-readable reason: what was wrong, and what is expected. */
   readonly reason: string;
 }
 
@@ -82,7 +82,7 @@ export interface TransportHandler {
    * Called when the connection to a peer was lost. Messages in flight may be lost.
    *
    * @param peer - The peer.
-   * @param reason - Reason, for people.
+   * @param reason - Human-readable reason.
    */
   onPeerDown(peer: NodeId, reason: string): void;
   /**

@@ -26,8 +26,8 @@ export class CommandRefusedError extends SynodError {
   readonly refusal: RefusalCode;
 
   /**
-   * @param refusal - Reason, for programs; also used as the `code` of the error.
-   * @param reason - Reason, for people.
+   * @param refusal - Machine-readable reason; also used as the `code` of the error.
+   * @param reason - Human-readable reason.
    */
   constructor(refusal: RefusalCode, reason: string) {
     // With these two refusals, the command may be a retry whose first attempt was applied.

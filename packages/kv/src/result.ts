@@ -90,9 +90,9 @@ export interface DoneResult {
 export interface RefusedResult {
   /** Discriminant. */
   readonly type: 'refused';
-  /** Reason, for programs. */
+  /** Machine-readable reason. */
   readonly code: RefusalCode;
-  /** Reason, for people: what was wrong and what would be right. Depends only on the code and the limits. */
+  /** Human-readable reason: what was wrong and what would be right. Depends only on the code and the limits. */
   readonly reason: string;
 }
 

@@ -1,13 +1,14 @@
 /**
  * Leader leases (Raft dissertation §6.4.1): voters that hear from a leader elect no other node for an election timeout.
- * So a leader that a quorum has just answered may answer reads alone for nearly as long. The lease starts when the
- * answered heartbeats were sent, not when the answers arrived. Leases work in Paxos too: every phase-1 quorum
- * intersects the phase-2 quorum that has just answered.
+ * So after a quorum has acknowledged its heartbeats, a leader may serve reads locally for nearly an election timeout.
+ * The lease starts when the answered heartbeats were sent, not when the answers arrived. Leases work in Paxos too:
+ * every phase-1 quorum intersects the phase-2 quorum that has just answered.
  *
  * Rules that make leases safe here, beyond the dissertation:
  * - a voter grants no vote or promise within `electionTicks` after the last message of a leader, whatever the requested
  *   term, and does not campaign itself, except in a leadership transfer. After a restart it waits just as long;
- * - the lease is shorter than that by `driftTicks`, which covers clock drift and the rounding to whole ticks;
+ * - the lease is shorter than `electionTicks` by `driftTicks`, which covers clock drift and the rounding to whole
+ *   ticks;
  * - once a leader has told another node to take over, that node may be elected at any time, so the leader has no lease
  *   for the rest of its term;
  * - ticks that the process missed while it was suspended count too (`missed` of a tick).
@@ -22,7 +23,7 @@ export interface LeaseHolder {
   readonly lease: Lease | undefined;
   /** Ticks since the engine was started, including missed ones. */
   readonly ticks: number;
-  /** Ticks since a leader of any term was last heard, up to `electionTicks`. */
+  /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
   readonly ticksSinceLeader: number;
   readonly settings: { readonly electionTicks: number; readonly lease: LeaseBound | undefined };
 }
@@ -35,7 +36,7 @@ interface SentRounds {
 
 /** The lease of a leader in one term. */
 export class Lease {
-  /** Tick at which the latest heartbeats that a quorum has answered were sent. */
+  /** Start of the lease: the tick at which the leader sent the latest heartbeats that a quorum has acknowledged. */
   since: number | undefined;
   /** Whether another node was asked to take over in this term. */
   ended = false;
@@ -78,7 +79,10 @@ export class Lease {
   }
 }
 
-/** Returns the number of ticks for which this leader may still answer reads alone, or 0 without a lease. */
+/**
+ * Returns the number of ticks for which this leader may still serve reads without asking a quorum, or 0 without a
+ * lease.
+ */
 export function leaseTicksLeft({ lease, settings, ticks }: LeaseHolder): number {
   if (lease === undefined || settings.lease === undefined || lease.since === undefined) return 0;
   if (lease.ended) return 0;

@@ -8,8 +8,8 @@ import type { Random } from '../random.js';
 export interface LeaseBound {
   /**
    * Ticks by which clocks may drift apart within an election timeout, 2 to `electionTicks` - 1: while any voter counts
-   * `electionTicks` ticks, every leader must count at least `electionTicks - driftTicks`. Rounding to whole ticks on
-   * both sides already uses two of the `driftTicks`.
+   * `electionTicks` ticks, every leader must count at least `electionTicks - driftTicks`. The minimum is 2, because the
+   * leader and the voter can each be off by one tick through rounding.
    */
   readonly driftTicks: number;
 }
@@ -23,8 +23,8 @@ export interface SharedLimits {
   readonly electionTicks?: number;
   /**
    * Width of the random range of election timeouts, in ticks: each timeout is between `electionTicks` and
-   * `electionTicks` + `electionSpreadTicks` - 1. Less than about ten round trips makes split votes likely (Raft §9.3,
-   * figure 16). Default `electionTicks`.
+   * `electionTicks` + `electionSpreadTicks` - 1. A range shorter than about ten round trips makes split votes likely
+   * (Raft §9.3, figure 16). Default `electionTicks`.
    */
   readonly electionSpreadTicks?: number;
   /** Ticks between a leader's heartbeats, and between retransmissions of unanswered requests. Default 2. */

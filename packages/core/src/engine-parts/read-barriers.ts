@@ -1,8 +1,9 @@
 /**
- * Reads that wait for a read barrier (Raft §8; Raft dissertation §6.4). A leader gives every batch of reads a round number,
- * which its heartbeats carry. An answer to a round confirms this round and all earlier ones, but no later one. Round
- * numbers only grow, so a repeated or late answer cannot confirm a later read. A follower forwards its reads to the
- * leader as one numbered request that also carries the follower's restart counter (`startNumber`).
+ * Reads that wait for a read barrier, the index that must be applied before they are answered (the read index of Raft
+ * §8; Raft dissertation §6.4). A leader gives every batch of reads a round number, which its heartbeats carry. An
+ * answer to a round confirms this round and all earlier ones, but no later one. Round numbers only grow, so a repeated
+ * or late answer cannot confirm a later read. A follower forwards its reads to the leader as one numbered request that
+ * also carries the follower's restart counter (`startNumber`).
  */
 import type { ReadContext } from '../engine.js';
 import { invariant } from '../errors.js';
@@ -98,7 +99,10 @@ export class ReadBarriers {
     this.waiting = [];
   }
 
-  /** Takes all unconfirmed reads out of their rounds, because other members must confirm them. */
+  /**
+   * Returns all unconfirmed reads to the waiting list after a membership change, because a quorum of the new members
+   * must confirm them.
+   */
   restart(): void {
     this.waiting = [...this.batches.flatMap(({ readers }) => readers), ...this.waiting];
     this.batches = [];

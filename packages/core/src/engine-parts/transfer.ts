@@ -64,7 +64,10 @@ export function mostAdvancedVoter(state: TransferView, silentTicksMax: number): 
   return best;
 }
 
-/** Aborts a transfer that has timed out. `lag` describes a target that is behind: "did not have the whole log". */
+/**
+ * Aborts a transfer that has timed out. `lag` is the text for the refusal if the target never caught up, such as "did
+ * not have the whole log".
+ */
 export function abortTransfer(state: TransferView, { to, targetAsked }: Transfer, lag: string): void {
   const failure = targetAsked ? 'was asked to campaign, but did not become leader' : lag;
   const reason = `${to} ${failure} within ${state.settings.electionTicks} ticks`;

@@ -37,7 +37,7 @@ export class MemoryLink {
   readonly #toLeft = new Inbox();
   readonly #toRight = new Inbox();
   #state: 'down' | 'opening' | 'up' = 'down';
-  /** Number of the current connection attempt. Callbacks of earlier attempts compare it and do nothing. */
+  /** Number of the current connection attempt. Callbacks of earlier attempts see that it has changed and do nothing. */
   #attempt = 0;
   /** Settles when no call of `admit` is pending: the contract says that calls for one peer must not overlap. */
   #admissions: Promise<unknown> = Promise.resolve();
@@ -124,7 +124,8 @@ export class MemoryLink {
         if (attempt === this.#attempt) this.#answered(atLeft, byLeft, atRight, byRight);
       },
       () => {
-        // A handler failed to decide, which was reported. As after a refusal, the next start or heal tries again.
+        // An `admit` handler failed, and the failure was already reported. As after a refusal, the connection is
+        // retried when a transport starts or the network heals.
         if (attempt === this.#attempt) this.#state = 'down';
       },
     );

@@ -73,7 +73,7 @@ export type RegisterAnswer =
       readonly code: 'CHANGE_FAILED' | 'TOO_LARGE' | 'OVERLOADED' | 'OUTCOME_UNKNOWN';
       /** Whether the change may have taken effect. */
       readonly effect: Effect;
-      /** Explanation for people. */
+      /** Human-readable explanation. */
       readonly reason: string;
     };
 

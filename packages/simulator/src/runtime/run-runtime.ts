@@ -108,7 +108,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     await recover(this.#cluster);
     this.recoveryMs = world.nowMs - repairedMs;
     await answered;
-    // Wait for recovery again, because the last client operations may have completed after the first one.
+    // The last client operations may have completed after the wait above, so wait for the replicas to converge again.
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
