@@ -3,7 +3,8 @@
 // The values cannot change later, because there are no import cycles and files with `export let` are refused.
 import type { Plugin } from 'vitest/config';
 
-// The last line uses the exports as a prototype, which makes V8 change them from a hash table to a fixed layout.
+// Code that is appended to each module. Its last line uses the exports object as a prototype, which makes V8 convert
+// the object from dictionary mode to fast properties.
 const epilogue = `
 for (const [name, value] of globalThis.Object.entries(__vite_ssr_exports__))
   globalThis.Object.defineProperty(__vite_ssr_exports__, name, { value, writable: true });

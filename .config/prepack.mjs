@@ -1,5 +1,6 @@
 // Runs before a package is packed or published, in its directory. Ensures that all files named by `exports` and `bin`
-// exist: the declarations are written by another task than the JavaScript, so a built package can still lack them.
+// exist: the declarations are written by a different build task than the JavaScript, so a built package can still lack
+// them.
 import * as fs from 'node:fs';
 import { pnpm, readJson, say } from './pm.mjs';
 

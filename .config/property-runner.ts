@@ -1,11 +1,12 @@
 /**
- * Runs each test with a seed for its fast-check properties, and adds the command that repeats a failure to its message.
- * This also covers failures that fast-check does not report itself: timeouts, and assertions after the property.
+ * Runs each test with a seed for its fast-check properties. When a test fails, the command that reproduces the failure
+ * is added to the error message. This also covers failures that fast-check does not report itself: timeouts, and
+ * assertions after the property.
  *
  * The environment variable SEED sets the seed; otherwise each run of a test gets a new one. SYNOD_PROPERTY_RUNS repeats
  * each test that checks a property, until it fails. The whole test is repeated instead of increasing numRuns, because
- * fast-check prefers small and extreme values in the first cases after a seed, and some tests count what their cases
- * reached.
+ * fast-check prefers small and extreme values in the first cases that it generates from a seed, and because some tests
+ * assert on the coverage of their cases.
  */
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -51,7 +52,8 @@ export default class PropertyRunner extends TestRunner {
       return seed;
     };
     this.#seedRead = false;
-    // The seed is a getter because fast-check copies this object for each property that it checks.
+    // fast-check copies this object for each property that it checks. The seed is a getter, so that this read reveals
+    // whether the test checked a property.
     configureGlobal({
       get seed() {
         return readSeed();

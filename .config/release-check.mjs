@@ -25,7 +25,8 @@ const npmEnvironment = cleanEnvironment();
 // Only npm connects to other machines, and loading additional certificates takes 100 ms in each process.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
-// Lower priority: the tests may run at the same time and have deadlines, this check has none.
+// Run at a lower priority, because the tests may run at the same time. They have deadlines, whereas this check has
+// none.
 os.setPriority(10);
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-release-'));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-// Runs the example of the main README and the guides "Build a lock service" and "Upgrade", in a folder in which `synod`
+// Runs the examples of the main README and of the guides "Build a lock service" and "Upgrade" in a folder where `synod`
 // is installed. Part of release-check.mjs.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -41,8 +41,8 @@ function filesOf(example) {
 }
 
 /**
- * Starts three nodes and waits until each has printed a line. Then kills n1, waits for lines of the nodes in `meanwhile`,
- * and restarts n1. Returns the numbers at the ends of all lines.
+ * Starts three nodes and waits until each has printed a line. Then kills n1, waits until each node in `meanwhile` has
+ * printed another line, and restarts n1. Returns the number at the end of each printed line.
  */
 async function restartOneNode(cwd, program, meanwhile) {
   const lines = [];

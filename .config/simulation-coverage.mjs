@@ -1,7 +1,8 @@
 // `npm run tool -- simulation-coverage [SEEDS TICKS]`: lists the branches of the Raft engine that fault injection runs
-// never reach in docs/guide/simulation-coverage.md, each with the reason from simulation-coverage-reasons.json. A reason
-// applies to the source lines that contain its `text` and, if given, only in its `file`. Branches without a reason are
-// shown as unexplained, and reasons that match no branch are reported.
+// never reach. The list is written to docs/guide/simulation-coverage.md, with a reason for each branch from
+// simulation-coverage-reasons.json. A reason applies to the source lines that contain its `text` (only within its
+// `file`, if it names one). Branches without a reason are shown as unexplained, and reasons that match no branch are
+// reported.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { pnpm, readJson, root, say, setup } from './pm.mjs';

@@ -26,8 +26,8 @@ async function main(args) {
   await import(pathToFileURL(program).href);
 }
 
-// Killing npm ends npm and its shell, but not the processes that they started. Without this check, a demo would
-// continue to run in the background.
+// Ends this process when its parent has exited. Killing npm ends npm and its shell, but not the processes that they
+// started. Without this check, a demo would continue to run in the background.
 function endWithParent() {
   const parent = process.ppid;
   const watch = setInterval(() => {

@@ -84,7 +84,8 @@ function tasksRun() {
   const tasks = files.flatMap((file) =>
     readJson(path.join(summaries, file)).tasks.map(taskResult).filter(Boolean),
   );
-  // The second run lists the builds of the first again, as taken from the cache.
+  // The second turbo run reports the build tasks of the first run again, as cache hits. Keep only the first report of
+  // each task.
   return [...new Map(tasks.reverse().map((task) => [task.id, task])).values()];
 }
 

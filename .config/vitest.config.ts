@@ -56,11 +56,13 @@ export default defineConfig({
         test: {
           name: 'unit',
           runner: fileURLToPath(new URL('property-runner.ts', import.meta.url)),
-          // Only for tests that hang: on a busy machine a test can take ten times as long as usual.
+          // This timeout is only meant to catch tests that hang. It is generous because a test can take ten times as
+          // long as usual on a busy machine.
           testTimeout: 60_000,
           hookTimeout: 60_000,
           maxWorkers: 2,
-          // Files share a process, because loading and optimizing the packages again for each takes longer than its tests.
+          // Test files share a process, because reloading and JIT-compiling the packages for each file would take
+          // longer than running its tests.
           isolate: false,
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
           exclude: [...never, ...wholePrograms, ...simulations],

@@ -45,8 +45,9 @@ func countKeys() result {
 	return result{}
 }
 
-// leases opens watches on prefixes. Then it grants leases with one watched key each, renews and revokes them.
-// Each watch must report exactly the puts and then the deletions of its keys. count must be a multiple of keys.
+// leases opens watches on prefixes. Then it grants leases, attaches one watched key to each, and renews and revokes the
+// leases. Each watch must report exactly the puts and then the deletions of its keys. The flag -count must be a
+// multiple of the flag -keys.
 func leases() result {
 	client := connect()
 	watches := make([]clientv3.WatchChan, *keys)

@@ -76,7 +76,8 @@ func connect() *clientv3.Client {
 	return client
 }
 
-// key visits all keys out of order. The factor is prime.
+// key maps a request number to a key. Multiplying by a prime makes successive numbers visit all keys in a scrambled
+// order.
 func key(number int) string {
 	return fmt.Sprintf("key-%012d", number*15485863%*keys)
 }

@@ -14,7 +14,7 @@ export function countFrom(least: number): (text: string) => number {
   };
 }
 
-/** Parses an integer from 1. */
+/** Parses a positive integer. */
 export const parseCount = countFrom(1);
 
 /**

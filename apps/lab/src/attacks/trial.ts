@@ -36,7 +36,8 @@ const growthMaxMiB = 192;
  */
 export async function tryAttack(attack: Attack, cluster: AttackedCluster, scale: number): Promise<Outcome> {
   const before = await settled(cluster);
-  // Of two nodes, the one with the smaller id connects, so an attacker can only claim to be a node with a smaller id.
+  // In each pair of nodes, the one with the smaller id opens the connection. So an attacker can only claim to be a node
+  // with a smaller id.
   const attacked =
     [...before].reverse().find(({ engine }) => engine?.role !== 'leader') ?? fail('no follower');
   const other = before.find(({ id }) => id < attacked.id) ?? before.find(({ id }) => id !== attacked.id);

@@ -30,7 +30,7 @@ export function allocators(work: () => void, most: number): readonly FunctionSha
     session.post('HeapProfiler.enable');
     session.post('HeapProfiler.startSampling', sampling);
     work();
-    // For a session with its own thread, the callback runs before `post` returns.
+    // The inspector session is connected to the current thread, so the callback runs before `post` returns.
     session.post('HeapProfiler.stopSampling', (error, answer) => {
       if (error !== null) throw error;
       shares = sharesByFunction(samplesOf(answer.profile.head), most);

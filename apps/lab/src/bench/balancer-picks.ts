@@ -1,6 +1,6 @@
 /**
- * Measures the cost of a pick: each strategy picks an endpoint and ends the request, with one request in flight,
- * compared with other packages.
+ * Measures the cost of picking an endpoint and reporting the request as done, with one request in flight. Each strategy
+ * is compared with load balancers from other packages.
  */
 import {
   Balancer,
@@ -33,11 +33,11 @@ export interface PickCost {
   readonly name: string;
   /** Number of endpoints. */
   readonly endpoints: number;
-  /** Processor time for a pick and its end, in nanoseconds; median of the rounds. */
+  /** Processor time for a pick and its call of `done`, in nanoseconds; median of the rounds. */
   readonly nanoseconds: number;
   /** Its time relative to that of undici in the same round; median of the rounds. */
   readonly ofUndici: number;
-  /** Bytes allocated on the heap per pick and its end. */
+  /** Bytes allocated on the heap per pick and its call of `done`. */
   readonly heapBytes: number;
 }
 

@@ -18,7 +18,9 @@ export interface ClusterThroughput {
   readonly writeP99Ms: number;
   /** Log entries per fdatasync on the leader. */
   readonly entriesPerSync: number;
-  /** Log entries per frame from the leader to a follower. Heartbeats and read barriers are frames, too. */
+  /**
+   * Log entries per frame from the leader to a follower. Heartbeats and read barriers are included in the frame count.
+   */
   readonly entriesPerFrame: number;
   readonly readsPerSecond: number;
   readonly readMedianMs: number;

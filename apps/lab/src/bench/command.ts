@@ -67,7 +67,7 @@ export const command = new Command('bench')
   .action(run);
 
 async function run({ seconds, only, data, json, profile }: Flags): Promise<void> {
-  // Otherwise the package synod runs each handler twice, to check that it is deterministic.
+  // Outside production mode, the package `synod` runs each handler twice to check that it is deterministic.
   process.env.NODE_ENV ??= 'production';
   const directory = await mkdtemp(path.join(data, 'synod-bench-'));
   const results: Results = { machine: machine(), seconds };

@@ -55,7 +55,7 @@ const rounds = 24;
  * @param directory - Directory for the logs.
  * @param engines - The engines to measure. The others are compared with the first one.
  * @param clientCounts - Numbers of concurrent clients.
- * @param durationMs - Duration of the measurement of each case, without a warm-up of a quarter of this time.
+ * @param durationMs - Duration of the measurement of each case. It is preceded by a warm-up of a quarter of this time.
  * @param commandBytes - Length of a command.
  */
 export async function measureEmbedded(

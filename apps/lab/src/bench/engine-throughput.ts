@@ -64,7 +64,7 @@ const functionsNamed = 12;
  *
  * @param engines - The engines to measure. The others are compared with the first one.
  * @param cases - Numbers of commands in flight.
- * @param durationMs - Duration of the measurement of each case, without a warm-up of a quarter of this time.
+ * @param durationMs - Duration of the measurement of each case. It is preceded by a warm-up of a quarter of this time.
  * @param commandBytes - Length of a command.
  */
 export function measureEngines(
@@ -110,7 +110,10 @@ function byProcessorTime({ commits, processorSeconds }: Round): number {
   return commits / processorSeconds;
 }
 
-/** Returns the counted values. They are measured in a separate round, because counting bytes takes time. */
+/**
+ * Returns the bytes and messages per commit and the entries per save. They are measured in a separate round, because
+ * counting bytes takes time.
+ */
 function count(
   engine: MeasuredEngine,
   command: Uint8Array,

@@ -16,7 +16,10 @@ export interface Failover {
   readonly medianMs: number;
   readonly leastMs: number;
   readonly mostMs: number;
-  /** The same for a client of the gateway, which sends the next request when the pending one fails. */
+  /**
+   * Median time until a write through the gateway was acknowledged. The client sends its next request when the pending
+   * one fails.
+   */
   readonly gatewayMedianMs: number;
   readonly gatewayMostMs: number;
 }

@@ -30,11 +30,11 @@ export interface IdleGroups extends IdleCase {
   /** Processor time to open all groups on all hosts, without elections, in milliseconds. */
   readonly openMs: number;
   /**
-   * Processor time from then until all groups have a leader on all hosts and, with quiescence, are quiescent, in
-   * milliseconds.
+   * Processor time from the opening of the groups until all groups have a leader on all hosts and, with quiescence, are
+   * quiescent, in milliseconds.
    */
   readonly settleMs: number;
-  /** The same in elapsed time, which other programs on the machine can lengthen. */
+  /** Wall-clock time of the same phase as `settleMs`. Other programs on the machine can lengthen it. */
   readonly settleElapsedMs: number;
   /** Time to commit one command in each of a hundred idle groups, in milliseconds. */
   readonly wakeMs: number;

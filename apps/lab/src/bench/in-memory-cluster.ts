@@ -1,7 +1,7 @@
 /**
  * Runs three nodes in one thread, in the same way as `@synod/replica`: effects are taken after inputs, messages are
- * encoded and decoded from a copy of the bytes, each save is confirmed with its receipt, and each node's state machine
- * applies committed entries. Only the disk and the sockets are missing.
+ * encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each node's state
+ * machine applies committed entries. Only the disk and the sockets are missing.
  */
 import {
   ByteReader,
@@ -51,11 +51,11 @@ export class InMemoryCluster<Message extends EngineMessage> {
   #underWay = 0;
   /** Number of delivered messages. */
   messages = 0;
-  /** Number of bytes in them. */
+  /** Total size of the delivered messages, in bytes. */
   messageBytes = 0;
   /** Number of saves on all nodes. */
   saves = 0;
-  /** Number of entries in them. */
+  /** Total number of entries in all saves. */
   savedEntries = 0;
 
   constructor({ create, codec }: EngineUnderTest<Message>) {
@@ -126,7 +126,10 @@ export class InMemoryCluster<Message extends EngineMessage> {
     return node;
   }
 
-  /** Executes the effects of a node until there are none, because a receipt can let a leader commit. */
+  /**
+   * Executes the effects of a node until none are left. It must loop, because reporting a save as durable can let a
+   * leader commit, which produces further effects.
+   */
   #turn(node: Node<Message>): void {
     node.hasInputs = false;
     const { engine, executor } = node;

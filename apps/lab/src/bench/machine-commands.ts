@@ -29,7 +29,8 @@ const store = machine({
 
 /**
  * Compares two clusters of three nodes in this process, with real disks and WebSockets. One stores 256 bytes for each
- * call of `commands`; the other only counts the 256-byte commands of `replica.propose`. Both are called on the leader.
+ * call of `commands`; the other only counts the 256-byte commands of `replica.propose`. In both clusters, the calls are
+ * made on the leader.
  *
  * @param directory - Directory for the logs.
  * @param engine - Engine of both clusters.

@@ -20,7 +20,7 @@ export function profile(work: () => void, most: number): readonly FunctionShare[
     session.post('Profiler.setSamplingInterval', { interval: 200 });
     session.post('Profiler.start');
     work();
-    // For a session with its own thread, the callback runs before `post` returns.
+    // The inspector session is connected to the current thread, so the callback runs before `post` returns.
     session.post('Profiler.stop', (error, answer) => {
       if (error !== null) throw error;
       shares = sharesByFunction(samplesOf(answer.profile), most);

@@ -55,7 +55,7 @@ export interface TransportResults {
   readonly small: readonly TransportFigures[];
   /** Our one-way throughput relative to raw `ws` with the same frames. */
   readonly ofSameFrames: Ratios;
-  /** The same relative to raw `ws` with batching but without checksums. */
+  /** Our one-way throughput relative to raw `ws` with batching but without checksums. */
   readonly ofUnchecked: Ratios;
   readonly large: readonly LargeFigures[];
   readonly beats: BeatFigures;

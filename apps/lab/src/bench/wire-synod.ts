@@ -65,8 +65,8 @@ export async function startNode(
 }
 
 /**
- * Returns the connection to a peer. A refused message is sent again when there is room, so that for every transport
- * only arrived messages count.
+ * Returns the connection to a peer. A refused message is sent again when there is room, so that only delivered messages
+ * are counted, as with the other transports.
  */
 function wireTo(transport: WebSocketTransport, peer: string): Wire {
   let refused: Uint8Array | undefined;

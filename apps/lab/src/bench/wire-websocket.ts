@@ -1,7 +1,8 @@
 /**
- * Raw `ws` in three variants: one WebSocket message for each message; all messages of one turn in one WebSocket
- * message, each with its length and without checksums; and the same with sealed frames, which is byte for byte what our
- * transport sends, but without its queues, lanes, limits and heartbeats.
+ * Raw `ws` in three variants. The first sends each message as its own WebSocket message. The second batches the
+ * messages of one event-loop iteration, with length prefixes and without checksums. The third batches them in
+ * checksummed frames: it sends exactly the same bytes as our transport, but has none of its queues, limits and
+ * heartbeats.
  */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -119,7 +120,7 @@ function unpack(data: Uint8Array, sealed: boolean, onMessage: OnMessage, wire: W
   }
 }
 
-/** Tracks when a socket has room, by its send callbacks. */
+/** Uses the send callbacks of a socket to track when its buffer has room. */
 class RoomOf {
   readonly #socket: WebSocket;
   #wake: (() => void) | undefined;

@@ -1,7 +1,7 @@
 /**
- * Measures the speed of each function by processor time. The functions of a family take turns in each round, so that
- * other load on the machine affects all of them equally. So the ratios are comparable between machines, the absolute
- * values are not.
+ * Measures the speed of each function by processor time. The implementations of one checksum take turns in each round,
+ * so that other load on the machine affects all of them equally. So the ratios are comparable between machines, but the
+ * absolute values are not.
  */
 
 import { median, processorMs } from '../measuring.js';
@@ -33,7 +33,7 @@ export interface SpeedFamily {
  *
  * @param sizes - Lengths of inputs in bytes.
  * @param rounds - Number of rounds.
- * @param roundMs - Duration of a turn.
+ * @param roundMs - Time for which each function runs in a round.
  * @returns Yields each family as soon as it is measured.
  */
 export async function* measureSpeed(
@@ -76,7 +76,7 @@ function measureSize(
   }));
 }
 
-/** Warms up a function until it is compiled. Returns the number of calls that fill a turn. */
+/** Warms up a function until it is compiled. Returns the number of calls that take about `roundMs`. */
 function repeatsFor(run: Candidate['run'], input: Uint8Array, roundMs: number): number {
   let repeats = 1;
   for (let ms = 0; ms < roundMs; repeats *= 2) {

@@ -7,7 +7,7 @@ import { naturalLogarithm, Random } from '@synod/core';
 /** Network conditions and pauses of the peer. */
 export interface NetworkConditions {
   readonly name: string;
-  /** Mean of the exponentially distributed delay that is added to 5 ms. */
+  /** Mean of the exponentially distributed delay that is added to the base delay of 5 ms. */
   readonly jitterMs: number;
   /** Fraction of heartbeats that are lost. */
   readonly loss: number;

@@ -44,8 +44,8 @@ export interface FalsePositives {
 const off = { suspicionMaxMultiplier: 1, localHealthMax: 0, buddySystem: false } as const;
 
 /**
- * Plain SWIM, and Lifeguard's extensions one by one and together. The minimum suspicion timeout is 5 periods times
- * log10 n, as in the paper.
+ * Plain SWIM, SWIM with each of Lifeguard's extensions, and SWIM with all of them. The minimum suspicion timeout is 5
+ * periods times log10 n, as in the paper.
  */
 export const configurations: readonly Configuration[] = [
   { name: 'SWIM without suspicion', swim: { ...off, suspicionMultiplier: 0 } },

@@ -12,7 +12,7 @@ export interface Detection {
   readonly suspectedAfter: readonly number[];
   /** Time from the crash until the first member declares the crashed member dead. */
   readonly diedAfter: readonly number[];
-  /** Time from then until the last member knows about it. */
+  /** Time from the first declaration until the last member knows that the crashed member is dead. */
   readonly spreadIn: readonly number[];
 }
 

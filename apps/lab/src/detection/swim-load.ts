@@ -47,8 +47,9 @@ export function measureLoad(members: number, loss: number, periods: number, seed
 }
 
 /**
- * Returns the expected number of messages of one probe: a ping and its ack; if either is lost, k ping requests, and for
- * each that arrives a ping, its ack, and an ack or nack to the origin. At most 2 + 4k.
+ * Returns the expected number of messages per probe. A probe starts with a ping and its ack. If either is lost, the
+ * prober sends k ping requests. Each request that arrives causes a ping, its ack, and an ack or nack back to the
+ * prober. The total is at most 2 + 4k.
  */
 function expectedMessages(loss: number): number {
   const arrives = 1 - loss;

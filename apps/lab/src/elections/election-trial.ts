@@ -47,8 +47,8 @@ const logLengths = [6, 5, 4, 3, 2] as const;
 
 /**
  * Delays of messages and disk writes. The candidate's write, its request, the voter's write and the answer take about 7
- * ms together. In the paper a broadcast took about 15 ms, but it is not stated how much of it was the delay to the
- * voters, and only that part causes split votes.
+ * ms together. In the paper a broadcast took about 15 ms, but the paper does not say how long a vote request took to
+ * reach the voters. Only that part of the time causes split votes.
  */
 const leastDelayMs = 2;
 const delaySpreadMs = 1;

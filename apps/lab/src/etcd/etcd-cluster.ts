@@ -33,7 +33,7 @@ interface ClusterOptions {
   readonly size?: number;
   /** Additional flags of all members. */
   readonly flags?: readonly string[];
-  /** Prepares or changes the place of a member before its first start. */
+  /** Prepares or changes the addresses and files of a member before its first start. */
   readonly prepare?: (place: MemberPlace) => Promise<MemberPlace>;
   /** Called after the processes have ended and before their directories are removed. */
   readonly cleanUp?: () => Promise<unknown>;
@@ -44,7 +44,10 @@ interface Status {
   readonly leader?: string;
 }
 
-/** Shared by all clusters, because the port of a killed member only appears to be free. */
+/**
+ * Ports that are already assigned, shared by all clusters. The port of a killed member looks free, but is needed again
+ * when the member restarts.
+ */
 const takenPorts = new Set<number>();
 
 /** Returns a loopback address with a free port, as HOST:PORT. */
@@ -55,7 +58,7 @@ export async function freeAddress(): Promise<string> {
 /** A running cluster. */
 export class EtcdCluster {
   readonly kind: ServerKind;
-  /** A temporary directory that contains those of the members. */
+  /** A temporary directory that contains the directories of the members. */
   readonly directory: string;
   readonly members: Member[] = [];
   readonly #http = new HttpClient();

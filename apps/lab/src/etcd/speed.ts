@@ -69,7 +69,7 @@ export async function measureSpeed(options: SpeedOptions, results: Comparison): 
     const loads = Object.entries(throughputs).flatMap(([name, load]) => (only.includes(name) ? [load] : []));
     await alternate(targets, loads, rounds, results);
     if (loads.length > 0) for (const cluster of clusters) addMemory('after these requests', cluster, results);
-    // The paths differ only outside the engine, so one engine is enough.
+    // The client protocols that are compared here do not depend on the engine, so one engine is enough.
     const synod = clusters.find(({ kind }) => kind !== 'etcd');
     if (only.includes('rest') && synod !== undefined) await measureRest(synod, rounds, results);
     for (let round = 0; only.includes('failover') && round < rounds; round++)
@@ -95,7 +95,7 @@ async function alternate(
   rounds: number,
   results: Comparison,
 ): Promise<void> {
-  // The first round is not counted, because Node.js still compiles the code.
+  // The first round is a warm-up for the JIT compiler and is not counted.
   for (let round = 0; round <= rounds; round++)
     for (const load of loads)
       for (const target of targets) await measureThroughput(target, load, round === 0 ? undefined : results);
@@ -154,7 +154,10 @@ async function measureRest(cluster: EtcdCluster, rounds: number, results: Compar
   }
 }
 
-/** A killed leader's connections are closed. A paused leader, like a failed machine, is detected only by a timeout. */
+/**
+ * Measures failover after the leader is killed, and after it is paused. Peers notice a kill immediately, because the
+ * connections close. They detect a pause, like a machine failure, only by a timeout.
+ */
 async function measureFailover(cluster: EtcdCluster, results: Comparison): Promise<void> {
   for (const [workload, signal] of Object.entries({ pause: 'SIGSTOP', kill: 'SIGKILL' })) {
     const leader = await cluster.leader();

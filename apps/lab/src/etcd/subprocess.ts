@@ -16,7 +16,7 @@ const ticksPerSecond = 100;
 
 /** A child process. The constructor starts it. */
 export class Subprocess {
-  /** The end of what it has written to standard output and standard error since its last start. */
+  /** The most recent output of the process on standard output and standard error since its last start. */
   output = '';
   readonly #command: readonly string[];
   readonly #options: SubprocessOptions;

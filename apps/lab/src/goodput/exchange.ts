@@ -25,8 +25,8 @@ export interface ExchangeOptions {
   readonly sender?: Partial<SenderOptions>;
   readonly receiver?: Partial<ReceiverOptions>;
   /**
-   * Fractions of the blocks after which an end restarts from its checkpoint: first the sender, then the receiver, and
-   * so on.
+   * Points at which one end restarts from its checkpoint, as fractions of the total number of blocks. The ends
+   * alternate: first the sender, then the receiver, and so on.
    */
   readonly restartsAt?: readonly number[];
 }

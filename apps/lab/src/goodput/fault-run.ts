@@ -1,8 +1,8 @@
 /**
  * One fault injection run with a sender and a receiver, drawn from a seed. Datagrams are lost, duplicated, delayed and
  * corrupted, random bytes arrive, links break, and both ends crash, before or after their effects were made durable. In
- * the recovery phase without faults, all blocks must arrive. The rules: each block is delivered exactly once, in order
- * if the channel is ordered, and neither end holds more than its window.
+ * the recovery phase without faults, all blocks must arrive. The run checks that each block is delivered exactly once,
+ * in order if the channel is ordered, and neither end holds more than its window.
  */
 import { ByteWriter, Random } from '@synod/core';
 import {

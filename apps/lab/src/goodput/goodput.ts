@@ -4,7 +4,10 @@ import { type Scheme, schemes, theoreticalGoodput } from './arq-theory.js';
 import { exchange } from './exchange.js';
 import { noFaults } from './lossy-link.js';
 
-/** Propagation delay in block transmission times: an answer arrives 101 of them after the start of a block. */
+/**
+ * Propagation delay, in units of the time to transmit one block. An acknowledgement arrives 1 + 2 * 50 = 101 units
+ * after the start of its block.
+ */
 export const delayFrames = 50;
 
 /** The measured loss rates. */
@@ -28,13 +31,16 @@ interface Ends {
 /** The peer is never considered dead, and the retry budget does not limit retransmissions. */
 const persistent = { jitter: 0, deadAfterMs: 1e9, retryBudget: { perBlock: 100, burst: 1_000_000 } } as const;
 
-/** Later arrivals detect most losses. A timeout of two round trips handles the rest. */
+/** Most losses are detected because later blocks arrive first. A timeout of two round trips detects the rest. */
 const pipelined = { ...persistent, timeoutMinMs: 202, timeoutMaxMs: 404 } as const;
 
-/** Slightly above the 101 blocks of a round trip. */
+/** Slightly more than the 101 blocks that can be sent during one round trip. */
 const inFlightBlocks = 128;
 
-/** Close to the 101 blocks of a round trip, because all blocks in flight after a loss are retransmitted. */
+/**
+ * Kept close to the 101 blocks that can be sent during one round trip, because go-back-N retransmits all blocks in
+ * flight after a loss.
+ */
 const goBackBlocks = 104;
 
 const endsOf: Readonly<Record<Scheme, Ends>> = {

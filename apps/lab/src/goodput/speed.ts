@@ -17,7 +17,7 @@ import {
 export interface Speed {
   readonly blockBytes: number;
   readonly blocksPerProcessorSecond: number;
-  /** Blocks that are only sealed into frames and opened again. */
+  /** Baseline: blocks per second of processor time when the blocks are only sealed into frames and opened again. */
   readonly framesPerProcessorSecond: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A parser for the subset of EDN (github.com/edn-format/edn) that logs of maps use: maps from keywords to strings,
- * integers, keywords and nil.
+ * A parser for the subset of EDN (github.com/edn-format/edn) that key-value history logs use: maps from keywords to
+ * strings, integers, keywords and nil.
  */
 import { DecodeError } from '@synod/core';
 

@@ -13,7 +13,7 @@ import {
 import { type EdnValue, parseEdnMap } from './edn-map.js';
 
 /**
- * Returns whether a text starts like a log of maps.
+ * Returns whether a text starts like a log of EDN maps.
  *
  * @param text - Any text.
  */
@@ -22,7 +22,7 @@ export function isKeyValueLog(text: string): boolean {
 }
 
 /**
- * Reads the history of a key-value store from a log of maps. The line number is used as the time.
+ * Reads the history of a key-value store from a log of EDN maps. The line number is used as the time.
  *
  * @param text - The log.
  * @returns The history.

@@ -26,7 +26,8 @@ export interface Finding {
 /**
  * Checks a recording.
  *
- * @param text - A Jepsen log of a register, or a log of maps of a key-value store. An empty text is an empty history.
+ * @param text - A Jepsen log of a register, or a log of EDN maps of a key-value store. An empty text is an empty
+ *   history.
  * @param options - Limits of the check.
  * @returns The result.
  * @throws DecodeError when the text has neither format, or a line is invalid.

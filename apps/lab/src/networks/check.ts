@@ -1,4 +1,4 @@
-/** Checks one engine in all or in selected situations. */
+/** Checks one engine in all network partition scenarios ("situations"), or in selected ones. */
 import { type Network, nodeIds } from './network.js';
 import { NodeProcesses } from './node-processes.js';
 import {

@@ -24,7 +24,10 @@ const waitMs = 60_000;
 export class NodeProcesses {
   /** Ids of the nodes. */
   readonly ids: readonly string[];
-  /** HTTP client for requests to the nodes. As in the simulator, only the leader accepts its writes. */
+  /**
+   * HTTP client for requests to the nodes. As in the simulator, only the leader accepts writes, and followers do not
+   * forward them.
+   */
   readonly http = new HttpClient(undefined, { 'synod-leader-only': 'true' });
   readonly #network: Network;
   readonly #engine: string;

@@ -45,8 +45,8 @@ export interface Predictions {
 }
 
 /**
- * Tolerance, in ticks, by which real processes may be slower than the slowest simulated run, because of requests, disks
- * and other load on the machine.
+ * Tolerance, in ticks, by which real processes may be slower than the slowest simulated run. It allows for request
+ * handling, disks and other load on the machine.
  */
 const slowerTicks = 8;
 /**

@@ -44,7 +44,8 @@ export async function runTrial(
     await network.cut(real(other), real(one));
   }
   for (const [from, to] of situation.oneWay ?? []) await network.cut(real(from), real(to));
-  // A cut consists of several commands. Writes sent between them are ignored.
+  // Cutting the links takes several system commands. Writes that were sent before the last command completed are
+  // ignored.
   const completeAt = performance.now();
   const first = await firstAnswer(writers, completeAt, cutAt + watchedTicks * tickMs);
   if (first !== undefined) await sleep(afterwardsMs);

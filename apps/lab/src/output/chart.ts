@@ -10,7 +10,7 @@ export interface Frame {
   readonly bottom: number;
 }
 
-/** Maps a value to a coordinate, in tenths of a pixel. */
+/** Maps a value to a coordinate in pixels, rounded to one decimal place. */
 export type Scale = (value: number) => number;
 
 /** Colours that can be told apart with any colour vision (Okabe and Ito, 2002). */

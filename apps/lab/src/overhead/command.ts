@@ -1,7 +1,7 @@
 /**
- * `npm run lab -- overhead`: the cost of metrics and recorder. Two clusters run side by side and get the load in turn.
- * One records and is scraped once per four seconds of load. The other does not record and is never scraped, so it measures no
- * durations.
+ * `npm run lab -- overhead`: measures the cost of metrics and recording. Two clusters run side by side and receive the
+ * load alternately. The first has recording enabled, and its metrics are scraped once per four seconds of load. The
+ * second does not record and is never scraped, so its latency histograms, which start at the first scrape, stay off.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import * as os from 'node:os';

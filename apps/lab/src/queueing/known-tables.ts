@@ -13,8 +13,8 @@ import { Random } from '@synod/core';
 import { table } from '../output/table.js';
 
 /**
- * Returns the table for balls into bins: with as many requests as endpoints and none completed, the number of requests
- * at the busiest endpoint.
+ * Returns the table for the balls-into-bins experiment: n requests are assigned to n endpoints, and none completes. The
+ * table shows the number of requests at the busiest endpoint.
  *
  * @param sizes - Numbers of endpoints.
  * @param trials - Number of trials for each size. The table shows the median.

@@ -25,7 +25,7 @@ export async function run(argv: readonly string[]): Promise<number> {
   return argv.includes('--explore') ? explored(argv) : runFlags(readFlags(argv));
 }
 
-/** Single-decree Paxos has no log, so it has its own explorer with another budget. */
+/** Single-decree Paxos has no log, so it has its own explorer with different limits. */
 async function explored(argv: readonly string[]): Promise<number> {
   const isSynod = argv[argv.indexOf('--engine') + 1] === 'synod' || argv.includes('--engine=synod');
   return isSynod ? exploreSynodCommand(argv) : exploreCommand(argv);

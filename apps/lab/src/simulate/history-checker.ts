@@ -11,7 +11,7 @@ export interface HistoryResult {
   readonly operations: number;
 }
 
-/** Maximum number of search steps per history. A typical history needs about a hundredth of it or less. */
+/** Maximum number of search steps per history. A typical history needs about 1 % of this limit or less. */
 const stepsMax = 500_000;
 
 type RegisterOperation = ClientOperation<RegisterRequest, RegisterAnswer>;

@@ -38,8 +38,8 @@ const keys = ['a', 'b', 'c'];
  */
 const stepsMax = 1_000_000;
 /**
- * Maximum size of the store's history in bytes. It is small, so that the store compacts often, and a snapshot in the
- * smallest chunks on the slowest network arrives within the time allowed for recovery.
+ * Maximum size of the store's history in bytes. It is small for two reasons: the store should compact often, and a
+ * snapshot must arrive within the time allowed for recovery even with the smallest chunks and the slowest network.
  */
 const historyLimit = 1000;
 const text = new TextDecoder();
@@ -134,7 +134,7 @@ class KvClients {
     this.#history.fail(call);
   }
 
-  /** Sends a read whose query throws: only this call may fail. */
+  /** Sends a read whose query function throws. The exception must fail only this call. */
   async #readInVain(client: Client): Promise<void> {
     const fault = new Error('an injected fault of a query');
     const query = () => {
@@ -150,8 +150,8 @@ class KvClients {
   }
 
   /**
-   * Sends a read with bounded staleness. It must reflect every write that was acknowledged longer ago than the
-   * staleness that the response reports.
+   * Sends a read with bounded staleness. If the response reports a staleness of t, it must reflect every write that was
+   * acknowledged more than t earlier.
    */
   async #readBounded(client: Client, memory: Memory): Promise<void> {
     const { random } = client;
@@ -206,13 +206,13 @@ class KvClients {
   async #drawChange(client: Client, memory: Memory): Promise<Change> {
     const { random } = client;
     const key = pick(random, keys);
-    // Some values are longer than a payload of a small transport.
+    // Some values are long enough to exceed the payload size of a transport with small limits.
     const length = random.chance(0.07) ? pick(random, [600, 600, 1500, 3000]) : 1;
     const value = `${++this.#written}`.padEnd(length, '.');
     const type = random.float();
     if (type < 0.6) return { type: 'put', key, value };
     if (type < 0.75) return { type: 'delete', key };
-    // The state may be outdated: the condition is checked when the command is applied.
+    // This read may be stale. That is harmless, because the condition is checked when the command is applied.
     const expectedModRevision = await client
       .call(this.#targetOf(client, memory), async (_, machine) => machine.get(key)?.modRevision ?? 0)
       .catch(() => 0);

@@ -1,5 +1,6 @@
 /**
- * Multi-Paxos for fault injection runs: the engine with random limits, and the durable state that its messages rely on.
+ * Multi-Paxos for fault injection runs. Creates the engine with random limits, and specifies the state that must be
+ * durable before each message is sent.
  */
 import type { ConsensusEngine, EngineStart, Entry, Random, Term } from '@synod/core';
 import {
@@ -60,10 +61,10 @@ function drawLimits(random: Random, { clockDriftMax }: ClockGuarantee): MultiPax
     promotionLagEntriesMax: 20,
     retainedEntries: pick(random, [0, 0, 3, 20]),
     acceptsInFlightMax: pick(random, [1, 2, 8, 64]),
-    // One value per message, several, or all.
+    // The choices allow one value per message, several values, or all of them.
     acceptBytesMax: pick(random, [1, 1, 400, 1_000_000]),
     windowSlotsMax: pick(random, [1, 3, 20, 1000]),
-    // One value per save, a few, or all.
+    // The choices allow one value per save, a few values, or all of them.
     saveBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
   };
 }
@@ -118,8 +119,8 @@ function hardStateIn(bytes: Uint8Array): HardState {
 }
 
 /**
- * Returns the ballot of the durable vote for an entry. This is usually the ballot that first proposed the value. For
- * adopted values, the hard state contains the later ballot until the slot is decided.
+ * Returns the ballot of the durable vote for an entry. This is usually the ballot that first proposed the value. If a
+ * later leader proposed the value again, the hard state records that later ballot until the slot is decided.
  */
 function voteBallot(bytes: Uint8Array | undefined, { index, term }: Entry): Term | undefined {
   if (bytes === undefined) return term;

@@ -1,4 +1,7 @@
-/** Raft for fault injection runs: the engine with random limits, and the durable state that its messages rely on. */
+/**
+ * Raft for fault injection runs. Creates the engine with random limits, and specifies the state that must be durable
+ * before each message is sent.
+ */
 import type { ConsensusEngine, EngineStart, Random } from '@synod/core';
 import {
   createRaftEngine,
@@ -21,7 +24,7 @@ import { leaseWithin, type SimulationSubject } from './simulation-subject.js';
 /** Creates an engine like `createRaftEngine`, with or without a planted bug. */
 export type MakeRaftEngine = (options: EngineStart & RaftLimits) => ConsensusEngine<RaftMessage>;
 
-/** Subject of fault injection runs with Raft. */
+/** The system under test in fault injection runs with Raft. */
 export type RaftSubject = SimulationSubject<RaftMessage>;
 
 /**
@@ -51,8 +54,8 @@ function raftUnderTest(make: MakeRaftEngine): EngineUnderTest<RaftMessage> {
 
 function drawLimits(random: Random, { clockDriftMax }: ClockGuarantee): RaftLimits {
   const heartbeatTicks = random.integer(1, 4);
-  // A lease is an election timeout minus a margin for clock drift. With leases enabled, the timeout must be longer than
-  // this margin.
+  // A lease lasts for an election timeout minus a margin for clock drift. With leases enabled, the timeout must be
+  // longer than this margin.
   const leastTicks = pick(random, clockDriftMax === undefined ? [3, 3, 10] : [5, 5, 10]);
   const electionTicks = Math.max(leastTicks, heartbeatTicks * random.integer(3, 8));
   return {
@@ -62,12 +65,12 @@ function drawLimits(random: Random, { clockDriftMax }: ClockGuarantee): RaftLimi
     promotionLagEntriesMax: 20,
     retainedEntries: pick(random, [0, 0, 3, 20]),
     appendsInFlightMax: pick(random, [1, 2, 8, 64]),
-    // One entry per append, several, or all.
+    // The choices allow one entry per append, several entries, or all of them.
     appendBytesMax: pick(random, [1, 1, 400, 1_000_000]),
-    // One append or command at a time regardless of its size, a few, or practically unlimited.
+    // The choices allow one append or command at a time (regardless of its size), a few, or practically any number.
     bytesInFlightMax: pick(random, [1, 400, 1_000_000]),
     uncommittedBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
-    // One entry per save, a few, or all.
+    // The choices allow one entry per save, a few entries, or all of them.
     saveBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
   };
 }

@@ -48,7 +48,7 @@ function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour 
 
 /**
  * Whether an answer is still possible after other operations: either the register already has the value that was read,
- * or another operation could set it or append its end.
+ * or another operation could set that value or append a suffix of it.
  */
 function mayFitLater(
   value: string,

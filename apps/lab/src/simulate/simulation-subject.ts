@@ -1,4 +1,4 @@
-/** Subjects of fault injection runs, for all engines. */
+/** The systems under test ("subjects") of fault injection runs, for all engines. */
 import type { EngineMessage, Random } from '@synod/core';
 import type { RecordedOptions } from '@synod/core/recording';
 import type {
@@ -30,11 +30,11 @@ export interface SimulationSubject<Message extends EngineMessage = EngineMessage
   recordedLimits(settings: Random, clocks: ClockGuarantee): RecordedOptions;
 }
 
-/** Situations that cannot occur with an engine, by engine. */
+/** For each engine, the situations (events that the simulator counts to measure coverage) that cannot occur with it. */
 export const impossibleSituations: Readonly<Record<EngineName, readonly string[]>> = {
   raft: [],
-  // Paxos accepts a slot again instead of truncating, does not compare the previous entry, and has no joint
-  // memberships.
+  // Paxos overwrites a slot instead of truncating the log, has no consistency check on the previous entry, and does not
+  // use joint consensus.
   paxos: [
     'log truncated',
     'append refused',

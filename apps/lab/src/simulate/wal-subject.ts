@@ -15,7 +15,7 @@ export type OpenWal = typeof openWal;
 export type StorageName = 'model' | 'wal';
 
 /**
- * Returns a subject of fault injection runs.
+ * Returns the system under test for fault injection runs.
  *
  * @param engine - The engine.
  * @param storage - The storage of the nodes.

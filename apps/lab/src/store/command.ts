@@ -68,7 +68,7 @@ async function run(flags: Flags): Promise<void> {
   }
 }
 
-/** Runs the phases, and yields the name of each one after it. */
+/** Runs the phases, and yields the name of each phase when it has finished. */
 function* phasesOf(
   machine: KvStateMachine,
   { keys, valueBytes, leases }: Flags,
@@ -104,7 +104,7 @@ function keyOf(number: number): string {
   return (Math.imul(number, 0x9e3779b1) >>> 0).toString().padStart(16, 'k');
 }
 
-/** Returns the CPU time of the longest step in milliseconds. */
+/** Reclaims all unused space in steps, and returns the CPU time of the longest step in milliseconds. */
 function reclaimAll(machine: KvStateMachine): number {
   let longestMs = 0;
   for (let hasMore = true; hasMore; ) {
@@ -132,7 +132,7 @@ function restore(machine: KvStateMachine, file: string): void {
 
 async function memoryInUse(): Promise<NodeJS.MemoryUsage> {
   setFlagsFromString('--expose-gc');
-  // Twice, because buffers are freed in the background after a collection.
+  // Collect twice, because buffers are freed in the background after a garbage collection.
   for (let round = 0; round < 2; round++) {
     runInNewContext('gc()');
     await sleep(50);

@@ -1,7 +1,7 @@
 /**
  * Planted bugs for Raft: known mistakes from the papers, their errata, published issue threads and Jepsen reports. Each
- * is one small change of the shipped source. Fault injection runs must find every one of them; otherwise a run without
- * findings would prove nothing.
+ * is one small change to the production source code. Fault injection runs must find every one of them; otherwise a run
+ * without findings would prove nothing.
  */
 import { type RegisterAnswer, RegisterMachine } from '@synod/simulator';
 import { flowBugs } from './bugs-of-flow.js';
@@ -57,8 +57,8 @@ class ForgetfulSnapshotMachine extends RegisterMachine {
 }
 
 /**
- * Skips every 16th command, by a counter that is not part of the replicated state. So restarted nodes skip other
- * commands than the rest.
+ * Skips every 16th command, based on a counter that is not part of the replicated state. So restarted nodes skip
+ * different commands than the other nodes.
  */
 class HiddenCounterMachine extends RegisterMachine {
   #applied = 0;
@@ -150,8 +150,9 @@ export const bugBank: readonly PlantedRaftBug[] = [
       from: 'commitThrough(state, Math.min(message.commitIndex, lastNew));',
       to: 'commitThrough(state, Math.min(message.commitIndex, state.log.lastIndex));',
     },
-    // The shipped leader backtracks so precisely that its first accepted append covers the first conflicting entry,
-    // which hides this bug. A leader that goes back to the match index is also correct, and exposes the bug.
+    // The unmodified leader hides this bug: after a rejected append, it backtracks so precisely that the first accepted
+    // append includes the first conflicting entry. This change makes the leader go back to the match index instead,
+    // which is also correct but exposes the bug.
     {
       file: 'raft/leading.ts',
       from: 'progress.probeFrom(agreed + 1);',

@@ -42,7 +42,7 @@ export async function searchBug(bug: PlantedBug, limits: SearchLimits): Promise<
   for (let seed = 1; ; seed++) {
     const script = drawScript(seed, limits.ticks === undefined ? {} : { ticks: limits.ticks });
     const run = await runScriptOnStorage(script, subject);
-    // A run that also fails with the shipped engine does not count, because the planted bug is not its cause.
+    // A run that also fails with the unmodified engine does not count, because the planted bug is not its cause.
     const found =
       run.finding !== undefined && (await runScriptOnStorage(script, shipped)).finding === undefined;
     const spent = cpuSeconds(before);

@@ -1,7 +1,7 @@
 /**
  * Planted bugs for Multi-Paxos: known mistakes from the papers, from reports on implementations (Paxos Made Live, Paxos
  * Made Moderately Complex), from optimized variants of the rules, and from published issues. Each is one small change
- * of the shipped source. Fault injection runs must find every one of them.
+ * to the production source code. Fault injection runs must find every one of them.
  */
 import { paxosSubject } from '../paxos-subject.js';
 import { loadChangedPaxos, type PlantedBug, type SourceChange } from './planted-bug.js';

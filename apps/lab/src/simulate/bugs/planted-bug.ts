@@ -1,7 +1,7 @@
 /**
- * Builds the shipped source with one planted bug. The bug is inserted while the source is bundled, so the code that
- * users run is not affected. A bug is a text and its replacement. If the text no longer exists in the source, loading
- * the bug fails.
+ * Builds the production source code with one planted bug. The bug is inserted while the source is bundled, so the code
+ * that users run is not affected. A bug is defined by a piece of source text and its replacement. If the text no longer
+ * exists in the source, loading the bug fails.
  */
 import * as fs from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -21,7 +21,7 @@ export interface PlantedBug {
   readonly about: string;
   /** The engine that contains the bug or runs with it. Default: Raft. */
   readonly engine?: EngineName;
-  /** Builds the subject of the fault injection runs, with the bug. */
+  /** Builds the system under test with the bug, for fault injection runs. */
   load(): Promise<SimulationSubject>;
 }
 

@@ -1,4 +1,4 @@
-/** Creates planted bugs from changes of the shipped source, or from a modified state machine. */
+/** Creates planted bugs from changes of the production source code, or from a modified state machine. */
 import { createRaftEngine } from '@synod/raft';
 import type { RegisterMachine } from '@synod/simulator';
 import { type RaftSubject, raftSubject } from '../raft-subject.js';

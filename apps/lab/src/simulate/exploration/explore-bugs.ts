@@ -1,4 +1,7 @@
-/** Planted bugs that the explorer finds, each with a budget that is large enough for its shortest counterexample. */
+/**
+ * Planted bugs that the explorer (the model checker) finds. Each has a budget, a set of limits on the exploration, that
+ * is large enough for its shortest counterexample.
+ */
 import type { ClusterBudget } from '@synod/simulator';
 
 /** A planted bug and the budget to find it with. */

@@ -26,7 +26,10 @@ export const defaultSynodBudget: SynodBudget = {
   prunes: true,
 };
 
-/** The budget that matches the published state count of stateright: 16 668 unique states for its own Paxos example. */
+/**
+ * The limits under which the number of states matches the count that the model checker stateright publishes for its
+ * Paxos example: 16 668 unique states.
+ */
 export const publishedSynodBudget: SynodBudget = {
   ...defaultSynodBudget,
   past: false,

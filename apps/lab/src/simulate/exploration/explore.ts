@@ -158,7 +158,10 @@ function describeBudget(budget: ClusterBudget): string {
     .join(', ');
 }
 
-/** No election timeouts, one entry per append and one append in flight. More would only multiply the states. */
+/**
+ * No election timeouts, one entry per append and one append in flight. Higher limits would only enlarge the state
+ * space.
+ */
 const limits: RaftLimits = {
   electionTicks: 100_000,
   heartbeatTicks: 1,
@@ -170,7 +173,7 @@ const limits: RaftLimits = {
  * Adapts an engine to the explorer.
  *
  * @param engine - The engine as used in fault injection runs, with or without a planted bug. The options that the
- * explorer sets take precedence over the limits that this engine draws.
+ *   explorer sets take precedence over the limits that this engine would choose at random.
  */
 function exploredRaft(engine: EngineUnderTest<RaftMessage>): ExploredEngine<RaftMessage> {
   return {

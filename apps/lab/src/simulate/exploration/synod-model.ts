@@ -1,8 +1,8 @@
 /**
- * Model of a single-decree Paxos cluster for the explorer, with the shipped nodes. The basic setting is that of
- * stateright (examples/paxos.rs), whose number of states is published: clients that put one value each and then get,
- * servers, and a network that reorders messages but does not duplicate them. Optional additions: lost and duplicate
- * messages, crashes, slow saves, and higher ballots.
+ * Model of a single-decree Paxos cluster for the explorer, using the production implementation of the nodes. The basic
+ * setting is that of stateright (examples/paxos.rs), whose number of states is published. It consists of servers,
+ * clients that each send one put and then one get, and a network that reorders messages but does not duplicate them.
+ * Optional additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
  */
 
 import { formatBallot, type SynodMessage } from '@synod/paxos';
@@ -80,14 +80,14 @@ export interface SynodBudget {
   readonly saves: 'atOnce' | 'later';
   /**
    * Whether states include the past votes and promises that the invariants need. Without them, only the client
-   * histories are checked, and the states are comparable with the published count.
+   * histories are checked, and the states are comparable with the count that stateright publishes.
    */
   readonly past: boolean;
   /** Whether clients send a get after their put has completed. */
   readonly gets: boolean;
   /**
    * Whether to remove messages that can no longer have an effect. This greatly reduces the number of states without
-   * hiding any behaviour. The published count includes such messages.
+   * hiding any behaviour. The count that stateright publishes includes such messages.
    */
   readonly prunes: boolean;
 }
@@ -129,7 +129,7 @@ class Numbered<Value> {
   }
 }
 
-/** The result of an input to a server, with numbers instead of values. */
+/** The result of an input to a server. States and messages are represented by their ids in {@link Numbered}. */
 interface KnownOutcome {
   readonly server: number;
   readonly sent: readonly number[];
@@ -312,8 +312,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   }
 
   /**
-   * Converts an outcome to numbers. A server that learns that its own client's value was chosen responds to this
-   * client.
+   * Replaces the states and messages of an outcome by their ids. A server that learns that its own client's value was
+   * chosen responds to this client.
    */
   #known({ server, sent }: ServerOutcome): KnownOutcome {
     const numbers = sent.map((message) => {

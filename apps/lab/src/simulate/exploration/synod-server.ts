@@ -48,7 +48,7 @@ export interface SynodServer {
   readonly promised: number;
   /** All ballots for which this server ever sent a prepare. */
   readonly issued: readonly number[];
-  /** The last of these ballots since the last start. */
+  /** The latest ballot for which this server has sent a prepare since it last started. */
   readonly current: number;
   readonly violation: ServerViolation | undefined;
 }
@@ -130,8 +130,8 @@ export function restarted(setting: ServerSetting, server: SynodServer, savesKept
 }
 
 /**
- * Whether a message can no longer affect a server in any future state: responses to an earlier ballot, and, once the
- * decision is durable, everything except requests.
+ * Whether a message can no longer affect a server in any future state. This holds for responses to an earlier ballot.
+ * Once the server has durably stored the decision, it holds for all messages except requests.
  */
 export function isSpent({ node, disk }: SynodServer, message: SynodMessage): boolean {
   if (message.type === 'prepare' || message.type === 'accept') return false;

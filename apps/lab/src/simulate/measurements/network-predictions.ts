@@ -21,8 +21,8 @@ export interface PredictedRecovery {
   /** Number of runs in which a command was committed after the partition. */
   readonly decided: number;
   /**
-   * Ticks from the partition until the first command that was requested after it is committed: minimum, median,
-   * maximum.
+   * Minimum, median and maximum number of ticks from the start of the partition to the first commit of a command that
+   * was requested during the partition.
    */
   readonly ticks: readonly [least: number, median: number, most: number] | undefined;
   /** Maximum number of leaders elected after the partition. */

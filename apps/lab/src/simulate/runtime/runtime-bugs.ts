@@ -1,7 +1,7 @@
 /**
- * Planted bugs in the runtime, the log, the transport and the key-value store. Each is one small change of the shipped
- * source. The simulation of the runtime must find every one of them; otherwise a run without findings would prove
- * nothing.
+ * Planted bugs in the runtime, the log, the transport and the key-value store. Each is one small change to the
+ * production source code. The simulation of the runtime must find every one of them; otherwise a run without findings
+ * would prove nothing.
  */
 import {
   drawRuntimeScript,
@@ -23,7 +23,7 @@ export interface RuntimeBug {
   readonly about: string;
   /** The engine to run with. Default: Raft. */
   readonly engine?: EngineName;
-  /** Kinds of faults to search with. Default: all except starts with wrong options. */
+  /** Kinds of faults to search with. Default: all except starting a node with wrong options. */
   readonly faults?: readonly RuntimeFaultKind[];
   /** Virtual milliseconds with faults in each run. Default: drawn from the seed. */
   readonly durationMs?: number;
@@ -343,7 +343,7 @@ function inRuntime(name: string, about: string, ...changes: readonly SourceChang
 
 /** Marks a bug that shows only when nodes are started with wrong options. */
 function atWrongStarts(bug: RuntimeBug): RuntimeBug {
-  // Few other faults, so that starts with wrong options are frequent.
+  // Enable only a few other faults, so that nodes are often started with wrong options.
   return { ...bug, faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] };
 }
 
@@ -395,7 +395,7 @@ export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promi
     const script = drawRuntimeScript(seed, { faults, durationMs });
     if (script.faults.length === 0) continue;
     const run = await runRuntimeOn(script, engine, {}, parts);
-    // A run that also fails with the shipped code does not count, because the planted bug is not its cause.
+    // A run that also fails with the unmodified code does not count, because the planted bug is not its cause.
     const isFound =
       run.finding !== undefined && (await runRuntimeOn(script, engine, {}, shipped)).finding === undefined;
     const spent = cpuSeconds(before);

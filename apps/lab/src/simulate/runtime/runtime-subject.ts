@@ -1,6 +1,6 @@
 /**
- * Subject of simulations of the real runtime: an engine with random limits, the real write-ahead log and the real
- * key-value store.
+ * The system under test in simulations of the real runtime: an engine with random limits, the real write-ahead log and
+ * the real key-value store.
  */
 import type { EngineLimits, Random } from '@synod/core';
 import type { KvStateMachine } from '@synod/kv';

@@ -1,7 +1,8 @@
 /**
- * Runs the real WebSocket transport in the simulation: its handshake, batches, lanes, heartbeats and reconnection. Only
- * the sockets are simulated. Their packets are payloads of the simulated network, with the number of the socket in
- * place of the group. Lost packets are not sent again: a socket that finds a gap is reset.
+ * Runs the real WebSocket transport in the simulation: its handshake, batches, priority queues, heartbeats and
+ * reconnection. Only the sockets are simulated. Each packet travels as a payload of the simulated network, with the
+ * socket's number in the field that normally holds the group id. Lost packets are not sent again: a socket that finds a
+ * gap is reset.
  */
 import { ByteReader, ByteWriter, type Defer, groupIdMax, type NodeId } from '@synod/core';
 import type { RuntimeTransport, TransportEnvironment } from '@synod/simulator';
