@@ -48,8 +48,7 @@ export interface EndpointHealthOptions {
   readonly trialRequests?: number | undefined;
   /**
    * Maximum number of requests in flight to one endpoint; at this number, other endpoints are picked. A positive
-   * integer.
-   * Default: no limit.
+   * integer. Default: no limit.
    */
   readonly inFlightMost?: number | undefined;
   /**

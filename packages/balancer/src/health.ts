@@ -56,8 +56,8 @@ export interface HealthVerdicts {
 
 /**
  * Decides on the health of endpoints. Each instance is used by a single balancer. The policy may call
- * `verdicts.setShare` at any time, within these calls or between them. It also decides what happens when no endpoint is
- * healthy: in panic mode it gives all endpoints a share above 0.
+ * `verdicts.setShare` at any time, during a call from the balancer or between such calls. It also decides what happens
+ * when no endpoint is healthy: in panic mode it gives all endpoints a share above 0.
  */
 export interface Health {
   /**

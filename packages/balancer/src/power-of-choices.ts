@@ -30,7 +30,7 @@ export interface PowerOfChoicesOptions extends FailurePenaltyOptions {
  *
  * @remarks The picked endpoint is the least loaded one in the sample, relative to its weight. Weights affect the
  *   distribution only while endpoints are busy: idle endpoints do not receive requests in proportion to their weights.
- *   If you need that, use `WeightedLeastRequest`.
+ *   For a distribution by weight at low load, use `WeightedLeastRequest`.
  */
 export class PowerOfChoices implements Strategy {
   readonly name = 'power of choices';

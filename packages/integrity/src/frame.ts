@@ -15,12 +15,12 @@
  *                digest of bytes 0 to 11 and of the payload, with another checksum than CRC-32C alone
  * ```
  *
- * The header has its own checksum because its length is used before the payload has arrived. Without it, one flipped
- * bit in a length could make a long file look like a single truncated frame, or make a reader wait for a gigabyte that
- * never arrives. Both checksums start from a salt, which is not stored: a frame sealed with one salt is never valid
- * under another. That prevents a log from accepting a frame inside a user's value, or one of an older file, as its own
- * (for the same reason, RocksDB's recyclable log has the log number in each record). Later versions of the format will
- * keep this 16-byte header.
+ * The header has its own checksum because the length field is used before the payload has arrived. Without this
+ * checksum, one flipped bit in a length could make a long file look like a single truncated frame, or make a reader
+ * wait for a gigabyte that never arrives. Both checksums start from a salt, which is not stored: a frame sealed with
+ * one salt is never valid under another. So a log cannot mistake a frame inside a user's value, or a frame from an
+ * older file, for one of its own records (for the same reason, RocksDB's recyclable log has the log number in each
+ * record). Later versions of the format will keep this 16-byte header.
  */
 import { type ByteWriter, InvalidArgumentError, isBytes, parseBytes } from '@synod/core';
 import type { ChecksumAlgorithm } from './checksums/algorithm.js';

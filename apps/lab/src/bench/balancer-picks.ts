@@ -33,11 +33,11 @@ export interface PickCost {
   readonly name: string;
   /** Number of endpoints. */
   readonly endpoints: number;
-  /** Processor time for a pick and its call of `done`, in nanoseconds; median of the rounds. */
+  /** Processor time per pick, including the call of `done`, in nanoseconds; median of the rounds. */
   readonly nanoseconds: number;
   /** Its time relative to that of undici in the same round; median of the rounds. */
   readonly ofUndici: number;
-  /** Bytes allocated on the heap per pick and its call of `done`. */
+  /** Bytes allocated on the heap per pick, including the call of `done`. */
   readonly heapBytes: number;
 }
 

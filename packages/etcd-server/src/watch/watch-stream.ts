@@ -1,8 +1,8 @@
 /**
  * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from the
  * store's history. A watch is unsynced if it started in the past, its client reads slowly, or the feed reported a gap.
- * So a slow client needs only a small buffer, and every watch either gets each event once and in order, or is canceled
- * because the history was compacted.
+ * With this design, a slow client needs only a small buffer, and every watch either gets each event once and in order,
+ * or is canceled because the history was compacted.
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';

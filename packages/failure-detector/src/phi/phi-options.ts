@@ -30,9 +30,8 @@ export interface PhiOptions {
    */
   readonly minUpTimeMs?: number;
   /**
-   * Interval at which the caller calls `verdicts`. If set, the time by which a call exceeds this interval counts as a
-   * pause of this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not
-   * set.
+   * Interval at which the caller calls `verdicts`. If set, the time by which a call is late counts as a pause of this
+   * process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
    */
   readonly verdictsEveryMs?: number;
   /** Maximum number of watched peers, 1 to 1 000 000. Heartbeats of further peers are ignored. Default 10 000. */

@@ -104,8 +104,8 @@ export function isMemberAddress(text: unknown): text is string {
 
 /**
  * Returns whether an update overrides the known state. A higher incarnation always wins. Within the same incarnation,
- * the state that comes later in the order alive, suspect, dead, left wins (SWIM §4.2). Unlike in the paper, a dead
- * member can return with a higher incarnation. So the result does not depend on the order of the updates.
+ * the state that comes later in the order alive, suspect, dead, left wins (SWIM §4.2). So the resulting state does not
+ * depend on the order of the updates. Unlike in the paper, a dead member can return with a higher incarnation.
  *
  * @param update - The update.
  * @param known - The known state.

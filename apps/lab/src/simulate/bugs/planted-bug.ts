@@ -1,7 +1,7 @@
 /**
- * Builds the production source code with one planted bug. The bug is inserted while the source is bundled, so the code
- * that users run is not affected. A bug is defined by a piece of source text and its replacement. If the text no longer
- * exists in the source, loading the bug fails.
+ * Builds a package with one planted bug. The bug is inserted while the source is bundled, so the code that users run is
+ * not affected. A bug is defined by a piece of source text and its replacement. If the text no longer exists in the
+ * source, loading the bug fails.
  */
 import * as fs from 'node:fs/promises';
 import { createRequire } from 'node:module';
