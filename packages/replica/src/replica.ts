@@ -214,7 +214,7 @@ export interface ReplicaMetrics {
   readonly snapshotsReceived: number;
   /** Index of the last applied entry. */
   readonly appliedIndex: LogIndex;
-  /** Proposals without an outcome. */
+  /** Proposals whose outcome is not known yet. */
   readonly pendingProposals: number;
   /** Pending reads. */
   readonly pendingReads: number;

@@ -104,7 +104,7 @@ export type PlainFault =
   | { readonly type: 'loss'; readonly chance: number; readonly forUs: number }
   /** Some messages are delivered twice, the second time much later. */
   | { readonly type: 'duplicate'; readonly chance: number; readonly forUs: number }
-  /** Some messages are delivered again long after later ones, as by an old connection that was never closed. */
+  /** Some messages are delivered a second time, long after newer messages, as if from an old connection. */
   | { readonly type: 'echo'; readonly chance: number; readonly lateUs: number; readonly forUs: number }
   /** Some frames are damaged or truncated. */
   | { readonly type: 'corrupt'; readonly chance: number; readonly forUs: number }

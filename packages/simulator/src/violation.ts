@@ -21,7 +21,7 @@ export type InvariantName =
   | 'one vote'
   /** Each ballot belongs to one proposer (Paxos Made Simple §2.2). */
   | 'one proposer'
-  /** A quorum has promised a ballot before a node leads it or a value is chosen in it (P1a). */
+  /** A quorum has promised a ballot before its proposer becomes leader or a value is chosen in that ballot (P1a). */
   | 'promised by a quorum'
   /**
    * A node never votes in a ballot below one that it has promised, also across restarts (Paxos Made Simple §2.2, P1a).
@@ -29,13 +29,13 @@ export type InvariantName =
   | 'promise kept'
   /** All votes in one slot and ballot are for the same value (Paxos Made Simple §2.2). */
   | 'one value per ballot'
-  /** An applied value has votes of a quorum of its slot's members in one ballot (Paxos Made Simple §2.3). */
+  /** A value is applied only if a quorum of its slot's membership has voted for it in one ballot (Paxos Made Simple §2.3). */
   | 'voted by a quorum'
   /** After a value is chosen in a slot, all votes in later ballots are for this value (Paxos Made Simple §2.2, P2b). */
   | 'one value chosen'
   /** The votes and acknowledgements in a message are durable before it is sent. */
   | 'durable before promised'
-  /** Committed entries are on the disks of a quorum of the members at their index. */
+  /** Committed entries are on the disks of a quorum of the membership in effect at their index. */
   | 'committed is durable'
   /**
    * Membership changes follow the rules of joint consensus, one at a time. Every node uses the latest membership in its
@@ -61,7 +61,7 @@ export type InvariantName =
   | 'engine'
   /** The state machine neither throws nor returns invalid values, and behaves as its options declare. */
   | 'state machine contract'
-  /** The `check` of the workload. */
+  /** The `check` function of the workload accepts every state. */
   | 'user check'
   /** The `judge` of the workload accepts the history of all clients. */
   | 'history'

@@ -64,7 +64,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.peer }} is far behind {{ $labels.instance }}"
-          description: The follower lacks more than 5000 committed entries. Its stale reads are old, and it may need a snapshot. Check that it runs, and check its disk and its link. For a new node, wait while the lag decreases.
+          description: The follower lacks more than 5000 committed entries. Stale reads on it return old data, and it may need a snapshot. Check that the follower is running, and check its disk and its link. For a new node, wait while the lag decreases.
       - alert: SynodReplicaDiverged
         expr: synod_server_diverged == 1
         for: 0s
@@ -96,7 +96,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} is full
-          description: The node stores no new entries. Writes fail once this affects a majority. Enlarge the disk, or delete keys or unrelated files. Never delete files of the log. The node resumes by itself.
+          description: The node stores no new entries. Writes fail once a majority of the disks is full. Enlarge the disk, or delete keys or unrelated files. Never delete files of the log. The node resumes by itself.
       - alert: SynodDiskFillingUp
         expr: predict_linear(synod_storage_free_bytes[1h], 4 * 3600) < 0
         for: 10m
@@ -104,7 +104,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} is filling up
-          description: At the rate of the last hour, the disk is full within four hours. Compare log size and store size with the output of `df` to see what grows. Compact the history, or enlarge the disk.
+          description: At the rate of the last hour, the disk will be full within four hours. Compare log size and store size with the output of `df` to see what grows. Compact the history, or enlarge the disk.
       - alert: SynodStoreNearQuota
         expr: synod_kv_size_bytes / synod_kv_quota_bytes > 0.95
         for: 1m

@@ -31,7 +31,7 @@ it('reference of the metrics', async () => {
 it('alert guide', async () => {
   const paragraphs = alertDefinitions.flatMap((alert) => [
     `## ${alert.name}`,
-    `Severity: ${alert.severity}. Fires ${alert.for === '0s' ? 'as soon as this holds' : `when this has held for ${alert.for}`}:`,
+    `Severity: ${alert.severity}. Fires ${alert.for === '0s' ? 'as soon as this expression is true' : `when this expression has been true for ${alert.for}`}:`,
     `\`\`\`text\n${alert.expr}\n\`\`\``,
     `**What it means.** ${alert.summary.replace(/\{\{ \$labels\.(\w+) \}\}/g, '`$1`')}. ${alert.meaning}`,
     `**What to do.** ${alert.action}`,

@@ -51,7 +51,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'equal',
     title: 'Equal servers, one client',
-    made: '100 servers with one worker each, exponential work, 90 % load. The textbook case, with known results.',
+    made: 'There are 100 servers with one worker each. Service times are exponentially distributed, and the load is 90 %. This is the textbook case, with known results.',
     servers: 100,
     workers: 1,
     clients: 1,
@@ -62,7 +62,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'unequal',
     title: 'Unequal servers, heavy tail, many clients',
-    made: '40 servers with two workers each, a quarter of them with speed 2 and a quarter with speed 0.5; heavy-tailed work; ten independent clients; 75 % load. Weights are the speeds.',
+    made: 'Ten independent clients send requests to 40 servers with two workers each. A quarter of the servers run at double speed, and a quarter at half speed. Service times are heavy-tailed, and the load is 75 %. The weight of each server is its speed.',
     servers: 40,
     workers: 2,
     clients: 10,
@@ -73,7 +73,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'antagonists',
     title: 'Servers with noisy neighbours',
-    made: '100 servers with two workers each; at any time a tenth of them run at a fifth of their speed, for one second each; heavy-tailed work; ten clients; 75 % of the undisturbed capacity. Weights are all 1.',
+    made: 'Ten clients send requests to 100 servers with two workers each. At any time, a tenth of the servers run at a fifth of their speed. Each slowdown lasts one second. Service times are heavy-tailed, and the load is 75 % of the capacity without slowdowns. Weights are all 1.',
     servers: 100,
     workers: 2,
     clients: 10,
@@ -85,7 +85,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'black-hole',
     title: 'A server that fails fast',
-    made: '20 servers with two workers each, of which the first fails every request after a millisecond; exponential work; one client; 90 % of the capacity of the others. With an even distribution, 5 % of the requests would fail.',
+    made: 'One client sends requests to 20 servers with two workers each. The first server fails every request after a millisecond. Service times are exponentially distributed, and the load is 90 % of the capacity of the healthy servers. With an even distribution, 5 % of the requests would fail.',
     servers: 20,
     workers: 2,
     clients: 1,

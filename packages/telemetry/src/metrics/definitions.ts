@@ -48,12 +48,12 @@ const replication = {
     etcd: ['etcd_server_proposals_failed_total'],
     panel: 'Failed proposals',
   }),
-  synod_server_proposals_pending: gauge('Proposals without an outcome.', {
+  synod_server_proposals_pending: gauge('Proposals whose outcome is not known yet.', {
     etcd: ['etcd_server_proposals_pending'],
     panel: 'Pending proposals',
   }),
   synod_server_reads_total: counter('Linearizable reads.', { panel: 'Linearizable reads' }),
-  synod_server_reads_pending: gauge('Reads that wait for their barrier.'),
+  synod_server_reads_pending: gauge('Linearizable reads that are waiting to be answered.'),
   synod_server_commit_index: gauge('Index up to which entries are committed.', {
     etcd: ['etcd_server_proposals_committed_total'],
   }),

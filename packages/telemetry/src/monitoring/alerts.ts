@@ -98,9 +98,9 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     for: '1m',
     summary: '{{ $labels.peer }} is far behind {{ $labels.instance }}',
     meaning:
-      'The follower lacks more than 5000 committed entries. Its stale reads are old, and it may need a snapshot.',
+      'The follower lacks more than 5000 committed entries. Stale reads on it return old data, and it may need a snapshot.',
     action:
-      'Check that it runs, and check its disk and its link. For a new node, wait while the lag decreases.',
+      'Check that the follower is running, and check its disk and its link. For a new node, wait while the lag decreases.',
   },
   {
     name: 'SynodReplicaDiverged',
@@ -139,7 +139,7 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     expr: 'synod_storage_full == 1',
     for: '0s',
     summary: 'The disk of {{ $labels.instance }} is full',
-    meaning: 'The node stores no new entries. Writes fail once this affects a majority.',
+    meaning: 'The node stores no new entries. Writes fail once a majority of the disks is full.',
     action:
       'Enlarge the disk, or delete keys or unrelated files. Never delete files of the log. The node resumes by itself.',
   },
@@ -149,7 +149,7 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     expr: 'predict_linear(synod_storage_free_bytes[1h], 4 * 3600) < 0',
     for: '10m',
     summary: 'The disk of {{ $labels.instance }} is filling up',
-    meaning: 'At the rate of the last hour, the disk is full within four hours.',
+    meaning: 'At the rate of the last hour, the disk will be full within four hours.',
     action:
       'Compare log size and store size with the output of `df` to see what grows. Compact the history, or enlarge the disk.',
   },

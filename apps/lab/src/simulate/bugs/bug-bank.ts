@@ -144,7 +144,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'commit-beyond-append',
-    'commits through the end of its log instead of the last compared entry (Raft figure 2)',
+    'as a follower, commits entries beyond the last one that is known to match the leader (Raft figure 2)',
     {
       file: 'raft/following.ts',
       from: 'commitThrough(state, Math.min(message.commitIndex, lastNew));',
@@ -166,7 +166,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'late-receipt',
-    'accepts the receipt of a save whose entries were overwritten in the meantime (etcd raft, the ABA race)',
+    'treats new entries as durable when the write of the entries that they replaced completes (etcd raft, the ABA race)',
     {
       file: 'raft/log.ts',
       from: 'if (this.#savesUnderWay.second(save) >= from) this.#savesUnderWay.replaceSecond(save, from - 1);',
@@ -234,7 +234,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
       to: 'if (dropped.term >= 0) return',
     },
   ),
-  inRaft('snapshot-not-emitted', 'applies entries again that an installed snapshot covers', {
+  inRaft('snapshot-not-emitted', 'reapplies entries that an installed snapshot already covers', {
     file: 'raft/following.ts',
     from: 'state.commitIndex = meta.index;\n  state.emittedIndex = meta.index;',
     to: 'state.commitIndex = meta.index;',

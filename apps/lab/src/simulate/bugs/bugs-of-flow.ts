@@ -24,12 +24,12 @@ export const flowBugs: readonly PlantedRaftBug[] = [
     from: 'state.uncommittedBytes -= entryBytes(state.log.entryAt(at));',
     to: '',
   }),
-  inRaft('uncommitted-bytes-inherited', 'keeps the uncommitted bytes of its previous leadership', {
+  inRaft('uncommitted-bytes-inherited', 'does not reset its count of uncommitted bytes when it becomes leader again', {
     file: 'raft/state.ts',
     from: '  state.uncommittedBytes = 0;\n',
     to: '',
   }),
-  inRaft('limit-below-command', 'always refuses a command that is larger than the limit', {
+  inRaft('limit-below-command', 'never accepts a command that by itself exceeds the limit of uncommitted bytes', {
     file: 'raft/leading.ts',
     from: 'if (state.uncommittedBytes > 0 && state.uncommittedBytes',
     to: 'if (state.uncommittedBytes >= 0 && state.uncommittedBytes',

@@ -6,7 +6,7 @@ import { inRaft } from './raft-bug.js';
 export const leaseBugs: readonly PlantedRaftBug[] = [
   inRaft(
     'lease-from-answer',
-    'starts a lease at the responses instead of the requests (dissertation §6.4.1)',
+    'measures a lease from when heartbeats were answered instead of when they were sent (dissertation §6.4.1)',
     {
       file: 'raft/reads.ts',
       from: 'state.lease?.confirmed(answered);',
@@ -48,7 +48,7 @@ export const leaseBugs: readonly PlantedRaftBug[] = [
     from: 'ticksSinceLeader: hardState.startNumber === 0 ? settings.electionTicks : 0',
     to: 'ticksSinceLeader: settings.electionTicks',
   }),
-  inRaft('lease-before-noop', 'reads by its lease before an entry of its term is committed (Raft §8)', {
+  inRaft('lease-before-noop', 'serves lease reads before an entry of its term is committed (Raft §8)', {
     file: 'raft/reads.ts',
     from: '    state.log.termAt(state.commitIndex) === state.term &&\n',
     to: '',

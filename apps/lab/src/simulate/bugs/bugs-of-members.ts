@@ -92,7 +92,7 @@ export const memberBugs: readonly PlantedRaftBug[] = [
     from: "if (entry?.kind === 'membership') memberships.append(entry);",
     to: '',
   }),
-  inRaft('members-not-rolled-back', 'keeps members whose entry was truncated from its log (Raft §6)', {
+  inRaft('members-not-rolled-back', 'keeps using a membership whose entry was truncated from its log (Raft §6)', {
     file: 'raft/following.ts',
     from: 'if (state.memberships.truncate(from))\n    applyLatestMembership(',
     to: 'if (state.memberships.truncate(from) && from < 0)\n    applyLatestMembership(',

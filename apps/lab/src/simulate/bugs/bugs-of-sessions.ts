@@ -13,7 +13,7 @@ class ExpiringMachine extends RegisterMachine {
 
 /** All planted bugs in sessions. */
 export const sessionBugs: readonly PlantedRaftBug[] = [
-  inSessions('session-of-another', 'identifies commands by their sequence number without the client', {
+  inSessions('session-of-another', 'detects duplicate commands by sequence number alone, ignoring the client id', {
     from: 'const session = this.#sessions.get(client);',
     to: 'const session = [...this.#sessions.values()].find((other) => other.sequence === sequence) ?? this.#sessions.get(client);',
   }),

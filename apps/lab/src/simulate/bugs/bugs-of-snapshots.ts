@@ -16,7 +16,7 @@ export const snapshotBugs: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'snapshot-beside-old-log',
-    'starts with a stored snapshot and the log that it should replace (Raft §7)',
+    'after a restart, keeps an old log that its stored snapshot should have replaced (Raft §7)',
     {
       file: 'raft/state.ts',
       from: 'if (!log.matches(snapshot)) log.reset({ index: snapshot.index, term: snapshot.term });',

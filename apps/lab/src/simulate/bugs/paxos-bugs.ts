@@ -35,7 +35,7 @@ const promises: readonly PlantedBug[] = [
   ),
   inPaxos(
     'ballot-reused',
-    'after a restart, continues from the ballots in which it voted instead of those that it issued',
+    'after a restart, derives its next ballot from the last one that it voted in, not from the last one that it used',
     change('start.ts', 'promised: hardState.promised,', 'promised: 0,'),
     change('start.ts', 'Math.max(hardState.promised, snapshot?.term ?? 0)', 'snapshot?.term ?? 0'),
   ),
@@ -90,7 +90,7 @@ const votes: readonly PlantedBug[] = [
   ),
   inPaxos(
     'late-receipt',
-    'accepts the receipt of a save after it voted for the slot again',
+    'treats a new vote as durable when the write of an older vote in the same slot completes',
     change('slots.ts', 'if (known.save !== notTaken) known.save = notTaken;', ''),
   ),
   inPaxos(
@@ -152,7 +152,7 @@ const phase1: readonly PlantedBug[] = [
 const decisions: readonly PlantedBug[] = [
   inPaxos(
     'gap-decided',
-    'decides slots after one that has no quorum (Paxos Made Simple §3: gaps)',
+    'marks a range of slots as decided although one of them has no quorum (Paxos Made Simple §3: gaps)',
     change('decisions.ts', "if (result !== 'won') break;", "if (result !== 'won') continue;"),
   ),
   inPaxos(
@@ -185,7 +185,7 @@ const decisions: readonly PlantedBug[] = [
   ),
   inPaxos(
     'snapshot-over-old-votes',
-    'treats old votes after its snapshot as decisions at a restart',
+    'after a restart, treats old votes in the slots beyond its snapshot as decisions',
     change(
       'start.ts',
       'if (snapshot !== undefined && hardState.decided < covered) slots.coverThrough(snapshot);',
@@ -194,7 +194,7 @@ const decisions: readonly PlantedBug[] = [
   ),
   inPaxos(
     'snapshot-not-emitted',
-    'applies decisions again that an installed snapshot covers',
+    'reapplies decisions that an installed snapshot already covers',
     change('snapshots.ts', 'state.emittedIndex = index;', ''),
   ),
   inPaxos(
@@ -208,7 +208,7 @@ const decisions: readonly PlantedBug[] = [
   ),
   inPaxos(
     'new-members-without-promise',
-    'continues with new members without promises of a quorum of them',
+    'keeps proposing after a membership change, before a quorum of the new members has promised',
     change(
       'membership.ts',
       'state.proposer.established = false;\n      state.proposer.mustRequestPromises = true;',
@@ -252,7 +252,7 @@ const reads: readonly PlantedBug[] = [
   ),
   inPaxos(
     'lease-from-answer',
-    'starts a lease at the responses instead of the requests (Raft dissertation §6.4.1)',
+    'measures a lease from when heartbeats were answered instead of when they were sent (Raft dissertation §6.4.1)',
     change(
       'reads.ts',
       'lease?.confirmed(answered);',

@@ -132,7 +132,7 @@ async function searchAll({ markdown, statesMax }: Flags): Promise<number> {
 function synodBugPage(rows: readonly string[]): string {
   return `# Planted bugs: single-decree Paxos
 
-Each row is a known bug that was put into the nodes of single-decree Paxos. The explorer then searched all orders of events in a
+Each row is a known bug that was put into the nodes of single-decree Paxos. The model checker then searched all orders of events in a
 small cluster, breadth-first, so *steps* is the smallest number of events after which a rule is violated.
 \`npm run sim -- --explore --engine synod --bugs --markdown docs/guide/synod-bugs.md\` writes this page.
 

@@ -129,7 +129,7 @@ async function searchAll({ markdown, statesMax }: Flags): Promise<number> {
 function bugPage(rows: readonly string[]): string {
   return `# Planted bugs: exhaustive exploration of Raft
 
-Each row is a known bug that was put into the Raft engine. The explorer then searched all orders of events in a small cluster,
+Each row is a known bug that was put into the Raft engine. The model checker then searched all orders of events in a small cluster,
 breadth-first, so *steps* is the smallest number of events after which a rule is violated.
 The *budget* limits the search. With *network links*, messages between two nodes stay in order. With
 *saves later*, a write becomes durable in a separate step.
