@@ -57,7 +57,7 @@ async function run({ requests, seed, only = parts, out }: Flags): Promise<void> 
 }
 
 function madeOf({ made }: Scenario, requests: number): string {
-  return `${made} ${requests.toLocaleString('en-US')} requests for each strategy.`;
+  return `${made} Each strategy handles ${requests.toLocaleString('en-US')} requests.`;
 }
 
 async function put(out: string, name: string, content: string): Promise<void> {

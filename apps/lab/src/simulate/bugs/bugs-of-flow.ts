@@ -24,16 +24,24 @@ export const flowBugs: readonly PlantedRaftBug[] = [
     from: 'state.uncommittedBytes -= entryBytes(state.log.entryAt(at));',
     to: '',
   }),
-  inRaft('uncommitted-bytes-inherited', 'does not reset its count of uncommitted bytes when it becomes leader again', {
-    file: 'raft/state.ts',
-    from: '  state.uncommittedBytes = 0;\n',
-    to: '',
-  }),
-  inRaft('limit-below-command', 'never accepts a command that by itself exceeds the limit of uncommitted bytes', {
-    file: 'raft/leading.ts',
-    from: 'if (state.uncommittedBytes > 0 && state.uncommittedBytes',
-    to: 'if (state.uncommittedBytes >= 0 && state.uncommittedBytes',
-  }),
+  inRaft(
+    'uncommitted-bytes-inherited',
+    'does not reset its count of uncommitted bytes when it becomes leader again',
+    {
+      file: 'raft/state.ts',
+      from: '  state.uncommittedBytes = 0;\n',
+      to: '',
+    },
+  ),
+  inRaft(
+    'limit-below-command',
+    'never accepts a command that by itself exceeds the limit of uncommitted bytes',
+    {
+      file: 'raft/leading.ts',
+      from: 'if (state.uncommittedBytes > 0 && state.uncommittedBytes',
+      to: 'if (state.uncommittedBytes >= 0 && state.uncommittedBytes',
+    },
+  ),
   inRaft('limit-below-entry', 'sends no entry if the next one is larger than the limit of an append', {
     file: 'raft/log.ts',
     from: 'if (bytes + more > bytesMax && end > start) break;',

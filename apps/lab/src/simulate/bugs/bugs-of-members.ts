@@ -92,11 +92,15 @@ export const memberBugs: readonly PlantedRaftBug[] = [
     from: "if (entry?.kind === 'membership') memberships.append(entry);",
     to: '',
   }),
-  inRaft('members-not-rolled-back', 'keeps using a membership whose entry was truncated from its log (Raft §6)', {
-    file: 'raft/following.ts',
-    from: 'if (state.memberships.truncate(from))\n    applyLatestMembership(',
-    to: 'if (state.memberships.truncate(from) && from < 0)\n    applyLatestMembership(',
-  }),
+  inRaft(
+    'members-not-rolled-back',
+    'keeps using a membership whose entry was truncated from its log (Raft §6)',
+    {
+      file: 'raft/following.ts',
+      from: 'if (state.memberships.truncate(from))\n    applyLatestMembership(',
+      to: 'if (state.memberships.truncate(from) && from < 0)\n    applyLatestMembership(',
+    },
+  ),
   inRaft('snapshot-without-members', 'keeps its members when a snapshot replaces its log (Raft §7)', {
     file: 'raft/following.ts',
     from: 'state.memberships.reset({ index: meta.index, membership: meta.membership });',

@@ -13,10 +13,14 @@ class ExpiringMachine extends RegisterMachine {
 
 /** All planted bugs in sessions. */
 export const sessionBugs: readonly PlantedRaftBug[] = [
-  inSessions('session-of-another', 'detects duplicate commands by sequence number alone, ignoring the client id', {
-    from: 'const session = this.#sessions.get(client);',
-    to: 'const session = [...this.#sessions.values()].find((other) => other.sequence === sequence) ?? this.#sessions.get(client);',
-  }),
+  inSessions(
+    'session-of-another',
+    'detects duplicate commands by sequence number alone, ignoring the client id',
+    {
+      from: 'const session = this.#sessions.get(client);',
+      to: 'const session = [...this.#sessions.values()].find((other) => other.sequence === sequence) ?? this.#sessions.get(client);',
+    },
+  ),
   inSessions('retry-evaluated-again', 'evaluates a repeated compare-and-set again', {
     from: 'if (session?.sequence === sequence) return session.answer;',
     to: "if (session?.sequence === sequence) return request.type === 'compareAndSet' ? this.get(request.key) === request.expected : session.answer;",
