@@ -60,6 +60,7 @@ export default defineConfig({
           page('Monitoring', '/guide/monitoring'),
           page('Alerts', '/guide/alerts'),
           page('Tracing', '/guide/tracing'),
+          page('Recording and replay', '/guide/recording'),
           page('Inspecting and repairing a log', '/guide/wal-tools'),
           page('Denial-of-service protection', '/guide/attacks'),
         ],

@@ -1,12 +1,14 @@
 /**
- * `synod explain` must name the true cause of each incident and no other, and nothing before and after it. Runs with
- * SYNOD_LONG. If SYNOD_INCIDENTS_DIR names a directory, the recordings, logs and output of each incident are saved there.
+ * `synod explain` must name the true cause of each incident and no other, and nothing before and after it. The
+ * recordings must replay without a difference. Runs with SYNOD_LONG.
+ *
+ * If SYNOD_INCIDENTS_DIR names a directory, the recordings, logs and output of each incident are saved there.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runSynod } from './cluster-process.js';
+import { runSynod, temporaryDirectory } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
 import { type Incident, incidents } from './incidents.js';
 
@@ -19,9 +21,10 @@ describe.skipIf(SYNOD_LONG === undefined).each(['raft', 'paxos'])('synod explain
 });
 
 async function run({ name, code, cause, inject, mend }: Incident, engine: string): Promise<void> {
-  const saved =
-    SYNOD_INCIDENTS_DIR && path.join(SYNOD_INCIDENTS_DIR, `${engine}-${name.replaceAll(' ', '-')}`);
-  const cluster = await IncidentCluster.start({ engine, args: saved ? ['--record', saved] : [] });
+  const directory = SYNOD_INCIDENTS_DIR ?? (await temporaryDirectory('incident'));
+  if (SYNOD_INCIDENTS_DIR === undefined) onTestFinished(() => fs.rm(directory, { recursive: true }));
+  const saved = path.join(directory, `${engine}-${name.replaceAll(' ', '-')}`);
+  const cluster = await IncidentCluster.start({ engine, args: ['--record', saved] });
   onTestFinished(() => cluster.stop());
   const findings = async (url?: string) => (await cluster.explain(url)).findings;
   await expect.poll(findings, patience).toEqual([]);
@@ -39,13 +42,15 @@ async function run({ name, code, cause, inject, mend }: Incident, engine: string
     await sleep(3_000);
     const { stdout } = await runSynod(['explain', '--endpoint', bystander]);
     expect(stdout).toMatch(cause);
-    if (saved) await fs.writeFile(`${saved}.txt`, `found after ${foundMs} ms\n${stdout}`);
+    await fs.writeFile(`${saved}.txt`, `found after ${foundMs} ms\n${stdout}`);
   } finally {
     await mend(cluster, nodes);
   }
   await expect.poll(findings, patience).toEqual([]);
 
-  if (!saved) return;
   await fs.writeFile(`${saved}.log`, cluster.ids.map((id) => cluster.programs.get(id)?.stdout).join(''));
   await Promise.all(cluster.ids.map((id) => cluster.kill(id, 'SIGTERM')));
+  const replayed = await runSynod(['replay', '--quiet', saved]);
+  for (const id of cluster.ids) expect(replayed.stdout).toContain(`${id} run 1: steps 1 to`);
+  expect(replayed.stderr).toMatch(code === 'STATE_DIVERGED' ? /REPLICAS_DIFFER/ : /^$/);
 }

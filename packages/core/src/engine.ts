@@ -273,6 +273,11 @@ export interface ConsensusEngine<Message extends EngineMessage> {
    */
   clone(): ConsensusEngine<Message>;
   /**
+   * Encodes the complete in-memory state, so that a recording can be replayed from this step on. Only engines with this
+   * method can be recorded. The encoding can change between versions.
+   */
+  checkpoint?(): Uint8Array;
+  /**
    * Returns a digest of everything that can influence the engine's future behaviour, including effects that were not
    * taken. Engines with equal digests behave the same for the same inputs.
    *

@@ -3,8 +3,10 @@
  * generator, and the same seed gives the same run. The generator is xoshiro128** (Blackman and Vigna, "Scrambled linear
  * pseudorandom number generators", 2018), seeded through splitmix32.
  */
+
 import { describeValue } from './describe-value.js';
 import { InvalidArgumentError, InvariantViolation } from './errors.js';
+import type { FieldVisitor } from './plain-values.js';
 
 /**
  * A seeded stream of random numbers.
@@ -91,6 +93,11 @@ export class Random {
     const copy = new Random(0);
     copy.#state.set(this.#state);
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#state.set(visit(this.state()));
   }
 
   /** Returns the four words of state, for fingerprints. */

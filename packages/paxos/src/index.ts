@@ -36,7 +36,7 @@ export type {
   VotesAnswer,
   VotesRequest,
 } from './multi-paxos/messages.js';
-export { createMultiPaxosEngine } from './multi-paxos/multi-paxos-engine.js';
+export { createMultiPaxosEngine, restoreMultiPaxosEngine } from './multi-paxos/multi-paxos-engine.js';
 export type { MultiPaxosLimits, MultiPaxosOptions } from './multi-paxos/options.js';
 export type { SlotRange } from './multi-paxos/slot-ranges.js';
 export { DisjointQuorumsError, type QuorumRule, QuorumSystem, weightMax } from './quorum-system.js';

@@ -30,4 +30,4 @@ export type {
 } from './messages.js';
 export type { RaftLimits, RaftOptions } from './options.js';
 export { type QuorumRecovery, type QuorumRecoveryOptions, recoverQuorum } from './quorum-recovery.js';
-export { createRaftEngine } from './raft-engine.js';
+export { createRaftEngine, restoreRaftEngine } from './raft-engine.js';

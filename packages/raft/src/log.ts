@@ -3,6 +3,7 @@
  * entry counts as durable only when the save that last wrote its index is durable. The runtime confirms each durable
  * save with a receipt. The receipt of an earlier save says nothing about entries that have replaced the saved ones.
  */
+
 import {
   type DurableWrite,
   type Entry,
@@ -16,6 +17,7 @@ import {
   type SaveReceipt,
   type Term,
 } from '@synod/core';
+import type { FieldVisitor } from '@synod/core/engine-parts';
 import { appendEntriesMax } from './messages.js';
 import { NumberPairs } from './number-pairs.js';
 
@@ -72,6 +74,19 @@ export class RaftLog {
     copy.#saveSequence = this.#saveSequence;
     copy.#unsavedBytes = this.#unsavedBytes;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#discarded = visit(this.#discarded);
+    this.#entries = visit(this.#entries);
+    this.#durableIndex = visit(this.#durableIndex);
+    this.#unsavedFrom = visit(this.#unsavedFrom);
+    this.#truncateFrom = visit(this.#truncateFrom);
+    this.#discardThrough = visit(this.#discardThrough);
+    this.#savesUnderWay = visit(this.#savesUnderWay);
+    this.#saveSequence = visit(this.#saveSequence);
+    this.#unsavedBytes = visit(this.#unsavedBytes);
   }
 
   get discarded(): LogPosition {

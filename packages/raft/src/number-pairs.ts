@@ -2,6 +2,7 @@
  * A queue of number pairs, for pending saves and appends. These queues become empty all the time, and a normal array
  * that is shifted would release and reallocate its memory each time.
  */
+import type { FieldVisitor } from '@synod/core/engine-parts';
 
 /** Initial capacity in pairs. Small, because a process with many groups has a queue for each of their peers. */
 const initialCapacity = 4;
@@ -20,6 +21,13 @@ export class NumberPairs {
     copy.#oldest = this.#oldest;
     copy.#length = this.#length;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#ring = visit(this.#ring);
+    this.#oldest = visit(this.#oldest);
+    this.#length = visit(this.#length);
   }
 
   /** Number of pairs. */

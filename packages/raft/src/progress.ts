@@ -3,6 +3,7 @@
  * sends one append and waits for its answer, to find where the logs match. In `replicate` it sends appends without
  * waiting for answers. In `snapshot` it waits until a snapshot has been delivered.
  */
+
 import {
   type FingerprintBuilder,
   type FingerprintView,
@@ -10,6 +11,7 @@ import {
   type LogIndex,
   type NodeId,
 } from '@synod/core';
+import type { FieldVisitor } from '@synod/core/engine-parts';
 import { NumberPairs } from './number-pairs.js';
 
 /** State of replication to one follower. */
@@ -54,6 +56,12 @@ export class Progress {
     copy.#inFlight = this.#inFlight.clone();
     copy.#inFlightBytes = this.#inFlightBytes;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#inFlight = visit(this.#inFlight);
+    this.#inFlightBytes = visit(this.#inFlightBytes);
   }
 
   /** Adds all state that affects replication to this follower to the fingerprint. */
@@ -151,6 +159,12 @@ export class Followers {
     const copy = new Followers();
     for (const progress of this.#all) copy.add(progress.clone());
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#all = visit(this.#all);
+    for (const progress of this.#all) this.#byId.set(progress.id, progress);
   }
 
   get size(): number {

@@ -13,6 +13,8 @@ import {
   type GroupId,
   InvariantViolation,
   invariant,
+  logStart,
+  MajorityQuorum,
   type NodeId,
   type SaveReceipt,
   type SnapshotMeta,
@@ -20,10 +22,13 @@ import {
   unreachable,
 } from '@synod/core';
 import {
+  type CheckpointFormat,
+  readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
   tickForwardedReads,
   withTiming,
+  writeCheckpoint,
 } from '@synod/core/engine-parts';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
@@ -55,9 +60,11 @@ import {
   replicate,
   tickHeartbeat,
 } from './leading.js';
+import { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';
+import { NumberPairs } from './number-pairs.js';
 import type { RaftOptions } from './options.js';
-import type { Progress } from './progress.js';
+import { Followers, Progress } from './progress.js';
 import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
 import {
@@ -102,6 +109,32 @@ import {
 export function createRaftEngine(options: RaftOptions): ConsensusEngine<RaftMessage> {
   return new RaftEngine(createState(options));
 }
+
+/**
+ * Restores an engine from the result of its `checkpoint` method, to replay a recording. Never start a real node this
+ * way: the engine would not know the votes that the node has cast since the checkpoint.
+ *
+ * @param checkpoint - The encoded state.
+ * @throws DecodeError when the bytes are not a checkpoint of this version of the engine.
+ */
+export function restoreRaftEngine(checkpoint: Uint8Array): ConsensusEngine<RaftMessage> {
+  return readCheckpoint(
+    checkpointFormat,
+    checkpoint,
+    (state: Omit<RaftState, 'quorum'>) =>
+      new RaftEngine({ ...state, quorum: new MajorityQuorum(state.membership) }),
+  );
+}
+
+const checkpointFormat: CheckpointFormat = {
+  kind: 'raft',
+  classes: [
+    () => new RaftLog(logStart, []),
+    () => new NumberPairs(),
+    () => new Progress('', 0),
+    () => new Followers(),
+  ],
+};
 
 class RaftEngine implements ConsensusEngine<RaftMessage> {
   readonly kind = 'raft';
@@ -180,6 +213,10 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
 
   clone(): ConsensusEngine<RaftMessage> {
     return new RaftEngine(cloneState(this.#state));
+  }
+
+  checkpoint(): Uint8Array {
+    return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined });
   }
 
   fingerprint(view: FingerprintView = {}): Fingerprint {

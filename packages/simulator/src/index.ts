@@ -7,13 +7,7 @@
  * @packageDocumentation
  */
 
-export {
-  type EngineStep,
-  type RecordedInput,
-  readRecordedInput,
-  replayInputs,
-  writeRecordedInput,
-} from '@synod/core/recording';
+export type { EngineStep } from '@synod/core/recording';
 export { expectedSituations } from './coverage.js';
 export { drawScript, type ScriptOptions } from './draw-script.js';
 export { pick } from './drawing.js';

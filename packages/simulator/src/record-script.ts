@@ -1,29 +1,15 @@
 /**
- * Records a run in the format of `@synod/core/recording`, which real nodes also write: how each engine was created,
+ * Records a run in the format of `@synod/core/recording`, which real nodes also write: each engine's initial state
  * and all its inputs. A recording can be replayed without the simulator.
  */
-import type { EngineMessage, NodeId, Random, StateMachine } from '@synod/core';
-import { EngineRecorder, type RecordedOptions } from '@synod/core/recording';
+import type { EngineMessage, NodeId, StateMachine } from '@synod/core';
+import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { type RunReport, runScript } from './run-script.js';
 import type { Script } from './script.js';
-import type { ClockGuarantee, EngineUnderTest, Subject } from './subject.js';
+import type { EngineUnderTest, Subject } from './subject.js';
 
-/** Destination and content of a recording. */
-export interface RecordingOptions {
-  /**
-   * Writes a line.
-   *
-   * @param line - The line without a line break.
-   */
-  readonly write: (line: string) => void;
-  /**
-   * Returns the options with which `create` creates an engine, so that a replay can use the same ones. Default: none.
-   *
-   * @param settings - Random generator in the same state as for `create`.
-   * @param clocks - The same value as for `create`.
-   */
-  readonly optionsOf?: (settings: Random, clocks: ClockGuarantee) => RecordedOptions;
-}
+/** Destination of a recording, and the virtual time between its fingerprints. */
+export type RecordingOptions = Pick<RecorderOptions<EngineMessage>, 'write' | 'checkEveryUs'>;
 
 /**
  * Runs a script and records all engines from each start to the next stop.
@@ -35,8 +21,8 @@ export interface RecordingOptions {
  *
  * @example
  * ```ts
- * const lines: string[] = [];
- * recordScript(drawScript(7), subject, { write: (line) => lines.push(line) });
+ * const blocks: Uint8Array[] = [];
+ * recordScript(drawScript(7), subject, { write: (block) => blocks.push(block) });
  * ```
  */
 export function recordScript<
@@ -48,25 +34,24 @@ export function recordScript<
   const { engine } = subject;
   const recorders = new Map<NodeId, EngineRecorder<Message>>();
   const startsOf = new Map<NodeId, number>();
+  const errors: unknown[] = [];
   let atUs = 0;
   const watched: EngineUnderTest<Message> = {
     ...engine,
     create: (start, settings, clocks) => {
-      const options = recording.optionsOf?.(settings.clone(), clocks) ?? {};
       const node = start.id;
       const starts = (startsOf.get(node) ?? 0) + 1;
       startsOf.set(node, starts);
       recorders.get(node)?.end('the process ended');
-      const { codec } = engine;
-      const recorder = new EngineRecorder({
-        node,
+      const recorder = new EngineRecorder(engine.create(start, settings, clocks), {
+        ...recording,
         run: starts,
-        codec,
+        codec: engine.codec,
         nowUs: () => atUs,
-        write: recording.write,
+        onError: (error) => errors.push(error),
       });
       recorders.set(node, recorder);
-      return recorder.watch(engine.create(start, settings, clocks), start, options);
+      return recorder.engine;
     },
   };
   const report = runScript(
@@ -79,5 +64,6 @@ export function recordScript<
     },
   );
   for (const recorder of recorders.values()) recorder.end('the run ended');
+  if (errors.length > 0) throw errors[0];
   return report;
 }

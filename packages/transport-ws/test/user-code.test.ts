@@ -36,6 +36,7 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   'random.chance': false,
   'random.clone': false,
   'random.state': false,
+  'random.visitFields': false,
 };
 const handlerCallbacks: Readonly<Record<keyof TransportHandler, true>> = {
   admit: true,

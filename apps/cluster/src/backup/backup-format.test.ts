@@ -8,6 +8,7 @@ import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@s
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { download } from '../client/download.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
 import {
@@ -20,7 +21,6 @@ import {
 import { BackupDamagedError, type BackupHeader } from './backup-format.js';
 import { BackupReader } from './backup-reader.js';
 import { backupBytes } from './backup-writer.js';
-import { fetchBackup } from './fetch-backup.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {
@@ -332,7 +332,7 @@ describe('a live backup', () => {
     try {
       const address = server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
-      const bytes = fetchBackup(`http://127.0.0.1:${port}`, 1_000);
+      const bytes = download(`http://127.0.0.1:${port}`, '/v1/backup', 1_000);
       await expect(writeBackupFile(path.join(folder, 'a.backup'), bytes)).rejects.toMatchObject({
         code: 'NODE_UNREACHABLE',
         effect: 'none',

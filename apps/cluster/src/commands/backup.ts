@@ -1,17 +1,14 @@
 /** `synod backup` and `synod restore`: write the state of a cluster to a file, and create a new cluster from it. */
 import { InvalidArgumentError, parseInteger, parseNodeId } from '@synod/core';
 import type { Command } from 'commander';
-import { parseUrl } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
 import type { BackupSummary } from '../backup/backup-reader.js';
-import { fetchBackup } from '../backup/fetch-backup.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
 import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
 import { parseIds } from '../offline/founders.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
-import { readClientSecurity } from '../security/security-options.js';
-import { addEndpointFlags, type EndpointFlags } from './keys.js';
+import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface BackupFlags extends EndpointFlags {
@@ -114,14 +111,7 @@ command prints.`;
 async function createBackup(file: string | undefined, flags: BackupFlags): Promise<void> {
   if (file === undefined) throw new InvalidArgumentError('the backup file is missing: use synod backup FILE');
   if (flags.data !== undefined) return await backupDisks(file, flags.data);
-  printSummary(file, await writeBackupFile(file, liveBackup(flags)));
-}
-
-/** Returns the bytes of a backup of the running cluster that the options name. */
-export function liveBackup(flags: EndpointFlags): AsyncIterable<Uint8Array> {
-  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
-  const endpoint = parseUrl(flags.endpoint, '--endpoint', 'http', 'https');
-  return fetchBackup(endpoint, timeoutMs, readClientSecurity(flags));
+  printSummary(file, await writeBackupFile(file, downloadFrom(flags, '/v1/backup')));
 }
 
 async function backupDisks(file: string, data: string): Promise<void> {

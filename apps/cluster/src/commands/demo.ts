@@ -24,7 +24,7 @@ export function addDemoCommand(program: Command): void {
   addClusterFlags(
     program
       .command('demo')
-      .description('run a demo cluster with fault injection enabled, and write a first key'),
+      .description('run a demo cluster with fault injection and recording enabled, and write a first key'),
   )
     .option('--smoke', 'exit after the first write and read')
     .addHelpText(
@@ -42,7 +42,8 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   const requested = shutdownRequested();
   const data = flags.data ?? (await fs.mkdtemp(path.join(os.tmpdir(), 'synod-demo-')));
   try {
-    const cluster = await startLocalCluster(readClusterOptions(flags, data, true));
+    const record = flags.record ?? path.join(data, '.recordings');
+    const cluster = await startLocalCluster(readClusterOptions({ ...flags, record }, data, true));
     try {
       const result = await Promise.race([show(cluster), requested]);
       if (result === undefined || flags.smoke === true) return;

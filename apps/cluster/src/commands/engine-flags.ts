@@ -41,6 +41,13 @@ export function addEngineFlags(command: Command): Command {
       '--skip-command <index@term,…>',
       'committed commands to skip because the state machine fails on them; must be the same on all nodes',
     )
-    .option('--record <dir>', 'record all inputs of the engine in this directory, for synod replay')
-    .option('--record-bytes-max <n>', 'maximum size of a recording, in bytes', String(recordBytesMaxDefault));
+    .option(
+      '--record <dir>',
+      'keep a recording of the most recent steps in this directory, for synod replay and the dashboard',
+    )
+    .option(
+      '--record-bytes-max <n>',
+      "size of a node's recording at which its oldest files are deleted",
+      String(recordBytesMaxDefault),
+    );
 }

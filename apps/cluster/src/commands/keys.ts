@@ -3,6 +3,7 @@
 import { parseInteger } from '@synod/core';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
+import { download } from '../client/download.js';
 import { RestClient } from '../client/rest-client.js';
 import { type ClientSecurityFlags, readClientSecurity } from '../security/security-options.js';
 import { writeOutput } from './console-output.js';
@@ -35,6 +36,13 @@ export function addEndpointFlags(command: Command): Command {
       .option('--endpoint <url>', 'URL of a gateway or node (environment: SYNOD_ENDPOINT)', endpoint)
       .option('--timeout-ms <ms>', 'timeout of a request in milliseconds', '5000'),
   );
+}
+
+/** Streams the response to a GET request from the endpoint that the options name. */
+export function downloadFrom(flags: EndpointFlags, target: string): AsyncIterable<Uint8Array> {
+  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
+  const endpoint = parseUrl(flags.endpoint, '--endpoint', 'http', 'https');
+  return download(endpoint, target, timeoutMs, readClientSecurity(flags));
 }
 
 /**

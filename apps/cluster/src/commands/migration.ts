@@ -13,14 +13,8 @@ import { parseUrl } from '../addresses.js';
 import { checkAbsent, loadBackup, writeNewFile } from '../backup/backup-file.js';
 import { createCluster } from '../offline/restore-cluster.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
-import {
-  addNewClusterFlags,
-  liveBackup,
-  type NewClusterFlags,
-  parseNewCluster,
-  printStartCommand,
-} from './backup.js';
-import { addEndpointFlags, type EndpointFlags } from './keys.js';
+import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';
+import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface EtcdFlags {
@@ -84,7 +78,7 @@ async function importFromEtcd(source: string, flags: NewClusterFlags & EtcdFlags
 async function exportToEtcd(target: string, flags: EndpointFlags & EtcdFlags): Promise<void> {
   const etcd = parseEtcd(target, flags);
   if (etcd === undefined) await checkAbsent(target);
-  const { machine } = await loadBackup(liveBackup(flags));
+  const { machine } = await loadBackup(downloadFrom(flags, '/v1/backup'));
   if (etcd === undefined) await writeNewFile(target, (await createEtcdSnapshot(machine)).chunks);
   else await copyToEtcd(machine, etcd);
   printResult('exported', machine);

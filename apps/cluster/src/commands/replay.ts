@@ -1,28 +1,57 @@
-/** `synod replay`: replays a recording and prints its events. */
+/** `synod recording` downloads the recordings of running nodes, and `synod replay` replays recordings. */
+import * as fs from 'node:fs/promises';
+import { InvalidArgumentError } from '@synod/core';
+import { readRecording } from '@synod/core/recording';
 import type { Command } from 'commander';
 import { isNoteworthy } from '../node/noteworthy-events.js';
-import { describeEvent, describeRun, replayRecordings } from '../offline/recording-reader.js';
+import { recordingExtension } from '../node/recording-files.js';
+import {
+  describeDivergence,
+  describeRun,
+  loadRecordings,
+  replayRecordings,
+} from '../offline/recording-reader.js';
+import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { failure, paintFor, printLine } from './terminal.js';
 
 interface ReplayFlags {
   readonly all?: boolean;
   readonly quiet?: boolean;
+  readonly steps?: string;
+}
+
+interface RecordingFlags extends EndpointFlags {
+  readonly minutes?: string;
+  readonly bytes?: string;
 }
 
 /**
- * Adds the command.
+ * Adds the commands.
  *
  * @param program - The program to extend.
  */
-export function addReplayCommand(program: Command): void {
+export function addReplayCommands(program: Command): void {
+  addEndpointFlags(program.command('recording <file>'))
+    .description('download the newest recordings of nodes that run with --record')
+    .option('--minutes <n>', 'how far to go back (default: 10)')
+    .option('--bytes <n>', 'size per node after which no older files are added (default: 16 MiB)')
+    .addHelpText(
+      'after',
+      `
+A gateway returns the recordings of all nodes that it can reach. A node returns only its own.
+
+Example:
+  $ synod recording incident${recordingExtension}
+  $ synod replay incident${recordingExtension}`,
+    )
+    .action(saveRecording);
   program
     .command('replay')
-    .description(
-      'replay recordings, print the events, and check that every engine reaches the recorded state',
-    )
-    .argument('<path...>', 'recordings, or directories with recordings')
+    .description('replay recordings, print their events, and find the first step at which anything differs')
+    .argument('<path...>', 'recordings of one cluster or simulation, or directories that contain them')
     .option('--all', 'print all events, including those of every batch and heartbeat')
-    .option('--quiet', 'print only the result of each engine, no events')
+    .option('--quiet', 'print no events')
+    .option('--steps <first..last>', "print the input of these steps and the engine's fingerprint after each")
     .addHelpText(
       'after',
       `
@@ -30,33 +59,64 @@ Example:
   $ synod up --record ./recordings
   $ synod replay ./recordings
 
-Recordings of the simulator can be replayed, too. Exit code 1: an engine reached a different state than recorded.`,
+Exit code 1: this build behaves differently from the recorded one, the replicas differ, or a file is damaged.`,
     )
     .action(replay);
 }
 
-async function replay(paths: readonly string[], flags: ReplayFlags): Promise<void> {
-  const { runs, events, truncated } = await replayRecordings(
-    paths,
-    ({ type }) => flags.quiet !== true && (flags.all === true || isNoteworthy(type)),
-  );
-  const beginUs = events[0]?.atUs ?? 0;
-  for (const event of events) printLine(describeEvent(event, beginUs));
-  if (events.length > 0) printLine();
-  const paint = paintFor(process.stdout);
-  for (const run of runs)
-    printLine(run.difference === undefined ? describeRun(run) : paint.red(describeRun(run)));
-  for (const file of truncated)
-    printLine(paint.dim(`${file} ends with an incomplete line, which is ignored`));
-  const differing = runs.filter(({ difference }) => difference !== undefined);
+async function saveRecording(file: string, flags: RecordingFlags): Promise<void> {
+  const query = new URLSearchParams();
+  for (const name of ['minutes', 'bytes'] as const)
+    if (flags[name] !== undefined) query.set(name, flags[name]);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of downloadFrom(flags, `/v1/recording?${query}`)) chunks.push(chunk);
+  const bytes = Buffer.concat(chunks);
+  const nodes = new Set(readRecording([bytes], () => {}).map(({ node }) => node));
+  if (nodes.size === 0)
+    throw failure('NO_RECORDING', "the recording is empty: look for recordingPaused in the nodes' logs");
+  await fs.writeFile(file, bytes, { mode: 0o600 });
+  printLine(`${file}: ${bytes.length} bytes from ${[...nodes].join(', ')}`);
+}
+
+function replay(paths: readonly string[], flags: ReplayFlags): void {
+  const steps = flags.steps === undefined ? undefined : parseSteps(flags.steps);
+  const files = loadRecordings(paths);
+  const { runs, lines, divergence, skipped } = replayRecordings(files.values(), {
+    includes: (type) => flags.quiet !== true && (flags.all === true || isNoteworthy(type)),
+    steps,
+  });
   if (runs.length === 0)
     throw failure(
       'NO_RECORDING',
-      'no recordings found: specify files that end in .jsonl, or directories with such files',
+      `${paths.join(', ')} contains no recording: specify files that end in ${recordingExtension}, or their directory`,
     );
-  if (differing.length > 0)
+  for (const line of lines) printLine(line);
+  if (lines.length > 0) printLine();
+  const paint = paintFor(process.stdout);
+  for (const run of runs)
+    printLine(run.difference === undefined ? describeRun(run) : paint.red(describeRun(run)));
+  for (const { file, offset, length, reason } of skipped)
+    printLine(
+      `${[...files.keys()][file]}: skipped ${length} bytes at offset ${offset}: the block is ${reason}`,
+    );
+  if (divergence !== undefined) printLine(paint.red(describeDivergence(divergence)));
+  const differing = runs.filter(({ difference }) => difference !== undefined).length;
+  if (differing > 0)
     throw failure(
       'REPLAY_DIFFERS',
-      `${differing.length} of ${runs.length} runs reached a different state than recorded`,
+      `${differing} of ${runs.length} runs differ from their recording: inspect the steps with --steps`,
     );
+  if (divergence !== undefined)
+    throw failure('REPLICAS_DIFFER', `the replicas have different states at log index ${divergence.index}`);
+  if (skipped.some(({ reason }) => reason === 'damaged'))
+    throw failure(
+      'RECORDING_DAMAGED',
+      'a file is damaged: the steps from there to the next checkpoint were not replayed',
+    );
+}
+
+function parseSteps(text: string): readonly [number, number] {
+  const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(text) ?? [];
+  if (Number(first) <= Number(last)) return [Number(first), Number(last)];
+  throw new InvalidArgumentError(`--steps is ${JSON.stringify(text)}: it must be a range such as 100..120`);
 }

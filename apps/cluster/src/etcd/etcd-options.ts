@@ -76,6 +76,11 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
     },
     store: parseStoreKind(flags.text('store')),
     skipCommands: [],
+    ...(flags.text('record') === ''
+      ? {}
+      : {
+          recording: { directory: flags.text('record'), bytesMax: flags.integer('record-bytes-max', 4_096) },
+        }),
     etcd: {
       name: flags.text('name'),
       clientURLs,

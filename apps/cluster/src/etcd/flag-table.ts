@@ -1,4 +1,5 @@
 /** The flags of `synod etcd`. Their names are those of etcd 3.4 and 3.5 (`etcd --help`). */
+import { recordBytesMaxDefault } from '../node/node-options.js';
 import { storeHelp } from '../node/store-choice.js';
 
 /** Flags that have an effect, with their default and description. A default of type boolean marks a boolean flag. */
@@ -7,6 +8,11 @@ export const supportedFlags = {
   'data-dir': ['', 'data directory (default NAME.etcd)'],
   engine: ['', 'consensus engine of a new cluster: raft (default) or paxos; also SYNOD_ENGINE'],
   store: ['memory', storeHelp],
+  record: ['', 'directory for a recording of the most recent steps, for synod replay'],
+  'record-bytes-max': [
+    String(recordBytesMaxDefault),
+    'size of the recording at which its oldest files are deleted',
+  ],
   'config-file': ['', 'YAML file that is read instead of all flags and variables'],
   'listen-client-urls': ['http://localhost:2379', 'URLs to listen on for clients'],
   'advertise-client-urls': ['', 'URLs under which clients reach this member (default: the listen URLs)'],

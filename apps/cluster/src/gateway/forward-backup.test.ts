@@ -4,7 +4,7 @@ import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BackupReader } from '../backup/backup-reader.js';
-import { fetchBackup } from '../backup/fetch-backup.js';
+import { download } from '../client/download.js';
 import { NodeClient } from '../client/node-client.js';
 import { HttpServer } from '../http/http-server.js';
 import { LiveBackups } from '../node/live-backup.js';
@@ -73,7 +73,7 @@ describe('a live backup', () => {
     const restore = copy.restore();
     const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;
-    for await (const chunk of fetchBackup(url, 5_000)) {
+    for await (const chunk of download(url, '/v1/backup', 5_000)) {
       reader.write(chunk);
       machine.apply(++index, encodePut({ key: `key-${index % 50}`, value: 'other' }));
     }
@@ -94,7 +94,7 @@ describe('a live backup', () => {
     await closed;
     const read = async (): Promise<number> => {
       let bytes = 0;
-      for await (const chunk of fetchBackup(url, 2_000)) bytes += chunk.length;
+      for await (const chunk of download(url, '/v1/backup', 2_000)) bytes += chunk.length;
       return bytes;
     };
     await expect(read()).rejects.toMatchObject({ code: 'TOO_MANY_STREAMS', retryable: true });
@@ -134,7 +134,7 @@ describe('a live backup', () => {
     servers.push(gateway);
     const url = `http://127.0.0.1:${await gateway.listen('127.0.0.1', 0)}`;
     const reader = new BackupReader();
-    for await (const chunk of fetchBackup(url, 5_000)) reader.write(chunk);
+    for await (const chunk of download(url, '/v1/backup', 5_000)) reader.write(chunk);
     expect(reader.finish().header.keys).toBe(40);
     for (const node of directory.nodes()) node.healthy = node.id === 'n1';
     const client = new NodeClient(url);

@@ -1,7 +1,7 @@
 /** Forwards a backup through the gateway: streams it from a healthy node to the client. */
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { errorOf, openBackup } from '../backup/fetch-backup.js';
+import { openDownload } from '../client/download.js';
 import type { HttpRequest } from '../http/http-request.js';
 import type { HttpReply } from '../http/http-server.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
@@ -30,8 +30,7 @@ export async function forwardBackup(
     const remainingMs = deadline - performance.now();
     if (remainingMs <= 0) break;
     try {
-      const incoming = await openBackup(node.client, request.target, remainingMs);
-      if (incoming.statusCode !== 200) throw await errorOf(incoming, node.client.url);
+      const incoming = await openDownload(node.client, request.target, remainingMs);
       const headers = forwardedHeaders.flatMap((name) => {
         const value = incoming.headers[name];
         return typeof value === 'string' ? [[name, value]] : [];

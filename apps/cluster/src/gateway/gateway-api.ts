@@ -1,4 +1,5 @@
 /** Routes of the gateway's REST interface. The JSON documents are described in rest-documents.ts. */
+
 import type { EndpointHealthStatus } from '@synod/balancer';
 import { parseInteger } from '@synod/core';
 import type { Observation } from '../explain/cluster-view.js';
@@ -18,6 +19,7 @@ import type { ClusterSamples } from './cluster-samples.js';
 import type { DashboardFiles } from './dashboard-files.js';
 import { faultRoutes } from './fault-routes.js';
 import { forwardBackup } from './forward-backup.js';
+import { forwardRecordings } from './forward-recordings.js';
 import type { ForwardedRequest, ForwardedResponse, Forwarder } from './forwarder.js';
 import type { GatewayMetrics } from './gateway-metrics.js';
 import type { GatewayOptions } from './gateway-options.js';
@@ -93,6 +95,11 @@ export function gatewayRoutes(parts: GatewayParts): readonly HttpRoute[] {
       method: 'GET',
       path: '/v1/backup',
       handler: (request, outgoing) => forwardBackup(parts.directory, request, outgoing),
+    },
+    {
+      method: 'GET',
+      path: '/v1/recording',
+      handler: (request, outgoing) => forwardRecordings(parts.directory, request, outgoing),
     },
     { method: 'GET', path: '/v1/health', handler: () => health(parts) },
     { method: 'GET', path: '/v1/cluster', handler: () => json(clusterDocument(parts), 200, noStore) },

@@ -12,7 +12,7 @@ import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { ReadStrategy } from '../gateway/read-strategy.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
 import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
-import type { RecordingPolicy } from '../node/node-recording.js';
+import type { RecordingPolicy } from '../node/recording-files.js';
 import type { StoreKind } from '../node/store-choice.js';
 import {
   type ClientPortFlags,

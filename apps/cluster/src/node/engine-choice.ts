@@ -10,9 +10,14 @@ import {
   InvalidArgumentError,
   type MessageCodec,
 } from '@synod/core';
-import type { RecordedOptions } from '@synod/core/recording';
-import { createMultiPaxosEngine, formatBallot, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+import type { SharedLimits } from '@synod/core/engine-parts';
+import {
+  createMultiPaxosEngine,
+  formatBallot,
+  multiPaxosMessageCodec,
+  restoreMultiPaxosEngine,
+} from '@synod/paxos';
+import { createRaftEngine, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
 
 /** An engine's factory and message codec. */
 export interface EngineChoice<Message extends EngineMessage> {
@@ -23,14 +28,20 @@ export interface EngineChoice<Message extends EngineMessage> {
    *
    * @param options - Start state, and limits that every engine supports.
    */
-  create(options: EngineStart & RecordedOptions): ConsensusEngine<Message>;
+  create(options: EngineStart & SharedLimits): ConsensusEngine<Message>;
+  /** Creates an engine from a checkpoint of a recording. */
+  readonly restore: (checkpoint: Uint8Array) => ConsensusEngine<Message>;
 }
 
 /** A function that works with any engine. */
 export type EngineUse<Result> = <Message extends EngineMessage>(choice: EngineChoice<Message>) => Result;
 
-const raft = { codec: raftMessageCodec, create: createRaftEngine };
-const paxos = { codec: multiPaxosMessageCodec, create: createMultiPaxosEngine };
+const raft = { codec: raftMessageCodec, create: createRaftEngine, restore: restoreRaftEngine };
+const paxos = {
+  codec: multiPaxosMessageCodec,
+  create: createMultiPaxosEngine,
+  restore: restoreMultiPaxosEngine,
+};
 
 /**
  * Calls a function with the engine of the given kind.

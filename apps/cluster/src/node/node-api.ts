@@ -26,6 +26,7 @@ import { fieldOf, parseJson, RestError, restErrorOf } from '../rest/rest-errors.
 import { credentialsOf } from './etcd-member.js';
 import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
+import { type RecordingSource, recordingRoute } from './recording-route.js';
 import type { Consistency, Expectation, ReplicatedStore, WriteOptions } from './replicated-store.js';
 import { keyValueDocument } from './replicated-store.js';
 import { changesOf, historyOf, leasesOf } from './store-browsing.js';
@@ -52,6 +53,8 @@ export interface NodeParts {
    * @throws RestError `STARTING` while the node is starting.
    */
   members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument>;
+  /** Gives access to the node's recording. */
+  readonly recordings: RecordingSource;
   /** Streams backups. */
   readonly backups: LiveBackups;
   /** Returns the current metrics. */
@@ -135,6 +138,7 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
       path: '/v1/backup',
       handler: (request, outgoing) => parts.backups.stream(parts.store(), request, outgoing),
     },
+    recordingRoute(parts.recordings),
     { method: 'GET', path: '/v1/log', handler: (request) => log(parts, request) },
     {
       method: 'GET',

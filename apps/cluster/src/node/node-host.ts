@@ -23,6 +23,7 @@ import { EventFeed } from '../http/event-feed.js';
 import { type NodeConnections, nodeConnections } from '../http/file-descriptors.js';
 import { withListenOption } from '../http/listen-error.js';
 import type { LogThreshold } from '../log/log-level.js';
+import { logLineOf } from '../log/log-lines.js';
 import { RepeatedEvents } from '../log/repeated-events.js';
 import { MemberService } from '../members/member-service.js';
 import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
@@ -38,7 +39,7 @@ import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
 import { campaignIfLeaderLost, leadIfAlone } from './early-elections.js';
 import { type EngineChoice, withEngine } from './engine-choice.js';
-import { EtcdMember } from './etcd-member.js';
+import { credentialsOf, EtcdMember } from './etcd-member.js';
 import { transferLeadership } from './leadership-transfer.js';
 import { LiveBackups } from './live-backup.js';
 import { LogTail } from './log-tail.js';
@@ -130,9 +131,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
   readonly #certificates = new CertificatesInUse((event) => this.#publish(event));
   readonly #peerProblems = new PeerProblems();
   readonly #signals: NodeSignals;
-  readonly #repeated = new RepeatedEvents((event) =>
-    this.events.publish({ node: this.#options.id, timeMs: Date.now(), event: toPlainData(event) }),
-  );
+  readonly #repeated = new RepeatedEvents((event) => this.#emit(toPlainData(event)));
   readonly #addresses: NodeAddresses;
   #members: MemberService | undefined;
   /** Disconnects removed members after {@link removalDelayMs}. */
@@ -167,6 +166,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
         status: (withHash) => this.#status(withHash),
         store: () => this.#openStore(),
         backups: new LiveBackups({ node: options.id, cluster: options.cluster, engine: options.engine }),
+        recordings: {
+          recording: () => this.#recording,
+          replica: () => this.#replica?.status(),
+          authorize: (request) => this.etcd.authorizeRoot(credentialsOf(request)),
+        },
         resync: () => this.#resync(),
         log: this.#log,
         observe: () => observeCluster(this.#transport, () => this.#status(false, true)),
@@ -222,6 +226,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
     );
     const founders = foundersFor(this.#storage.incarnations.identity, this.#options);
     await this.#storeFile?.open(data, (event) => this.#publish(event));
+    if (recording !== undefined)
+      this.#recording = await NodeRecording.open(id, recording, (event) => this.#publish(event));
     this.#transport = this.#createTransport(this.#storage);
     this.#followCertificates(this.#transport);
     this.#startObserving(this.#transport);
@@ -247,8 +253,6 @@ class Node<Message extends EngineMessage> implements RunningNode {
       own: () => this.#ownUrls(),
       replica: () => this.#replica,
     });
-    if (recording !== undefined)
-      this.#recording = new NodeRecording(id, this.#engine.codec, recording, (event) => this.#publish(event));
     this.#followHost(this.#host);
     // A joining node waits for its peers in the background, because it must already respond to requests and be able to
     // shut down.
@@ -374,7 +378,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     try {
       await Promise.all([settled, this.#ports.close()]);
     } finally {
-      this.#recording?.close('the node was closed');
+      await this.#recording?.close('the node was closed');
       await this.#storeFile?.close();
     }
   }
@@ -401,7 +405,12 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const engine = this.#engine.create({ ...start, ...limits });
     const founders = this.#host?.status().founders ?? [];
     checkPeers(founders, engine.status().membership, this.#options);
-    return this.#recording?.watch(engine, start, limits) ?? engine;
+    return (
+      this.#recording?.watch(engine, {
+        codec: this.#engine.codec,
+        stateHash: () => this.#machine.digest(),
+      }) ?? engine
+    );
   }
 
   #traced(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
@@ -559,6 +568,13 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   #publish(event: { readonly type: string; readonly [field: string]: unknown }): void {
     if (isNoteworthy(event.type)) this.#repeated.add(event);
+  }
+
+  #emit(event: EventDocument['event']): void {
+    this.events.publish({ node: this.#options.id, timeMs: Date.now(), event });
+    if (this.#recording === undefined) return;
+    const { level, message } = logLineOf(event);
+    if (level !== 'debug') this.#recording.note(message);
   }
 }
 

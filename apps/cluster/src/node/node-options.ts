@@ -28,7 +28,7 @@ import {
 } from '../security/security-options.js';
 import { version } from '../version.js';
 import { parseEngineKind } from './engine-choice.js';
-import type { RecordingPolicy } from './node-recording.js';
+import type { RecordingPolicy } from './recording-files.js';
 import { parseStoreKind, type StoreKind } from './store-choice.js';
 
 /** Timing of the consensus engine. */
@@ -122,8 +122,8 @@ export const timingDefaults: NodeTiming = { tickMs: 50, electionTicks: 10, heart
 /** Defaults. */
 export const snapshotDefaults: SnapshotPolicy = { snapshotEntries: 10_000, retainedEntries: 5_000 };
 
-/** Default maximum number of bytes of a recording: 1 GiB. */
-export const recordBytesMaxDefault = 1024 ** 3;
+/** Default maximum number of bytes of a node's recording: 256 MiB. */
+export const recordBytesMaxDefault = 256 * 1024 ** 2;
 
 /** Options for timing, snapshots and recordings, as parsed from the command line. */
 export interface EngineFlags {

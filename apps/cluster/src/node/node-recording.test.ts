@@ -1,10 +1,10 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { createMembership, type EngineStart, encodeUtf8, logStart } from '@synod/core';
+import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { describeEvent, describeRun, replayRecordings } from '../offline/recording-reader.js';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 
 const start: EngineStart = {
@@ -21,73 +21,107 @@ let events: RecordingEvent[];
 beforeEach(async () => {
   directory = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-recording-'));
   events = [];
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
 });
 
 afterEach(async () => {
+  vi.useRealTimers();
   await fs.rm(directory, { recursive: true });
 });
 
-/** Records a cluster with one node that elects itself and proposes commands. */
-function record(proposals: number, bytesMax = 1_000_000): { readonly file: string } {
-  const recording = new NodeRecording('n1', raftMessageCodec, { directory, bytesMax }, (event) =>
-    events.push(event),
-  );
-  const limits = { electionTicks: 10, heartbeatTicks: 2 };
-  const engine = recording.watch(createRaftEngine({ ...start, ...limits }), start, limits);
+/** Records a cluster of one node that keeps no applied entries in memory. */
+async function record(bytesMax = 1_000_000) {
+  const recording = await NodeRecording.open('n1', { directory, bytesMax }, (event) => events.push(event));
+  const engine = recording.watch(createRaftEngine({ ...start, retainedEntries: 0 }), {
+    codec: raftMessageCodec,
+  });
   engine.step({ type: 'campaign' });
-  for (let proposal = 1; proposal <= proposals; proposal++) {
-    engine.step({ type: 'propose', commands: [{ proposal, data: encodeUtf8(`command ${proposal}`) }] });
-    const save = engine.takeEffects()?.save;
-    if (save !== undefined) engine.step({ type: 'saved', receipt: save.receipt });
-  }
-  recording.close('the test has ended');
-  return recording;
+  let proposal = 0;
+  const wait = async (ms: number) => {
+    vi.advanceTimersByTime(ms);
+    await recording.newest(1, 0);
+  };
+  const write = (bytes = 1_000) => {
+    engine.step({ type: 'propose', commands: [{ proposal: ++proposal, data: new Uint8Array(bytes) }] });
+    for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
+      if (effects.save !== undefined) engine.step({ type: 'saved', receipt: effects.save.receipt });
+      for (const { index, term } of effects.committed) {
+        engine.step({ type: 'applied', through: index });
+        engine.step({ type: 'snapshotSaved', meta: { index, term, membership: start.membership } });
+      }
+    }
+  };
+  await wait(0);
+  /** Closes the recording, and checks that it replays to the engine's final state. */
+  const finish = async () => {
+    await recording.close('done');
+    const report = replayRecordings(loadRecordings([directory]).values(), { includes: () => true });
+    expect(report.runs.flatMap(({ difference }) => difference ?? [])).toEqual([]);
+    expect(report.runs.at(-1)?.fingerprint).toBe(engine.fingerprint());
+    return report;
+  };
+  return { recording, write, wait, finish };
 }
 
+const storedBytes = () =>
+  [...loadRecordings([directory]).values()].reduce((sum, { length }) => sum + length, 0);
+const pausedOnce = (reason: RegExp) => [
+  { type: 'recordingStarted' },
+  { type: 'recordingPaused', reason: expect.stringMatching(reason) },
+  { type: 'recordingStarted' },
+];
+
 describe("a node's recording", () => {
-  it('never overwrites an earlier recording, and reports its path', async () => {
-    record(1);
-    await fs.writeFile(path.join(directory, 'n10.7.jsonl'), '');
-    const { file } = record(1);
-    expect(path.basename(file)).toBe('n1.2.jsonl');
-    expect(events.map(({ type }) => type)).toEqual([
-      'recordingStarted',
-      'recordingStopped',
-      'recordingStarted',
-      'recordingStopped',
-    ]);
+  it('keeps earlier starts, contains events and log lines, and is readable only by its owner', async () => {
+    await (await record()).finish();
+    const { recording, write, finish } = await record();
+    write();
+    recording.note('the disk is full');
+    const { runs, lines } = await finish();
+    expect(runs.map(({ run }) => run)).toEqual([1, 2]);
+    expect(lines.join('\n')).toMatch(/n1\.2 step \d+ {2}roleChanged .*"leader".*log: the disk is full/s);
+    expect((await fs.stat(path.join(directory, 'n1.2.1.synodrec'))).mode & 0o077).toBe(0);
   });
 
-  it('can be replayed to the same state, with its events in order of time', async () => {
-    record(100);
-    const { runs, events: replayed } = await replayRecordings([directory], () => true);
-    expect(runs.map(describeRun)).toEqual([
-      expect.stringMatching(/^n1 run 1: 0 entries recovered, 301 steps, 1 of 1 fingerprints match/),
-    ]);
-    const [first] = replayed;
-    expect(first === undefined ? '' : describeEvent(first, first.atUs)).toMatch(/^ +0\.000 s {2}n1\.1 +\w+ /);
-    expect(replayed.some(({ event }) => event.type === 'roleChanged' && event.to === 'leader')).toBe(true);
+  it('stays within its size limit across starts by deleting its own oldest files', async () => {
+    await fs.writeFile(path.join(directory, 'n10.7.1.synodrec'), '');
+    for (const run of [1, 2]) {
+      const { write, wait, finish } = await record(20_000);
+      for (let count = 0; count < 30; count++) {
+        write();
+        await wait(100);
+        expect(storedBytes()).toBeLessThanOrEqual(20_000);
+      }
+      const { runs } = await finish();
+      expect(runs).toMatchObject([{ run }]);
+      expect(runs[0]?.firstStep).toBeGreaterThan(100);
+      expect(storedBytes()).toBeGreaterThan(14_000);
+    }
+    expect(await fs.readdir(directory)).toContain('n10.7.1.synodrec');
   });
 
-  it('with an incomplete last line is replayed up to that line', async () => {
-    const { file } = record(100);
-    const whole = await fs.readFile(file);
-    await fs.writeFile(file, whole.subarray(0, whole.length - 300));
-    const { runs, truncated } = await replayRecordings([file], () => false);
-    expect(truncated).toEqual([file]);
-    expect(runs[0]).toMatchObject({ end: undefined, difference: undefined });
-    expect(runs[0]?.steps).toBeLessThan(301);
-    expect(describeRun(runs[0] ?? expect.unreachable())).toContain('the process was killed');
+  it.each([
+    { bytesMax: 20_000, commands: 1, reason: /--record-bytes-max is 20000/ },
+    { bytesMax: 2 ** 30, commands: 70, reason: /too slow/ },
+  ])('pauses and resumes after a burst: $reason', async ({ bytesMax, commands, reason }) => {
+    const { write, wait, finish } = await record(bytesMax);
+    for (let count = 0; count < commands; count++) write(500_000);
+    await wait(100);
+    await wait(6_000);
+    expect((await finish()).runs).toHaveLength(2);
+    expect(events).toMatchObject(pausedOnce(reason));
   });
 
-  it('ends at its size limit while the engine continues', async () => {
-    const { file } = record(1_000, 5_000);
-    expect((await fs.stat(file)).size).toBeLessThanOrEqual(5_000);
-    expect(events.at(-1)).toMatchObject({
-      type: 'recordingStopped',
-      reason: expect.stringContaining('limit'),
-    });
-    const { runs } = await replayRecordings([file], () => false);
-    expect(runs[0]).toMatchObject({ end: { type: 'full' }, difference: undefined });
+  it('pauses while its directory is unusable, and reports this once', async () => {
+    const { write, wait, finish } = await record();
+    await fs.rm(directory, { recursive: true });
+    await fs.writeFile(directory, '');
+    for (const ms of [301_000, 6_000, 6_000]) await wait(ms);
+    await expect(record()).rejects.toThrow(/--record must be a writable directory/);
+    await fs.rm(directory);
+    await wait(6_000);
+    write();
+    await finish();
+    expect(events).toMatchObject(pausedOnce(/EEXIST/));
   });
 });

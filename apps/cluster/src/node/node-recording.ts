@@ -1,147 +1,157 @@
 /**
- * Records the inputs of a node's engine in a file. Lines are buffered for at most a tenth of a second and then written
- * with one system call; written lines survive a crash of the process. Writes are synchronous, so a recording has no
- * gaps. When it reaches its size limit or the disk fails, the recording ends with an event and the node continues
- * without it.
+ * Records a node's engine continuously, and decides when a new file begins. If the disk fails or is too slow, the
+ * recording pauses and later resumes with a checkpoint. The node is not affected.
  */
-import * as fs from 'node:fs';
-import * as path from 'node:path';
-import type { ConsensusEngine, EngineMessage, EngineStart, MessageCodec, NodeId } from '@synod/core';
-import { EngineRecorder, type RecordedOptions } from '@synod/core/recording';
+import { type ConsensusEngine, type EngineMessage, InvalidArgumentError, type NodeId } from '@synod/core';
+import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeError } from '../exit-codes.js';
-
-/** Location and maximum size of recordings. */
-export interface RecordingPolicy {
-  /** Directory of the recordings. Each start of a node creates a new file. */
-  readonly directory: string;
-  /** Maximum number of bytes per file. */
-  readonly bytesMax: number;
-}
+import { type RecordingFile, RecordingFiles, type RecordingPolicy } from './recording-files.js';
 
 /** Events about a recording. */
 export type RecordingEvent =
-  | { readonly type: 'recordingStarted'; readonly file: string; readonly run: number }
-  | { readonly type: 'recordingStopped'; readonly file: string; readonly reason: string };
+  | { readonly type: 'recordingStarted'; readonly directory: string; readonly run: number }
+  | { readonly type: 'recordingPaused' | 'recordingStopped'; readonly reason: string };
 
-const chunkCharacters = 64 * 1024;
 const flushMs = 100;
+/** Maximum time that one file covers. */
+const fileMsMax = 5 * 60_000;
+/** Number of files into which the size limit is divided, not counting checkpoints. */
+const filesPerRing = 16;
+/** Minimum time until a paused recording tries to resume. */
+const retryMsMin = 5_000;
+/** Maximum size of the records that wait for the disk. */
+const queuedBytesMax = 32 * 1024 * 1024;
 
-/** The recording of one node from one start to the next. */
+/** The recording of one node from its start until it stops. */
 export class NodeRecording<Message extends EngineMessage> {
-  /** Path of the file. */
-  readonly file: string;
-  readonly #recorder: EngineRecorder<Message>;
+  readonly #files: RecordingFiles;
+  readonly #policy: RecordingPolicy;
   readonly #onEvent: (event: RecordingEvent) => void;
-  readonly #timer: NodeJS.Timeout;
-  #descriptor: number | undefined;
-  #buffered = '';
+  #recorder: EngineRecorder<Message> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  /** Resolves when all queued blocks are written. */
+  #written = Promise.resolve();
+  #queuedBytes = 0;
+  /** Size of the current file's checkpoint and of its records. */
+  #checkpointBytes = 0;
+  #recordBytes = 0;
+  #nextCheckpointMs = 0;
+  /** Whether blocks are dropped until the next checkpoint. */
+  #isPaused = false;
+  /** Type of the last event, so that failed retries are not reported again. */
+  #reported: RecordingEvent['type'] | undefined;
 
-  /**
-   * @param node - The node.
-   * @param codec - Message codec of its engine.
-   * @param policy - Location and maximum size.
-   * @param onEvent - Called when the recording starts and ends.
-   * @throws Error of the file system when the file cannot be created.
-   */
-  constructor(
-    node: NodeId,
-    codec: MessageCodec<Message>,
+  private constructor(
+    files: RecordingFiles,
     policy: RecordingPolicy,
     onEvent: (event: RecordingEvent) => void,
   ) {
-    const { file, run, descriptor } = newFile(policy.directory, node);
-    this.file = file;
-    this.#descriptor = descriptor;
+    this.#files = files;
+    this.#policy = policy;
     this.#onEvent = onEvent;
-    this.#recorder = new EngineRecorder({
-      node,
-      run,
-      codec,
-      nowUs: () => Math.round((performance.timeOrigin + performance.now()) * 1_000),
-      write: (line) => this.#append(line),
-      bytesMax: policy.bytesMax,
-      onEnd: ({ type, reason }) => {
-        if (type === 'full') this.#stop(reason);
-      },
-    });
-    this.#timer = setInterval(() => this.#flush(), flushMs);
-    this.#timer.unref();
-    onEvent({ type: 'recordingStarted', file, run });
   }
 
   /**
-   * Starts recording an engine that was just created.
+   * Prepares the directory.
    *
-   * @param engine - The engine.
-   * @param start - Its start state.
-   * @param options - Its other options.
-   * @returns The wrapped engine, to be used instead.
+   * @throws InvalidArgumentError when the directory cannot be created or read.
    */
+  static async open<Message extends EngineMessage>(
+    node: NodeId,
+    policy: RecordingPolicy,
+    onEvent: (event: RecordingEvent) => void,
+  ): Promise<NodeRecording<Message>> {
+    const files = await RecordingFiles.open(node, policy).catch((error: unknown) => {
+      throw new InvalidArgumentError(`--record must be a writable directory: ${describeError(error)}`);
+    });
+    return new NodeRecording(files, policy, onEvent);
+  }
+
+  /** Starts recording an engine, and returns the wrapper to use instead of it. */
   watch(
     engine: ConsensusEngine<Message>,
-    start: EngineStart,
-    options: RecordedOptions,
+    options: Pick<RecorderOptions<Message>, 'codec' | 'stateHash'>,
   ): ConsensusEngine<Message> {
-    return this.#recorder.watch(engine, start, options);
+    const { timeOrigin } = performance;
+    this.#recorder = new EngineRecorder(engine, {
+      ...options,
+      run: this.#files.run,
+      nowUs: () => (timeOrigin + performance.now()) * 1_000,
+      write: (block, isCheckpoint) => this.#write(block, isCheckpoint),
+      onError: (error) => this.#report({ type: 'recordingStopped', reason: describeError(error) }),
+    });
+    this.#timer = setInterval(() => this.#flushAndRotate(), flushMs).unref();
+    return this.#recorder.engine;
   }
 
-  /**
-   * Ends the recording with the engine's fingerprint.
-   *
-   * @param reason - Why the recording ends.
-   */
-  close(reason: string): void {
-    this.#recorder.end(reason);
-    this.#stop(reason);
+  /** Adds a line of the node's log. */
+  note(text: string): void {
+    this.#recorder?.note(text);
   }
 
-  #append(line: string): void {
-    if (this.#descriptor === undefined) return;
-    this.#buffered += `${line}\n`;
-    if (this.#buffered.length >= chunkCharacters) this.#flush();
+  /** Writes the buffered records, and returns the result of {@link RecordingFiles.newest}. */
+  async newest(bytes: number, sinceMs: number): Promise<readonly RecordingFile[]> {
+    this.#recorder?.flush();
+    await this.#written;
+    return this.#files.newest(bytes, sinceMs);
   }
 
-  #flush(): void {
-    if (this.#descriptor === undefined || this.#buffered === '') return;
-    const bytes = Buffer.from(this.#buffered);
-    this.#buffered = '';
-    try {
-      for (let written = 0; written < bytes.length; )
-        written += fs.writeSync(this.#descriptor, bytes, written);
-    } catch (error) {
-      this.#closeFile(describeError(error));
-    }
-  }
-
-  #stop(reason: string): void {
-    this.#flush();
-    this.#closeFile(reason);
-  }
-
-  #closeFile(reason: string): void {
-    if (this.#descriptor === undefined) return;
+  /** Ends the recording with the engine's fingerprint, and waits until it is written. */
+  async close(reason: string): Promise<void> {
     clearInterval(this.#timer);
-    const descriptor = this.#descriptor;
-    this.#descriptor = undefined;
-    this.#buffered = '';
-    try {
-      fs.closeSync(descriptor);
-    } finally {
-      this.#onEvent({ type: 'recordingStopped', file: this.file, reason });
-    }
+    this.#recorder?.end(reason);
+    await this.#written;
+    await this.#files.close().catch((error: unknown) => this.#pause(describeError(error)));
   }
-}
 
-/** Creates a new file, so that no recording is overwritten: n1.1.jsonl, n1.2.jsonl and so on. */
-function newFile(directory: string, node: NodeId) {
-  fs.mkdirSync(directory, { recursive: true });
-  const runs = fs.readdirSync(directory).map((name) => {
-    const [, run = '0'] = name.startsWith(`${node}.`)
-      ? (/^\.(\d+)\.jsonl$/.exec(name.slice(node.length)) ?? [])
-      : [];
-    return Number(run);
-  });
-  const run = Math.max(0, ...runs) + 1;
-  const file = path.join(directory, `${node}.${run}.jsonl`);
-  return { file, run, descriptor: fs.openSync(file, 'wx') };
+  #flushAndRotate(): void {
+    this.#recorder?.flush();
+    // Records must also exceed the checkpoint's size, so that checkpoints take at most half of the ring under load.
+    const isFull = this.#recordBytes >= Math.max(this.#policy.bytesMax / filesPerRing, this.#checkpointBytes);
+    const isDue = performance.now() >= this.#nextCheckpointMs;
+    if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#recorder?.checkpoint();
+  }
+
+  #write(block: Uint8Array, isCheckpoint: boolean): void {
+    if (isCheckpoint) {
+      this.#isPaused = false;
+      this.#checkpointBytes = block.length;
+      this.#recordBytes = 0;
+      this.#nextCheckpointMs = performance.now() + fileMsMax;
+    } else if (this.#isPaused) return;
+    else this.#recordBytes += block.length;
+    const { bytesMax, directory } = this.#policy;
+    const neededBytes = this.#checkpointBytes + Math.max(this.#checkpointBytes, this.#recordBytes);
+    if (neededBytes > bytesMax)
+      return this.#pause(
+        `--record-bytes-max is ${bytesMax}, but one file needs ${neededBytes} bytes: raise it`,
+      );
+    if (this.#queuedBytes > queuedBytesMax + this.#checkpointBytes)
+      return this.#pause('the disk is too slow');
+    this.#queuedBytes += block.length;
+    this.#written = this.#written.then(async () => {
+      try {
+        await this.#files.append(block, isCheckpoint);
+        if (isCheckpoint && !this.#isPaused)
+          this.#report({ type: 'recordingStarted', directory, run: this.#files.run });
+      } catch (error) {
+        this.#pause(describeError(error));
+      }
+      this.#queuedBytes -= block.length;
+    });
+  }
+
+  #pause(reason: string): void {
+    this.#isPaused = true;
+    // Each retry encodes a checkpoint, so the pause lasts one more second per megabyte.
+    this.#nextCheckpointMs = performance.now() + retryMsMin + this.#checkpointBytes / 1_000;
+    this.#report({ type: 'recordingPaused', reason });
+  }
+
+  #report(event: RecordingEvent): void {
+    if (event.type === this.#reported) return;
+    this.#reported = event.type;
+    // Deferred, because the listener adds a note, and the recorder may be in the middle of writing a block.
+    queueMicrotask(() => this.#onEvent(event));
+  }
 }

@@ -1,149 +1,134 @@
-/** Replays recordings and describes their events. */
+/** Loads recordings from files, replays them, and describes the results. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import * as readline from 'node:readline';
+import { DecodeError, type EngineMessage } from '@synod/core';
 import {
-  DecodeError,
-  type EngineEvent,
-  type EngineKind,
-  type EngineMessage,
-  isSynodError,
-  type NodeId,
-} from '@synod/core';
-import { RecordingReplay, type ReplayedEngine } from '@synod/core/recording';
+  type Divergence,
+  findDivergence,
+  type RecordedRun,
+  type ReplayedRun,
+  readRecording,
+  replayRun,
+  type SkippedBytes,
+} from '@synod/core/recording';
 import { type EngineChoice, withEngine } from '../node/engine-choice.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
+import { recordingExtension } from '../node/recording-files.js';
 
-/** An event that an engine produced in a replay. */
-export interface ReplayedEvent {
-  /** Time in microseconds by the recorder's clock. */
-  readonly atUs: number;
-  /** The node. */
-  readonly node: NodeId;
-  /** Number of the node's start. */
-  readonly run: number;
-  /** The event. */
-  readonly event: EngineEvent;
+/** Selects the lines of a report. */
+export interface LineSelection {
+  /** Returns whether to include the engine events of a type. The type `note` stands for the lines of the node's log. */
+  readonly includes: (type: string) => boolean;
+  /** Range of steps whose input and resulting fingerprint are included. */
+  readonly steps?: readonly [first: number, last: number] | undefined;
 }
 
 /** Result of a replay. */
 export interface ReplayReport {
-  /** All recorded runs, one for each start of a node. */
-  readonly runs: readonly ReplayedEngine[];
-  /** The selected events in order of time. */
-  readonly events: readonly ReplayedEvent[];
-  /** Files whose last line is incomplete because the process was killed while writing. */
-  readonly truncated: readonly string[];
+  readonly runs: readonly (RecordedRun & ReplayedRun)[];
+  /** The selected lines in order of time. */
+  readonly lines: readonly string[];
+  readonly divergence: Divergence | undefined;
+  /** Parts of the files that could not be read. */
+  readonly skipped: readonly SkippedBytes[];
+}
+
+interface TimedLine {
+  readonly atUs: number;
+  readonly text: string;
 }
 
 /**
- * Replays recordings.
+ * Returns the contents of recordings by path.
  *
- * @param paths - Files, or directories with files that end in `.jsonl`.
- * @param isSelected - Selects the events to return.
- * @throws DecodeError naming the file and the invalid line.
+ * @param paths - Files, or directories with recordings.
  * @throws Error of the file system.
  */
-export async function replayRecordings(
-  paths: readonly string[],
-  isSelected: (event: EngineEvent) => boolean,
-): Promise<ReplayReport> {
-  const files = paths.flatMap(filesAt);
-  const kind = await kindRecordedIn(files);
-  return await withEngine(kind, (engine) => replayFiles(files, kind, engine, isSelected));
-}
-
-/** Each engine has its own message codec, so all files of one replay must be from the same kind of engine. */
-async function kindRecordedIn(files: readonly string[]): Promise<EngineKind> {
-  for (const file of files) {
-    const input = fs.createReadStream(file, 'utf8');
-    for await (const line of readline.createInterface({ input })) {
-      input.destroy();
-      if (fieldOf(fieldOf(parseJson(line), 'start'), 'engine') === 'paxos') return 'paxos';
-      break;
+export function loadRecordings(paths: readonly string[]): ReadonlyMap<string, Uint8Array> {
+  const contents = new Map<string, Uint8Array>();
+  for (const place of paths) {
+    if (!fs.statSync(place).isDirectory()) {
+      contents.set(place, fs.readFileSync(place));
+      continue;
+    }
+    for (const name of fs.readdirSync(place).filter((each) => each.endsWith(recordingExtension))) {
+      const file = path.join(place, name);
+      // A running node may have deleted its oldest file since the directory was listed.
+      if (fs.existsSync(file)) contents.set(file, fs.readFileSync(file));
     }
   }
-  return 'raft';
+  return contents;
 }
 
-async function replayFiles<Message extends EngineMessage>(
-  files: readonly string[],
-  recorded: EngineKind,
-  engine: EngineChoice<Message>,
-  isSelected: (event: EngineEvent) => boolean,
-): Promise<ReplayReport> {
-  const events: ReplayedEvent[] = [];
-  const truncated: string[] = [];
-  const replay = new RecordingReplay({
-    codec: engine.codec,
-    createEngine: (start, options, kind) => {
-      if (kind !== recorded)
-        throw new DecodeError(`these are recordings of ${recorded} and of ${kind}: replay them separately`);
-      return engine.create({ ...options, ...start });
-    },
-    onEffects: ({ atUs, node, run }, effects) => {
-      for (const event of effects.events) if (isSelected(event)) events.push({ atUs, node, run, event });
+/**
+ * Replays the recordings of one cluster.
+ *
+ * @throws DecodeError when they cannot be decoded or are of different engines.
+ */
+export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSelection): ReplayReport {
+  const skipped: SkippedBytes[] = [];
+  const recorded = readRecording(files, (bytes) => skipped.push(bytes));
+  if (new Set(recorded.map(({ engine }) => engine)).size > 1)
+    throw new DecodeError('these are recordings of raft and of paxos: replay them separately');
+  return withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
+    const timed: TimedLine[] = [];
+    const runs = recorded.map((run) => ({ ...run, ...replayWithLines(run, engine, selection, timed) }));
+    timed.sort((left, right) => left.atUs - right.atUs);
+    const lines = timed.map(({ atUs, text }) => `${new Date(atUs / 1_000).toISOString().slice(11)} ${text}`);
+    return { runs, lines, skipped, divergence: findDivergence(recorded, engine.codec) };
+  });
+}
+
+function replayWithLines<Message extends EngineMessage>(
+  run: RecordedRun,
+  { codec, restore }: EngineChoice<Message>,
+  { includes, steps: [first, last] = [0, 0] }: LineSelection,
+  lines: TimedLine[],
+): ReplayedRun {
+  return replayRun(run, {
+    codec,
+    restore,
+    onRecord: (record, engine, effects) => {
+      const { atUs, step } = record;
+      const add = (text: string) =>
+        lines.push({
+          atUs,
+          text: `${run.node}.${run.run} step ${step}  ${text.replaceAll(/\p{Cc}+/gu, ' ')}`,
+        });
+      if (record.type === 'note' && includes('note')) add(`log: ${record.text}`);
+      if (record.type === 'step' && step >= first && step <= last)
+        add(`${describeFields(record.input)} => ${engine.fingerprint()}`);
+      for (const event of effects?.events ?? []) if (includes(event.type)) add(describeFields(event));
     },
   });
-  for (const file of files) {
-    let number = 0;
-    const tail = await eachLine(file, (line) => {
-      number++;
-      try {
-        replay.line(line);
-      } catch (error) {
-        if (!isSynodError(error)) throw error;
-        throw new DecodeError(`${file}, line ${number}: ${error.message}`);
-      }
-    });
-    if (tail !== '') truncated.push(file);
-  }
-  events.sort((left, right) => left.atUs - right.atUs);
-  return { runs: replay.runs(), events, truncated };
 }
 
-function filesAt(place: string): readonly string[] {
-  if (!fs.statSync(place).isDirectory()) return [place];
-  const names = fs.readdirSync(place).filter((name) => name.endsWith('.jsonl'));
-  return names.sort().map((name) => path.join(place, name));
+function describeFields({ type, ...fields }: { readonly type: string }): string {
+  const shorten = (name: string, value: unknown) =>
+    (name === 'entries' || name === 'commands' || name === 'votes') && Array.isArray(value)
+      ? value.length
+      : value;
+  const texts = Object.entries(fields).map(
+    ([name, value]) => `${name} ${JSON.stringify(shorten(name, value), shorten)}`,
+  );
+  return [type, ...texts].join(' ');
 }
 
-/** Returns the text after the last line break. */
-async function eachLine(file: string, onLine: (line: string) => void): Promise<string> {
-  let tail = '';
-  for await (const chunk of fs.createReadStream(file, 'utf8')) {
-    const lines = (tail + String(chunk)).split('\n');
-    tail = lines.pop() ?? '';
-    for (const line of lines) onLine(line);
-  }
-  return tail;
-}
-
-/**
- * Describes the result of one run.
- *
- * @param run - The run.
- */
-export function describeRun(run: ReplayedEngine): string {
-  const { node, entries, steps, checks, uncheckedSteps, end, fingerprint, difference } = run;
+/** Describes the result of one run in one line. */
+export function describeRun(run: RecordedRun & ReplayedRun): string {
+  const { node, firstStep, lastStep, checks, end, fingerprint, difference } = run;
+  const name = `${node} run ${run.run}`;
+  if (difference !== undefined)
+    return `${name}: first difference at step ${difference.step}: ${difference.description}`;
   const ended =
     end === undefined
-      ? `the process was killed, and the last ${uncheckedSteps} steps have no fingerprint to compare with`
-      : `${end.type}: ${end.reason}`;
-  const verdict = difference ?? `${checks} of ${checks} fingerprints match`;
-  const final = fingerprint === undefined ? '' : `, final fingerprint ${fingerprint}`;
-  return `${node} run ${run.run}: ${entries} entries recovered, ${steps} steps, ${verdict}${final}; ${ended}`;
+      ? 'no end was recorded (the node was killed or still runs, or later steps are missing)'
+      : `${end.failed ? 'the engine failed' : 'ended'}: ${end.reason}`;
+  return `${name}: steps ${firstStep} to ${lastStep} match; fingerprints compared: ${checks}, last ${fingerprint ?? 'none'}; ${ended}`;
 }
 
-/**
- * Describes an event.
- *
- * @param replayed - The event.
- * @param beginUs - Time that is shown as 0.
- */
-export function describeEvent({ atUs, node, run, event }: ReplayedEvent, beginUs: number): string {
-  const { type, ...details } = event;
-  const seconds = ((atUs - beginUs) / 1_000_000).toFixed(3).padStart(10);
-  const fields = Object.entries(details).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
-  return `${seconds} s  ${`${node}.${run}`.padEnd(6)} ${[type, ...fields].join(' ')}`;
+/** Describes where replicas first differ, with one line per replica. */
+export function describeDivergence({ index, equalIndex, replicas }: Divergence): string {
+  const before = equalIndex === undefined ? '' : ` (they were equal at index ${equalIndex})`;
+  const hashes = replicas.map(({ node, run, step, hash }) => `  ${node} run ${run}, step ${step}: ${hash}`);
+  return [`the stores first differ at log index ${index}${before}:`, ...hashes].join('\n');
 }

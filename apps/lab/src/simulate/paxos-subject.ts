@@ -37,7 +37,6 @@ export function paxosSubject(
     engine: paxosUnderTest(make),
     workload: { ...registerWorkload(), judge: (history) => historyChecker.check(history) },
     historyChecker,
-    recordedLimits: (settings, clocks) => ({ ...drawLimits(settings, clocks) }),
   };
 }
 

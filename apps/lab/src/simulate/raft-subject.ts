@@ -38,7 +38,6 @@ export function raftSubject(make: MakeRaftEngine = createRaftEngine): RaftSubjec
     engine: raftUnderTest(make),
     workload: { ...registerWorkload(), judge: (history) => historyChecker.check(history) },
     historyChecker,
-    recordedLimits: (settings, clocks) => ({ ...drawLimits(settings, clocks) }),
   };
 }
 

@@ -1,33 +1,91 @@
-import * as fs from 'node:fs/promises';
+import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { RecordingReplay } from '@synod/core/recording';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+import { type ConsensusEngine, DecodeError, type EngineMessage } from '@synod/core';
+import { readRecording, replayRun } from '@synod/core/recording';
+import { restoreMultiPaxosEngine } from '@synod/paxos';
+import { restoreRaftEngine } from '@synod/raft';
 import { drawScript, runScript } from '@synod/simulator';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { paxosSubject } from './paxos-subject.js';
 import { raftSubject } from './raft-subject.js';
 import { recordRun } from './record-run.js';
+import type { SimulationSubject } from './simulation-subject.js';
 
-it('a recorded run can be replayed with the limits that were drawn from the seed', async () => {
-  const folder = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-record-'));
-  try {
-    const file = path.join(folder, 'run.jsonl');
-    const script = { ...drawScript(5, { ticks: 200 }), recovers: false };
-    const { traceHash } = recordRun(script, raftSubject(), file);
-    expect(traceHash).toBe(runScript(script, raftSubject()).traceHash);
-    const replay = new RecordingReplay({
-      codec: raftMessageCodec,
-      createEngine: (start, options) => {
-        expect(Object.keys(options)).toContain('electionTicks');
-        return createRaftEngine({ ...options, ...start });
-      },
-    });
-    const text = await fs.readFile(file, 'utf8');
-    for (const line of text.trimEnd().split('\n')) replay.line(line);
-    const runs = replay.runs();
-    expect(runs.length).toBeGreaterThanOrEqual(script.nodes);
-    expect(runs.map(({ difference }) => difference)).toEqual(runs.map(() => undefined));
-  } finally {
-    await fs.rm(folder, { recursive: true });
+type Engine = ConsensusEngine<EngineMessage>;
+
+const engines: readonly [string, () => SimulationSubject, (checkpoint: Uint8Array) => Engine][] = [
+  ['raft', raftSubject, restoreRaftEngine],
+  ['paxos', paxosSubject, restoreMultiPaxosEngine],
+];
+const seeds = Array.from({ length: process.env.SYNOD_LONG === undefined ? 3 : 60 }, (_, at) => at + 5);
+const scriptOf = (seed: number) => ({ ...drawScript(seed, { ticks: 200 }), recovers: false });
+
+describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
+  const { codec } = subject().engine;
+
+  function record(seed: number) {
+    const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-record-'));
+    onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+    const file = path.join(folder, 'run.synodrec');
+    const { traceHash } = recordRun(scriptOf(seed), subject(), file);
+    return { traceHash, runs: readRecording([fs.readFileSync(file)]) };
   }
-}, 60_000);
+
+  /** Returns an engine that is replaced by its own checkpoint after every 23rd input. */
+  function restoreRepeatedly(checkpoint: Uint8Array): Engine {
+    let engine = restore(checkpoint);
+    let inputs = 0;
+    return Object.assign(restore(checkpoint), {
+      step: (input) => {
+        engine.step(input);
+        if (++inputs % 23 > 0) return;
+        const status = engine.status();
+        engine = restore(engine.checkpoint?.() ?? expect.unreachable());
+        expect(engine.status()).toEqual(status);
+      },
+      takeEffects: () => engine.takeEffects(),
+      fingerprint: () => engine.fingerprint(),
+    } satisfies Partial<Engine>);
+  }
+
+  it.each(seeds)('continues identically from checkpoints, seed %i', (seed) => {
+    const { runs } = record(seed);
+    expect(runs.length).toBeGreaterThanOrEqual(3);
+    for (const run of runs)
+      expect(replayRun(run, { codec, restore: restoreRepeatedly }).difference).toBeUndefined();
+  });
+
+  it('reveals the first step at which a faulty build sends a message before saving', () => {
+    const { runs, traceHash } = record(5);
+    expect(traceHash).toBe(runScript(scriptOf(5), subject()).traceHash);
+    const plantedSteps = runs.flatMap((run) => {
+      let replayed = 0;
+      let planted: number | undefined;
+      const engine = restore(run.checkpoint);
+      const takeEffects = engine.takeEffects.bind(engine);
+      engine.takeEffects = () => {
+        const effects = takeEffects();
+        if (replayed < 100 || effects === undefined || effects.sendAfterSave.length === 0) return effects;
+        planted ??= replayed + 1;
+        return { ...effects, sendNow: [...effects.sendNow, ...effects.sendAfterSave], sendAfterSave: [] };
+      };
+      const { difference } = replayRun(run, {
+        codec,
+        restore: () => engine,
+        onRecord: ({ step }) => (replayed = step),
+      });
+      expect(difference?.step).toBe(planted);
+      return planted ?? [];
+    });
+    expect(plantedSteps.length).toBeGreaterThan(0);
+  });
+
+  it('has checkpoints that are rejected when cut off or given to the other engine', () => {
+    const { checkpoint } = record(5).runs[0] ?? expect.unreachable();
+    for (let length = 0; length < checkpoint.length; length += 7)
+      expect(() => restore(checkpoint.subarray(0, length))).toThrow(DecodeError);
+    for (const [, , other] of engines)
+      if (other !== restore) expect(() => other(checkpoint)).toThrow(/another engine/);
+  });
+});

@@ -1,13 +1,7 @@
 /** The systems under test ("subjects") of fault injection runs, for all engines. */
-import type { EngineMessage, Random } from '@synod/core';
-import type { RecordedOptions } from '@synod/core/recording';
-import type {
-  ClockGuarantee,
-  RegisterAnswer,
-  RegisterMachine,
-  RegisterRequest,
-  Subject,
-} from '@synod/simulator';
+import type { EngineMessage } from '@synod/core';
+
+import type { RegisterAnswer, RegisterMachine, RegisterRequest, Subject } from '@synod/simulator';
 import type { HistoryChecker } from './history-checker.js';
 
 /** Engines that support fault injection runs. */
@@ -21,13 +15,6 @@ export interface SimulationSubject<Message extends EngineMessage = EngineMessage
   extends Subject<Message, RegisterMachine, RegisterRequest, RegisterAnswer> {
   /** Checks the history of every run. */
   readonly historyChecker: HistoryChecker;
-  /**
-   * Returns the engine's limits for a recording.
-   *
-   * @param settings - Random generator in the same state as for creating the engine.
-   * @param clocks - Guarantees about the clocks in this run.
-   */
-  recordedLimits(settings: Random, clocks: ClockGuarantee): RecordedOptions;
 }
 
 /** For each engine, the situations (events that the simulator counts to measure coverage) that cannot occur with it. */

@@ -4,6 +4,9 @@
  *
  * @packageDocumentation
  */
+
+export type { FieldVisitor, ValueClasses } from '../plain-values.js';
+export { type CheckpointFormat, readCheckpoint, writeCheckpoint } from './checkpoint.js';
 export {
   isBoundByLease,
   Lease,

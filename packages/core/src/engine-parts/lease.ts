@@ -13,7 +13,9 @@
  *   for the rest of its term;
  * - ticks that the process missed while it was suspended count too (`missed` of a tick).
  */
+
 import type { FingerprintBuilder, FingerprintView } from '../fingerprint.js';
+import type { FieldVisitor } from '../plain-values.js';
 import type { EngineStatus } from '../status.js';
 import type { LeaseBound } from './options.js';
 
@@ -49,6 +51,11 @@ export class Lease {
     copy.ended = this.ended;
     copy.#sent = [...this.#sent];
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#sent = visit(this.#sent);
   }
 
   /** Adds the lease to the fingerprint, with ticks relative to the current one. */

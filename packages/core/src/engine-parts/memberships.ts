@@ -2,11 +2,13 @@
  * The memberships of a log. Each applies from the index of its entry onwards. Raft adds a membership when the entry is
  * appended (§6), and removes it if the entry is truncated. Multi-Paxos adds a membership when its slot is decided.
  */
+
 import { ByteReader, ByteWriter } from '../bytes.js';
 import type { Entry } from '../entry.js';
 import { invariant, isSynodError } from '../errors.js';
 import type { LogIndex } from '../ids.js';
 import { type Membership, readMembership, writeMembership } from '../membership.js';
+import type { FieldVisitor } from '../plain-values.js';
 
 /** A membership and the index from which it is in effect. */
 export interface EffectiveMembership {
@@ -29,6 +31,11 @@ export class Memberships {
     const copy = new Memberships(this.latest);
     copy.#known = [...this.#known];
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#known = visit(this.#known);
   }
 
   /** The last membership of the log. */

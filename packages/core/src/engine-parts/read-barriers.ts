@@ -5,10 +5,12 @@
  * or late answer cannot confirm a later read. A follower forwards its reads to the leader as one numbered request that
  * also carries the follower's restart counter (`startNumber`).
  */
+
 import type { ReadContext } from '../engine.js';
 import { invariant } from '../errors.js';
 import type { FingerprintBuilder, FingerprintView } from '../fingerprint.js';
 import type { LogIndex, NodeId } from '../ids.js';
+import type { FieldVisitor } from '../plain-values.js';
 
 /** A follower that requested a barrier for the reads of its callers. */
 export interface FollowerReader {
@@ -59,6 +61,12 @@ export class ReadBarriers {
     copy.#forwarded = this.#forwarded.map((reads) => ({ ...reads }));
     copy.#requests = this.#requests;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#forwarded = visit(this.#forwarded);
+    this.#requests = visit(this.#requests);
   }
 
   /** Adds all state that affects the answering of reads to the fingerprint. */

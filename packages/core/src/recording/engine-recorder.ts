@@ -1,236 +1,238 @@
-/** Records every input of an engine from its creation on, without changing the engine's behaviour. */
-import type {
-  ConsensusEngine,
-  Effects,
-  EngineInput,
-  EngineMessage,
-  EngineStart,
-  MessageCodec,
-} from '../engine.js';
-import { InvalidArgumentError, InvariantViolation, invariant } from '../errors.js';
-import { type NodeId, parseInteger } from '../ids.js';
-import {
-  type RecordedEnd,
-  type RecordedLine,
-  type RecordedOptions,
-  type RecordedStart,
-  writeRecordedLine,
-} from './recorded-line.js';
-import type { EngineStep } from './step.js';
+/** Records every step of an engine without changing its behaviour. */
+import { ByteWriter } from '../bytes.js';
+import type { ConsensusEngine, Effects, EngineInput, EngineMessage, MessageCodec } from '../engine.js';
+import { InvalidArgumentError } from '../errors.js';
+import { type LogIndex, parseInteger } from '../ids.js';
+import { beginBlock, endBlock } from './blocks.js';
+import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 
 /** Options of an {@link EngineRecorder}. */
 export interface RecorderOptions<Message extends EngineMessage> {
-  /** The engine's node. */
-  readonly node: NodeId;
-  /** Number of the process start, from 1. In one recording, each start of a node needs a different number. */
-  readonly run: number;
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
-  /** Returns the time in microseconds. If several nodes share a clock, their recordings can be compared by time. */
+  /** Number that tells the starts of a node apart, from 1. Default 1. */
+  readonly run?: number;
+  /** Returns the time in microseconds. If it decreases, the recording keeps the latest time. */
   readonly nowUs: () => number;
   /**
-   * Receives each line, without its line break. Must not throw.
-   *
-   * @param line - The line.
+   * Receives each block of the recording and may keep it. A replay can begin at any checkpoint, so the blocks before a
+   * checkpoint can be deleted.
    */
-  readonly write: (line: string) => void;
-  /** Maximum size of the recording in bytes; it ends before it would exceed this. Default: unlimited. */
-  readonly bytesMax?: number;
+  readonly write: (block: Uint8Array, isCheckpoint: boolean) => void;
+  /** Returns a hash of the state machine, for `findDivergence`. Called at every `applied` input, so it must be cheap. */
+  readonly stateHash?: () => string;
   /**
-   * Minimum time between two fingerprints, in microseconds. Computing them is also limited to one percent of
-   * the running time. Default 1 s.
+   * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if fingerprints would take
+   * more than 0.25 % of the time. With 0, every step gets a fingerprint regardless of the cost. Default 1 s.
    */
   readonly checkEveryUs?: number;
-  /**
-   * Called when the recording has ended.
-   *
-   * @param end - How it ended.
-   */
-  readonly onEnd?: (end: RecordedEnd) => void;
+  /** Called if a step cannot be encoded or a callback throws. The recording ends, and the engine continues. */
+  readonly onError?: (error: unknown) => void;
 }
 
-/** Bytes reserved for the last line, which says how the recording ended. */
-const endBytes = 600;
-const reasonCharactersMax = 200;
+/** Size at which a block is written without waiting for `flush`. */
+const blockBytes = 256 * 1024;
+/** Minimum ratio of the time between two fingerprints to the time that one takes. */
+const checkPauseFactor = 400;
 
 /**
- * Records one engine from its creation until the process ends. A recording has no gaps: it is either complete or says
- * where it stopped.
+ * Records one engine. The recording begins with a checkpoint, so the engine may already be running.
  *
  * @example
  * ```ts
- * const lines: string[] = [];
- * const recorder = new EngineRecorder({ node: 'n1', run: 1, codec: raftMessageCodec, nowUs, write: (line) => lines.push(line) });
- * const engine = recorder.watch(createRaftEngine({ ...start, ...limits }), start, limits);
- * // use `engine` instead of the original one, then:
- * recorder.end('closed');
+ * const blocks: Uint8Array[] = [];
+ * const recorder = new EngineRecorder(createRaftEngine(options), {
+ *   codec: raftMessageCodec,
+ *   nowUs: () => Date.now() * 1000,
+ *   write: (block) => blocks.push(block),
+ * });
+ * recorder.engine.step({ type: 'campaign' });
+ * recorder.end('done');
  * ```
  */
 export class EngineRecorder<Message extends EngineMessage> {
+  /** A wrapper that records each step. Use it instead of the original engine. */
+  readonly engine: ConsensusEngine<Message>;
+  readonly #inner: ConsensusEngine<Message>;
   readonly #options: RecorderOptions<Message>;
-  readonly #bytesMax: number;
+  readonly #run: number;
   readonly #checkEveryUs: number;
-  #engine: ConsensusEngine<Message> | undefined;
-  #bytes = 0;
+  readonly #startedUs: number;
+  readonly #writer = new ByteWriter();
+  /** Writes to the current block; `undefined` while there is none. */
+  #records: RecordWriter<Message> | undefined;
+  #sequence = 0;
   #steps = 0;
-  #checkedSteps = 0;
+  #lastUs = 0;
   #nextCheckUs = 0;
+  #installedIndex: LogIndex = 0;
   #hasEnded = false;
 
   /**
-   * @param options - Node, codec and destination of the recording.
-   * @throws InvalidArgumentError when an option is out of range.
+   * @param engine - An engine that has the method `checkpoint`.
+   * @param options - Codec, clock and destination of the recording.
+   * @throws InvalidArgumentError when the engine has no checkpoints or an option is invalid.
    */
-  constructor(options: RecorderOptions<Message>) {
-    this.#options = options;
-    parseInteger(options.run, 'run', 1);
-    this.#bytesMax = parseInteger(options.bytesMax ?? Number.MAX_SAFE_INTEGER, 'bytesMax', 4_096);
-    this.#checkEveryUs = parseInteger(options.checkEveryUs ?? 1_000_000, 'checkEveryUs', 0);
-  }
-
-  /** Number of steps recorded so far. */
-  get steps(): number {
-    return this.#steps;
-  }
-
-  /** Number of bytes written so far, including line breaks. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** Whether the recording has ended. */
-  get hasEnded(): boolean {
-    return this.#hasEnded;
-  }
-
-  /**
-   * Starts the recording.
-   *
-   * @param engine - A newly created engine that has processed no input yet.
-   * @param start - The options that every engine has, as given to this one.
-   * @param options - The engine's other options, which a replay needs.
-   * @returns A recording wrapper with the same behaviour: use it instead of `engine`.
-   */
-  watch(
-    engine: ConsensusEngine<Message>,
-    start: EngineStart,
-    options: RecordedOptions,
-  ): ConsensusEngine<Message> {
-    invariant(this.#engine === undefined, 'a recorder records one engine');
-    this.#engine = engine;
-    const { group, membership, seed, recovered, limits } = start;
-    const { discarded, snapshot, hardState, entries } = recovered;
-    const begin: RecordedStart = {
-      format: 2,
-      engine: engine.kind,
-      group,
-      membership,
-      seed,
-      ...(limits === undefined ? {} : { limits }),
-      options,
-      discarded,
-      ...(snapshot === undefined ? {} : { snapshot }),
-      ...(hardState === undefined ? {} : { hardState }),
-      entries: entries.length,
+  constructor(engine: ConsensusEngine<Message>, options: RecorderOptions<Message>) {
+    const required = {
+      'engine.checkpoint': engine?.checkpoint,
+      'codec.encode': options?.codec?.encode,
+      nowUs: options?.nowUs,
+      write: options?.write,
     };
-    this.#put({ ...this.#place(), start: begin });
-    for (const entry of entries) this.#put({ ...this.#place(), recovered: entry });
-    this.#nextCheckUs = this.#options.nowUs() + this.#checkEveryUs;
-    return {
+    for (const [name, value] of Object.entries(required))
+      if (typeof value !== 'function')
+        throw new InvalidArgumentError(`a recorder needs the function ${name}`);
+    this.#inner = engine;
+    this.#options = options;
+    this.#run = parseInteger(options.run ?? 1, 'run', 1);
+    this.#checkEveryUs = parseInteger(options.checkEveryUs ?? 1_000_000, 'checkEveryUs', 0);
+    this.#startedUs = parseInteger(this.#nowUs(), 'the result of nowUs', 0);
+    this.#lastUs = this.#startedUs;
+    this.engine = {
       kind: engine.kind,
       id: engine.id,
       group: engine.group,
-      step: (input: EngineInput<Message>) => {
-        this.#record(input);
-        this.#run(() => engine.step(input));
-      },
-      takeEffects: (): Effects<Message> | undefined => {
-        this.#record({ type: 'takeEffects' });
-        return this.#run(() => engine.takeEffects());
-      },
+      step: (input) => this.#step(input),
+      takeEffects: () => this.#takeEffects(),
       status: () => engine.status(),
       clone: () => engine.clone(),
       fingerprint: (view) => engine.fingerprint(view),
     };
+    this.checkpoint();
   }
 
-  /**
-   * Ends the recording with the engine's fingerprint. Later steps are not recorded.
-   *
-   * @param reason - Reason, for people.
-   */
+  /** Writes the engine's complete state. Time and size are proportional to the engine's in-memory log. */
+  checkpoint(): void {
+    this.#guarded(() => {
+      this.#flush();
+      const writer = new ByteWriter();
+      this.#begin(writer, true);
+      writer.raw(this.#inner.checkpoint?.() ?? new Uint8Array());
+      endBlock(writer);
+      this.#options.write(writer.take(), true);
+      this.#check();
+    });
+  }
+
+  /** Adds a text about an event outside the engine. */
+  note(text: string): void {
+    this.#guarded(() => this.#add({ type: 'note', text }));
+  }
+
+  /** Writes the buffered records as one block. Call it regularly to limit what a crash loses. */
+  flush(): void {
+    this.#guarded(() => this.#flush());
+  }
+
+  /** Writes a final fingerprint and the reason for ending. Later steps are not recorded. */
   end(reason: string): void {
-    this.#end('closed', reason);
+    this.#guarded(() => this.#check());
+    this.#end(false, reason);
   }
 
-  #record(step: EngineStep<Message>): void {
-    if (this.#hasEnded) return;
-    const place = this.#place();
-    if (place.atUs >= this.#nextCheckUs) this.#check();
-    if (this.#put({ ...place, input: step })) this.#steps++;
-  }
-
-  /**
-   * An exception stops the node, so it ends the recording, and a replay must reproduce it. An `InvalidArgumentError` is
-   * different: it changes nothing, and the recording continues.
-   */
-  #run<Value>(run: () => Value): Value {
+  #step(input: EngineInput<Message>): void {
+    this.#guarded(() => {
+      this.#add({ type: 'step', input });
+      const { stateHash } = this.#options;
+      // After an install, the runtime may have restored a newer snapshot, so the index of the state is unknown.
+      if (input.type === 'applied' && input.through > this.#installedIndex && stateHash !== undefined)
+        this.#add({ type: 'state', index: input.through, hash: stateHash() });
+    });
     try {
-      return run();
+      this.#inner.step(input);
     } catch (error) {
-      if (!(error instanceof InvalidArgumentError))
-        this.#end('failed', error instanceof Error ? error.message : String(error));
-      throw error;
+      this.#threw(error);
     }
+    this.#checkIfDue();
+  }
+
+  #takeEffects(): Effects<Message> | undefined {
+    const input = { type: 'takeEffects' } as const;
+    let effects: Effects<Message> | undefined;
+    try {
+      effects = this.#inner.takeEffects();
+    } catch (error) {
+      this.#guarded(() => this.#add({ type: 'step', input }));
+      this.#threw(error);
+    }
+    this.#guarded(() => this.#add({ type: 'step', input, effectsHash: hashEffects(effects) }));
+    for (const { type, meta } of effects?.snapshots ?? [])
+      if (type === 'install') this.#installedIndex = meta.index;
+    this.#checkIfDue();
+    return effects;
+  }
+
+  /** An error of the engine stops the node and ends the recording, unless the engine only rejected an argument. */
+  #threw(error: unknown): never {
+    if (!(error instanceof InvalidArgumentError))
+      this.#end(true, error instanceof Error ? error.message : String(error));
+    throw error;
+  }
+
+  #end(failed: boolean, reason: string): void {
+    this.#guarded(() => this.#add({ type: 'end', failed, reason }));
+    this.flush();
+    this.#hasEnded = true;
+  }
+
+  #checkIfDue(): void {
+    if (this.#lastUs >= this.#nextCheckUs) this.#guarded(() => this.#check());
   }
 
   #check(): void {
-    const { nowUs } = this.#options;
-    const beganUs = nowUs();
-    if (this.#steps > this.#checkedSteps) {
-      this.#put({ ...this.#place(), check: { steps: this.#steps, fingerprint: this.#fingerprint() } });
-      this.#checkedSteps = this.#steps;
+    const beganUs = this.#nowUs();
+    this.#add({ type: 'check', fingerprint: this.#inner.fingerprint() });
+    if (this.#checkEveryUs === 0) return;
+    this.#nextCheckUs = beganUs + Math.max(this.#checkEveryUs, checkPauseFactor * (this.#lastUs - beganUs));
+  }
+
+  #add(record: RecordContent<Message>): void {
+    if (this.#records === undefined) {
+      this.#begin(this.#writer, false);
+      this.#records = new RecordWriter(this.#writer, this.#options.codec);
     }
-    const endedUs = nowUs();
-    this.#nextCheckUs = endedUs + Math.max(this.#checkEveryUs, 100 * (endedUs - beganUs));
+    const atUs = this.#nowUs();
+    this.#records.write(record, atUs - this.#lastUs);
+    this.#lastUs = atUs;
+    if (record.type === 'step') this.#steps++;
+    if (this.#writer.length >= blockBytes) this.#flush();
   }
 
-  #end(type: RecordedEnd['type'], why: string): void {
-    if (this.#hasEnded || this.#engine === undefined) return;
-    this.#hasEnded = true;
-    const reason = why.slice(0, reasonCharactersMax);
-    const steps = this.#steps;
-    const end: RecordedEnd =
-      type === 'failed' ? { type, reason, steps } : { type, reason, steps, fingerprint: this.#fingerprint() };
-    this.#write(writeRecordedLine({ ...this.#place(), end }, this.#options.codec));
-    this.#options.onEnd?.(end);
+  #begin(writer: ByteWriter, isCheckpoint: boolean): void {
+    beginBlock(writer, {
+      node: this.#inner.id,
+      engine: this.#inner.kind,
+      run: this.#run,
+      startedUs: this.#startedUs,
+      sequence: this.#sequence++,
+      steps: this.#steps,
+      atUs: this.#lastUs,
+      isCheckpoint,
+    });
   }
 
-  #fingerprint(): string {
-    if (this.#engine === undefined)
-      throw new InvariantViolation('the recorder has an engine before the first step');
-    return this.#engine.fingerprint();
+  #flush(): void {
+    if (this.#records === undefined) return;
+    this.#records = undefined;
+    const writer = this.#writer;
+    endBlock(writer);
+    // The buffer is reused, unless a large command has enlarged it.
+    this.#options.write(writer.length > 2 * blockBytes ? writer.take() : writer.copy(), false);
   }
 
-  #place() {
-    const { node, run, nowUs } = this.#options;
-    return { atUs: nowUs(), node, run };
+  #nowUs(): number {
+    return Math.max(this.#lastUs, Math.round(this.#options.nowUs()));
   }
 
-  /** Writes a line. If the recording would exceed its maximum size, ends it instead and returns false. */
-  #put(line: RecordedLine<Message>): boolean {
-    if (this.#hasEnded) return false;
-    const text = writeRecordedLine(line, this.#options.codec);
-    if (this.#bytes + text.length + 1 + endBytes > this.#bytesMax) {
-      this.#end('full', `the recording has reached its limit of ${this.#bytesMax} bytes`);
-      return false;
+  /** Runs work of the recorder, whose errors must not reach the caller of the engine. */
+  #guarded(work: () => void): void {
+    if (this.#hasEnded) return;
+    try {
+      work();
+    } catch (error) {
+      this.#hasEnded = true;
+      this.#options.onError?.(error);
     }
-    this.#write(text);
-    return true;
-  }
-
-  #write(text: string): void {
-    this.#bytes += text.length + 1;
-    this.#options.write(text);
   }
 }

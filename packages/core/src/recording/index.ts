@@ -1,27 +1,18 @@
 /**
- * Recordings: every step of every engine, one JSON object per line, in one format for the simulator and real nodes.
- * {@link EngineRecorder} writes a recording while an engine runs; {@link RecordingReplay} replays it and reports
- * whether every engine reached the same state again.
+ * Recordings contain every step of an engine, in one format for real nodes and the simulator. {@link EngineRecorder}
+ * writes them and {@link readRecording} reads them. {@link replayRun} finds the first step at which a build behaves
+ * differently from the recording, and {@link findDivergence} finds the first log index at which replicas differ.
  *
  * @packageDocumentation
  */
+export type { SkippedBytes } from './blocks.js';
+export { type Divergence, findDivergence, type ReplicaHash } from './divergence.js';
 export { EngineRecorder, type RecorderOptions } from './engine-recorder.js';
+export { type RecordedRun, readRecording } from './recorded-run.js';
 export {
-  type RecordedCheck,
-  type RecordedEnd,
-  type RecordedInput,
-  type RecordedLine,
-  type RecordedOptions,
-  type RecordedStart,
-  readRecordedInput,
-  readRecordedLine,
-  writeRecordedInput,
-  writeRecordedLine,
-} from './recorded-line.js';
-export {
-  RecordingReplay,
-  type ReplayedEngine,
+  type ReplayDifference,
+  type ReplayedRun,
   type ReplayOptions,
-  replayInputs,
+  replayRun,
 } from './recording-replay.js';
-export type { EngineStep, RecordedPlace } from './step.js';
+export type { EngineStep, RecordContent, RunRecord } from './records.js';

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import type { ByteReader, ByteWriter } from '../bytes.js';
-import type { ConsensusEngine, Effects, EngineMessage, EngineStart, MessageCodec } from '../engine.js';
-import { InvalidArgumentError } from '../errors.js';
+import type { ConsensusEngine, EngineMessage, MessageCodec } from '../engine.js';
+import { DecodeError, InvalidArgumentError } from '../errors.js';
 import { FingerprintBuilder } from '../fingerprint.js';
-import { logStart } from '../ids.js';
 import { createMembership } from '../membership.js';
+import { decodeUtf8, encodeUtf8 } from '../utf8.js';
 import {
   EngineRecorder,
   type EngineStep,
-  type RecordedEnd,
-  RecordingReplay,
-  readRecordedInput,
-  readRecordedLine,
-  writeRecordedInput,
+  findDivergence,
+  type RecorderOptions,
+  readRecording,
+  replayRun,
+  type SkippedBytes,
 } from './index.js';
 
 interface Word extends EngineMessage {
@@ -27,44 +27,25 @@ const codec: MessageCodec<Word> = {
 };
 
 const membership = createMembership(['n1', 'n2']);
-const start: EngineStart = {
-  id: 'n1',
-  group: 3,
-  membership,
-  seed: 'seed',
-  recovered: {
-    discarded: { index: 4, term: 2 },
-    hardState: Uint8Array.of(1, 2, 255),
-    snapshot: { index: 5, term: 2, membership },
-    entries: [
-      { index: 5, term: 2, kind: 'noop', data: new Uint8Array() },
-      { index: 6, term: 3, kind: 'command', data: Uint8Array.of(0, 9) },
-    ],
-  },
-};
 
-/** An engine that computes a digest of its inputs and throws on the messages "bad" and "odd". */
-function listener(made: EngineStart = start, weight = 1): ConsensusEngine<Word> {
-  const heard: string[] = [JSON.stringify(made.recovered.entries.map(({ data }) => [...data]))];
+/** An engine that remembers the types of its steps, and throws on the message "odd" and on the message `fatal`. */
+function listener(initial = '', id = 'n1', fatal = 'bad'): ConsensusEngine<Word> {
+  let heard = initial;
   return {
     kind: 'raft',
-    id: made.id,
-    group: made.group,
+    id,
+    group: 0,
     step: (input) => {
-      if (input.type === 'receive' && input.message.word === 'bad') throw new Error('bad word');
+      if (input.type === 'receive' && input.message.word === fatal) throw new Error('bad word');
       if (input.type === 'receive' && input.message.word === 'odd')
         throw new InvalidArgumentError('odd word');
-      heard.push(input.type);
+      heard += input.type;
     },
-    takeEffects: (): Effects<Word> | undefined => {
-      heard.push('taken');
-      return undefined;
-    },
-    status: () => {
-      throw new Error('no test calls this');
-    },
-    clone: () => listener(made, weight),
-    fingerprint: () => new FingerprintBuilder().number(weight).text(heard.join()).digest(),
+    takeEffects: () => undefined,
+    status: () => expect.unreachable(),
+    clone: () => listener(heard, id, fatal),
+    checkpoint: () => encodeUtf8(heard),
+    fingerprint: () => new FingerprintBuilder().text(heard).digest(),
   };
 }
 
@@ -102,192 +83,170 @@ const everyStep: readonly EngineStep<Word>[] = [
   { type: 'takeEffects' },
 ];
 
-interface Recorded {
-  readonly lines: string[];
-  readonly ends: RecordedEnd[];
-  readonly recorder: EngineRecorder<Word>;
-  readonly engine: ConsensusEngine<Word>;
-  /** Advances the time. */
-  wait(us: number): void;
-}
-
-function record(bytesMax?: number, made: EngineStart = start): Recorded {
-  const lines: string[] = [];
-  const ends: RecordedEnd[] = [];
-  let now = 1_000;
-  const recorder = new EngineRecorder<Word>({
-    node: made.id,
-    run: 1,
-    codec,
-    nowUs: () => now,
-    write: (line) => lines.push(line),
-    onEnd: (end) => ends.push(end),
-    ...(bytesMax === undefined ? {} : { bytesMax }),
-  });
-  const engine = recorder.watch(listener(made), made, { retainedEntries: 5, strict: true });
-  const wait = (us: number) => {
-    now += us;
-  };
-  return { lines, ends, recorder, engine, wait };
-}
-
-function replayed(lines: readonly string[], weight = 1) {
-  const made: (readonly [EngineStart, object])[] = [];
-  const replay = new RecordingReplay<Word>({
-    codec,
-    createEngine: (from, options) => {
-      made.push([from, options]);
-      return listener(from, weight);
-    },
-  });
-  for (const line of lines) replay.line(line);
-  return { runs: replay.runs(), made };
-}
-
-function drive({ engine }: Recorded, steps: readonly EngineStep<Word>[]): void {
-  for (const step of steps) {
-    if (step.type === 'takeEffects') engine.takeEffects();
-    else engine.step(step);
-  }
-}
-
-describe('a recorded step', () => {
-  it.each(everyStep.map((step) => [step.type, step] as const))(
-    'of type %s is decoded unchanged',
-    (_, input) => {
-      const recorded = { atUs: 12.5, node: 'n1', run: 2, input };
-      expect(readRecordedInput(writeRecordedInput(recorded, codec), codec)).toEqual(recorded);
-    },
-  );
+const receive = (word: string): EngineStep<Word> => ({
+  type: 'receive',
+  message: { from: 'n2', to: 'n1', word },
 });
 
+function record(options: Partial<RecorderOptions<Word>> = {}, id = 'n1') {
+  const blocks: Uint8Array[] = [];
+  const clock = { us: 1_000 };
+  const write = (block: Uint8Array) => blocks.push(block);
+  const recorder = new EngineRecorder(listener('', id), { codec, nowUs: () => clock.us, write, ...options });
+  const drive = (steps = everyStep) => {
+    for (const step of steps) {
+      if (step.type === 'takeEffects') recorder.engine.takeEffects();
+      else recorder.engine.step(step);
+    }
+    recorder.flush();
+  };
+  return { blocks, clock, recorder, drive };
+}
+
+/** Returns six blocks: three checkpoints, each followed by 20 steps. */
+function threeParts(): Uint8Array[] {
+  const { blocks, recorder, drive } = record({ checkEveryUs: 0 });
+  for (let part = 0; part < 3; part++) {
+    if (part > 0) recorder.checkpoint();
+    drive();
+  }
+  return blocks;
+}
+
+function replay(files: readonly Uint8Array[], create: (heard: string) => ConsensusEngine<Word> = listener) {
+  const restore = (checkpoint: Uint8Array) => create(decodeUtf8(checkpoint));
+  return readRecording(files).map((run) => ({
+    firstStep: run.firstStep,
+    ...replayRun(run, { codec, restore }),
+  }));
+}
+
+const joined = (blocks: readonly Uint8Array[]) => Uint8Array.from(blocks.flatMap((block) => [...block]));
+const matching = (firstStep: number, lastStep: number) => ({ firstStep, lastStep, difference: undefined });
+
 describe('a recording', () => {
-  it('recreates the engine and reaches the same state', () => {
-    const recorded = record();
-    drive(recorded, everyStep);
-    recorded.recorder.end('enough');
-    const { runs, made } = replayed(recorded.lines);
-    expect(made).toEqual([[start, { retainedEntries: 5, strict: true }]]);
-    expect(runs).toEqual([
-      {
-        node: 'n1',
-        run: 1,
-        group: 3,
-        entries: 2,
-        steps: everyStep.length,
-        checks: 1,
-        uncheckedSteps: 0,
-        end: {
-          type: 'closed',
-          reason: 'enough',
-          steps: everyStep.length,
-          fingerprint: recorded.engine.fingerprint(),
-        },
-        fingerprint: recorded.engine.fingerprint(),
-        difference: undefined,
-      },
+  it.each(everyStep)('returns a step of type $type unchanged, with its time', (input) => {
+    const { blocks, clock, drive } = record();
+    clock.us = 1_234;
+    drive([input, input]);
+    const steps = readRecording(blocks).flatMap((run) =>
+      [...run.records(codec)].filter(({ type }) => type === 'step'),
+    );
+    expect(steps).toEqual([1, 2].map((step) => expect.objectContaining({ input, step, atUs: 1_234 })));
+  });
+
+  it('replays to the same state, even if the clock went backwards', () => {
+    const { blocks, clock, recorder, drive } = record();
+    clock.us = 5;
+    drive();
+    recorder.end('enough');
+    const fingerprint = recorder.engine.fingerprint();
+    expect(replay(blocks)).toEqual([
+      { ...matching(1, 20), checks: 2, fingerprint, end: { failed: false, reason: 'enough' } },
     ]);
   });
 
-  it('of a new group needs no hard state, snapshot or entries', () => {
-    const fresh = { ...start, seed: 5, recovered: { discarded: logStart, entries: [] } };
-    const { made } = replayed(record(undefined, fresh).lines);
-    expect(made[0]?.[0]).toEqual(fresh);
-  });
-
-  it('of a killed process is checked up to its last fingerprint', () => {
-    const recorded = record();
+  it('of a killed process has one fingerprint per second', () => {
+    const { blocks, clock, drive } = record();
     for (let second = 0; second < 3; second++) {
-      recorded.wait(1_000_000);
-      drive(recorded, everyStep);
+      clock.us += 1_000_000;
+      drive();
     }
-    const [run] = replayed(recorded.lines).runs;
-    expect(run).toMatchObject({
-      checks: 2,
-      steps: 3 * everyStep.length,
-      uncheckedSteps: everyStep.length,
-      end: undefined,
+    expect(replay(blocks)).toMatchObject([{ ...matching(1, 60), checks: 4, end: undefined }]);
+  });
+
+  it('can begin at any checkpoint, and continues at the next one after a missing block', () => {
+    const blocks = threeParts();
+    expect(replay(blocks.slice(1))).toMatchObject([matching(21, 60)]);
+    expect(replay(blocks.filter((_, at) => at !== 2))).toMatchObject([matching(1, 20), matching(41, 60)]);
+  });
+
+  it('can be concatenated in any order, with duplicates', () => {
+    const blocks = threeParts();
+    expect(replay([joined([...blocks, ...blocks].reverse())])).toMatchObject([matching(1, 60)]);
+  });
+
+  it('ignores a block that is cut off at any byte, also in the middle of a file', () => {
+    const blocks = threeParts();
+    for (let length = 1; length < (blocks[3]?.length ?? 0); length++) {
+      const file = joined(blocks.map((block, at) => (at === 3 ? block.subarray(0, length) : block)));
+      expect(replay([file])).toMatchObject([matching(1, 20), matching(41, 60)]);
+    }
+  });
+
+  it('reports every changed byte', () => {
+    const file = joined(threeParts().slice(0, 2));
+    for (let changed = 0; changed < file.length; changed++) {
+      const skipped: SkippedBytes[] = [];
+      readRecording([file.map((byte, at) => (at === changed ? byte ^ 0x80 : byte))], (each) =>
+        skipped.push(each),
+      );
+      expect(
+        skipped.filter(({ offset, length }) => changed >= offset && changed < offset + length),
+      ).toHaveLength(1);
+    }
+    expect(() => readRecording([encodeUtf8('{"this is":"not a recording"}')])).toThrow(DecodeError);
+  });
+
+  it('finds the first step after which the state differs', () => {
+    const [run] = replay(threeParts(), (heard) => {
+      const engine = listener(heard);
+      return { ...engine, step: (input) => (input.type === 'read' ? undefined : engine.step(input)) };
     });
-    expect(run?.difference).toBeUndefined();
+    expect(run?.difference).toMatchObject({ step: 5, description: expect.stringContaining('after step 4') });
   });
 
-  it('reports an engine that reached a different state', () => {
-    const recorded = record();
-    drive(recorded, everyStep);
-    recorded.recorder.end('enough');
-    expect(replayed(recorded.lines, 2).runs[0]?.difference).toMatch(/after 20 steps the fingerprint is/);
-    const without = recorded.lines.filter((line) => !line.includes('"campaign"'));
-    expect(replayed(without).runs[0]?.difference).toMatch(/should have 20 steps here, but contains 19/);
+  it('reproduces an error of the engine, and reports a missing or new one', () => {
+    const { blocks, drive } = record();
+    expect(() => drive([receive('good'), receive('bad')])).toThrow('bad word');
+    expect(replay(blocks)).toMatchObject([{ ...matching(1, 2), end: { failed: true, reason: 'bad word' } }]);
+    const differenceWith = (fatal: string) =>
+      replay(blocks, (heard) => listener(heard, 'n1', fatal))[0]?.difference;
+    expect(differenceWith('none')).toMatchObject({
+      step: 2,
+      description: 'the engine did not throw, but the recorded engine threw "bad word"',
+    });
+    expect(differenceWith('good')).toMatchObject({
+      step: 1,
+      description: 'the engine threw "bad word", but the recorded engine did not throw',
+    });
   });
 
-  it('reproduces an exception of the engine', () => {
-    const recorded = record();
-    const bad = { type: 'receive', message: { from: 'n2', to: 'n1', word: 'bad' } } as const;
-    expect(() => drive(recorded, [{ type: 'tick' }, bad])).toThrow('bad word');
-    expect(recorded.ends).toEqual([{ type: 'failed', reason: 'bad word', steps: 2 }]);
-    expect(replayed(recorded.lines).runs[0]).toMatchObject({ steps: 2, difference: undefined });
-    const mended = recorded.lines.map((line) => line.replace('03626164', '03626164'.replace('62', '63')));
-    expect(replayed(mended).runs[0]?.difference).toBe(
-      'the recorded engine threw, the replayed one did not: bad word',
-    );
+  it('continues after the engine has rejected an argument', () => {
+    const { blocks, drive } = record({ checkEveryUs: 0 });
+    expect(() => drive([receive('odd')])).toThrow(InvalidArgumentError);
+    drive();
+    expect(replay(blocks)).toMatchObject([matching(1, 21)]);
   });
 
-  it('an argument that the engine rejects ends neither the recording nor the replay', () => {
-    const recorded = record();
-    const odd = { type: 'receive', message: { from: 'n2', to: 'n1', word: 'odd' } } as const;
-    expect(() => drive(recorded, [odd])).toThrow(InvalidArgumentError);
-    drive(recorded, [{ type: 'tick' }]);
-    recorded.recorder.end('enough');
-    expect(recorded.ends).toMatchObject([{ type: 'closed', steps: 2 }]);
-    expect(replayed(recorded.lines).runs[0]).toMatchObject({ steps: 2, difference: undefined });
-  });
-
-  it('stops at its size limit, reports this, and contains everything up to that point', () => {
-    const recorded = record(5_000);
-    for (let round = 0; round < 50; round++) drive(recorded, everyStep);
-    expect(recorded.ends).toMatchObject([{ type: 'full' }]);
-    expect(recorded.recorder.bytes).toBeLessThanOrEqual(5_000);
-    expect(recorded.recorder.bytes).toBe(recorded.lines.join('\n').length + 1);
-    const [run] = replayed(recorded.lines).runs;
-    expect(run?.difference).toBeUndefined();
-    expect(run?.steps).toBe(recorded.ends[0]?.steps);
-    expect(run?.steps).toBeGreaterThan(everyStep.length);
+  it.each(['write', 'stateHash'])('ends without affecting the engine if %s throws', (name) => {
+    const errors: unknown[] = [];
+    const failing = record({ [name]: () => expect.unreachable(), onError: (error) => errors.push(error) });
+    const working = record();
+    for (const { drive } of [failing, working]) drive();
+    expect(errors).toHaveLength(1);
+    expect(failing.recorder.engine.fingerprint()).toBe(working.recorder.engine.fingerprint());
   });
 });
 
-describe('invalid lines', () => {
-  it.each([
-    ['nonsense', /not valid JSON/],
-    ['[]', /not a JSON object/],
-    ['{"atUs":-1,"node":"n1","run":1}', /atUs/],
-    ['{"atUs":1,"node":"?","run":1}', /node/],
-    ['{"atUs":1,"node":"n1","run":1}', /contains an input/],
-    ['{"atUs":1,"node":"n1","run":1,"input":{"type":"toString"}}', /not a step type/],
-    [
-      '{"atUs":1,"node":"n1","run":1,"input":{"type":"tick","twice":true}}',
-      /twice, which this version does not know/,
+it('finds the first index at which replicas that apply different batches differ', () => {
+  const replica = (id: string, indexes: readonly number[], wrongFrom = 99) => {
+    let hash = '';
+    const { blocks, drive } = record({ stateHash: () => hash }, id);
+    for (const through of indexes) {
+      hash = through >= wrongFrom ? 'wrong' : `state ${through}`;
+      drive([{ type: 'applied', through }]);
+    }
+    return blocks;
+  };
+  const correct = [...replica('n1', [1, 2, 4, 6, 7]), ...replica('n2', [2, 4, 7])];
+  expect(findDivergence(readRecording(correct), codec)).toBeUndefined();
+  expect(findDivergence(readRecording([...correct, ...replica('n3', [2, 3, 6, 7], 3)]), codec)).toEqual({
+    index: 6,
+    equalIndex: 2,
+    replicas: [
+      { node: 'n1', run: 1, step: 4, hash: 'state 6' },
+      { node: 'n3', run: 1, step: 3, hash: 'wrong' },
     ],
-    ['{"atUs":1,"node":"n1","run":1,"input":{"type":"applied","through":"9"}}', /integer/],
-    [
-      '{"atUs":1,"node":"n1","run":1,"input":{"type":"propose","commands":[{"proposal":1,"data":"0"}]}}',
-      /hexadecimal/,
-    ],
-    ['{"atUs":1,"node":"n1","run":1,"start":{"format":3}}', /format 3/],
-    ['{"atUs":1,"node":"n1","run":1,"end":{"type":"bored","steps":1,"reason":""}}', /bored/],
-  ])('are rejected: %s', (line, reason) => {
-    expect(() => readRecordedLine(line, codec)).toThrow(reason);
-  });
-
-  it('in an impossible order are rejected', () => {
-    const { lines, recorder, engine } = record();
-    engine.step({ type: 'tick' });
-    recorder.end('enough');
-    const [first = '', second = '', ...others] = lines;
-    const last = lines.at(-1) ?? '';
-    expect(() => replayed(lines.slice(1))).toThrow(/no start line for process start 1 of n1/);
-    expect(() => replayed([first, first])).toThrow(/occurs twice/);
-    expect(() => replayed([...lines, last])).toThrow(/ends twice/);
-    expect(() => replayed([first, second, second, second])).toThrow(/contains more/);
-    expect(() => replayed([first, ...others.slice(1)])).toThrow(/contains only 0/);
   });
 });

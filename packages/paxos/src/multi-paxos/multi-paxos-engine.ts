@@ -12,11 +12,19 @@ import {
   type FingerprintView,
   type GroupId,
   InvariantViolation,
+  logStart,
   type NodeId,
   type SaveReceipt,
   unreachable,
 } from '@synod/core';
-import { receiveReadAnswer, resetElectionClock, withTiming } from '@synod/core/engine-parts';
+import {
+  type CheckpointFormat,
+  readCheckpoint,
+  receiveReadAnswer,
+  resetElectionClock,
+  withTiming,
+  writeCheckpoint,
+} from '@synod/core/engine-parts';
 import { isBallot, roundMax, roundOf } from '../ballot.js';
 import { acknowledge, receiveAccept, receiveHeartbeat, receivePrepare } from './acceptor.js';
 import { receiveLearn, receiveLearned } from './catch-up.js';
@@ -42,6 +50,7 @@ import {
 } from './leading.js';
 import type { Accepted, HeartbeatAnswer, MultiPaxosMessage } from './messages.js';
 import type { MultiPaxosOptions } from './options.js';
+import { Progress } from './progress.js';
 import { establish, proposeNext, receiveNack, receivePromise, requestPromises } from './proposing.js';
 import {
   answerQuorumReads,
@@ -49,6 +58,7 @@ import {
   receiveVotesRequest,
   requestLastVotes,
 } from './quorum-reads.js';
+import { QuorumReads } from './quorum-rounds.js';
 import {
   confirmReads,
   forwardReads,
@@ -58,7 +68,9 @@ import {
   tickWaitingReads,
 } from './reads.js';
 import { changeMembership, stepDownWhenRemoved, stopReplicatingToRemoved } from './reconfiguration.js';
-import { ignore } from './roles.js';
+import { ignore, quorumsOf } from './roles.js';
+import { SlotRanges } from './slot-ranges.js';
+import { Slots } from './slots.js';
 import { receiveInstallSnapshot, receiveSnapshotSent, snapshotSaved } from './snapshots.js';
 import { cloneState, createState } from './start.js';
 import type { PaxosState } from './state.js';
@@ -89,6 +101,32 @@ import { advanceTransfer, stepDownAndTransfer, tickTransfer, transferLeadership 
 export function createMultiPaxosEngine(options: MultiPaxosOptions): ConsensusEngine<MultiPaxosMessage> {
   return new MultiPaxosEngine(createState(options));
 }
+
+/**
+ * Restores an engine from the result of its `checkpoint` method, to replay a recording. Never start a real node this
+ * way: the engine would not know the votes that the node has cast since the checkpoint.
+ *
+ * @param checkpoint - The encoded state.
+ * @throws DecodeError when the bytes are not a checkpoint of this version of the engine.
+ */
+export function restoreMultiPaxosEngine(checkpoint: Uint8Array): ConsensusEngine<MultiPaxosMessage> {
+  return readCheckpoint(
+    checkpointFormat,
+    checkpoint,
+    (state: Omit<PaxosState, 'quorums'>) =>
+      new MultiPaxosEngine({ ...state, quorums: quorumsOf(state.membership, state.settings.quorums) }),
+  );
+}
+
+const checkpointFormat: CheckpointFormat = {
+  kind: 'paxos',
+  classes: [
+    () => new Slots(logStart, [], []),
+    () => new SlotRanges(),
+    () => new Progress(),
+    () => new QuorumReads(),
+  ],
+};
 
 class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
   readonly kind = 'paxos';
@@ -176,6 +214,10 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
 
   clone(): ConsensusEngine<MultiPaxosMessage> {
     return new MultiPaxosEngine(cloneState(this.#state));
+  }
+
+  checkpoint(): Uint8Array {
+    return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined });
   }
 
   fingerprint(view: FingerprintView = {}): Fingerprint {

@@ -3,7 +3,9 @@
  * which shows where to start. In `replicate` it sends values without waiting for answers. In `snapshot` it waits until
  * a snapshot has been delivered.
  */
+
 import type { FingerprintBuilder, FingerprintView, LogIndex, Term } from '@synod/core';
+import type { FieldVisitor } from '@synod/core/engine-parts';
 import { SlotRanges } from './slot-ranges.js';
 
 /** State of replication to one acceptor. */
@@ -44,6 +46,13 @@ export class Progress {
     copy.#inFlight = [...this.#inFlight];
     copy.#inFlightBytes = this.#inFlightBytes;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#accepted = visit(this.#accepted);
+    this.#inFlight = visit(this.#inFlight);
+    this.#inFlightBytes = visit(this.#inFlightBytes);
   }
 
   /** Adds all state that affects replication to this acceptor and the counting of its votes to the fingerprint. */

@@ -51,7 +51,7 @@ export function membershipInEffect({
  *
  * @throws InvalidArgumentError or DisjointQuorumsError when the rule does not fit the voters.
  */
-function quorumsOf(membership: Membership, rule: QuorumRule): QuorumSystem {
+export function quorumsOf(membership: Membership, rule: QuorumRule): QuorumSystem {
   return new QuorumSystem(votersOf(membership), rule);
 }
 

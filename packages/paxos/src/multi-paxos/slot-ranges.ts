@@ -2,7 +2,9 @@
  * Sets of slots, stored as disjoint ranges in ascending order. This is compact, because acknowledgements cover many
  * slots at once and rarely have gaps.
  */
+
 import type { LogIndex } from '@synod/core';
+import type { FieldVisitor } from '@synod/core/engine-parts';
 
 /** A range of slots, including both ends. */
 export interface SlotRange {
@@ -18,6 +20,11 @@ export class SlotRanges {
     const copy = new SlotRanges();
     copy.#ranges = [...this.#ranges];
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#ranges = visit(this.#ranges);
   }
 
   get ranges(): readonly SlotRange[] {

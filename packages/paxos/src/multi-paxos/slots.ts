@@ -3,6 +3,7 @@
  * durable only when the save that last changed its slot is durable. The runtime confirms each durable save with a
  * receipt. The receipt of an earlier save says nothing about a newer vote in the slot.
  */
+
 import {
   type Entry,
   entryBytes as entryBytesOf,
@@ -15,6 +16,7 @@ import {
   type SaveReceipt,
   type Term,
 } from '@synod/core';
+import type { FieldVisitor } from '@synod/core/engine-parts';
 import type { VotesAgain } from './hard-state.js';
 import { itemsMax } from './messages.js';
 
@@ -107,6 +109,20 @@ export class Slots {
     copy.#saves = this.#saves;
     copy.#durableSave = this.#durableSave;
     return copy;
+  }
+
+  /** Exposes the private fields for writing or reading a checkpoint. */
+  visitFields(visit: FieldVisitor): void {
+    this.#discarded = visit(this.#discarded);
+    this.#slots = visit(this.#slots);
+    this.#durableIndex = visit(this.#durableIndex);
+    this.#unsaved = visit(this.#unsaved);
+    this.#votedAgain = visit(this.#votedAgain);
+    this.#votedAgainThrough = visit(this.#votedAgainThrough);
+    this.#discardThrough = visit(this.#discardThrough);
+    this.#savesUnderWay = visit(this.#savesUnderWay);
+    this.#saves = visit(this.#saves);
+    this.#durableSave = visit(this.#durableSave);
   }
 
   get discarded(): LogPosition {

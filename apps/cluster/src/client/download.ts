@@ -1,9 +1,9 @@
-/** Client side of a live backup: requests a backup and streams its bytes. */
+/** Streams large responses, such as backups and recordings. */
 import { once } from 'node:events';
 import type * as http from 'node:http';
-import { NodeClient, NodeUnreachableError } from '../client/node-client.js';
 import { RestError, readErrorDocument } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
+import { NodeClient, NodeUnreachableError } from './node-client.js';
 
 /** Time without any data after which a response counts as lost, in milliseconds. */
 const stallMs = 40_000;
@@ -11,30 +11,30 @@ const stallMs = 40_000;
 const errorBytesMax = 65_536;
 
 /**
- * Requests a backup from a gateway or a node.
+ * Sends a GET request to a gateway or a node.
  *
  * @param endpoint - Base URL.
+ * @param target - Raw path and query.
  * @param timeoutMs - Maximum time until the response begins.
  * @param security - TLS and token settings.
- * @returns The backup's bytes. The stream may end early; the reader of the backup detects this.
+ * @returns The body. The stream may end early, so the caller must check that the content is complete.
  * @throws {@link RestError} when the request is refused.
  * @throws {@link NodeUnreachableError} when there is no response or it stops.
  */
-export async function* fetchBackup(
+export async function* download(
   endpoint: string,
+  target: string,
   timeoutMs: number,
   security: ClientSecurity = {},
 ): AsyncGenerator<Uint8Array> {
   const client = new NodeClient(endpoint, undefined, security);
   try {
-    const incoming = await openBackup(client, '/v1/backup', timeoutMs);
-    if (incoming.statusCode !== 200) throw await errorOf(incoming, endpoint);
-    incoming.setTimeout(stallMs, () => incoming.destroy(new Error(`no data received for ${stallMs} ms`)));
+    const incoming = await openDownload(client, target, timeoutMs);
     try {
-      for await (const chunk of incoming) if (chunk instanceof Uint8Array) yield chunk;
+      yield* bodyOf(incoming);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new NodeUnreachableError(endpoint, false, `the backup was interrupted (${reason})`, error);
+      throw new NodeUnreachableError(endpoint, false, `the download was interrupted (${reason})`, error);
     }
   } finally {
     client.close();
@@ -42,14 +42,15 @@ export async function* fetchBackup(
 }
 
 /**
- * Sends the request for a backup and waits until the response begins.
+ * Sends a GET request and waits until the response begins.
  *
  * @param client - Client of the node or gateway.
  * @param target - Raw path and query.
  * @param timeoutMs - Maximum time until the response begins.
- * @throws {@link NodeUnreachableError} when it does not begin. A backup changes nothing, so the effect is `none`.
+ * @throws {@link NodeUnreachableError} when it does not begin. The request changes nothing, so the effect is `none`.
+ * @throws {@link RestError} when the request is refused.
  */
-export async function openBackup(
+export async function openDownload(
   client: NodeClient,
   target: string,
   timeoutMs: number,
@@ -64,13 +65,22 @@ export async function openBackup(
     outgoing.end();
     const [incoming]: http.IncomingMessage[] = await once(outgoing, 'response');
     if (incoming === undefined) throw new Error('there was no response');
+    if (incoming.statusCode !== 200) throw await errorOf(incoming, client.url);
     return incoming;
   } catch (error) {
+    if (error instanceof RestError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
     throw new NodeUnreachableError(client.url, false, reason, error);
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Returns the body of a response. Fails if the server stops sending. */
+export function bodyOf(incoming: http.IncomingMessage): AsyncIterable<Uint8Array> {
+  return incoming.setTimeout(stallMs, () =>
+    incoming.destroy(new Error(`no data received for ${stallMs} ms`)),
+  );
 }
 
 /**
@@ -79,7 +89,7 @@ export async function openBackup(
  * @param incoming - A response with an error status.
  * @param url - URL of the server that sent it.
  */
-export async function errorOf(incoming: http.IncomingMessage, url: string): Promise<RestError> {
+async function errorOf(incoming: http.IncomingMessage, url: string): Promise<RestError> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of incoming) {

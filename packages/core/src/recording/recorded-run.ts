@@ -1,0 +1,86 @@
+/** Reads the files of a recording and groups their blocks into runs. */
+import { parseBytes } from '../arguments.js';
+import type { EngineMessage, MessageCodec } from '../engine.js';
+import { DecodeError, InvalidArgumentError } from '../errors.js';
+import type { EngineKind, NodeId } from '../ids.js';
+import { type Block, readBlocks, type SkippedBytes } from './blocks.js';
+import { type RunRecord, readRecords } from './records.js';
+
+/** Consecutive steps of one engine. A restart of the node, or a gap in the recording, begins a new run. */
+export interface RecordedRun {
+  /** The engine's node. */
+  readonly node: NodeId;
+  /** Number of the node's start, from 1. Runs before and after a gap have the same number. */
+  readonly run: number;
+  /** The protocol. */
+  readonly engine: EngineKind;
+  /** Number of the first step. Greater than 1 if earlier steps were deleted. */
+  readonly firstStep: number;
+  /** The engine's state before the first step, for `restoreRaftEngine` or `restoreMultiPaxosEngine`. */
+  readonly checkpoint: Uint8Array;
+  /**
+   * Decodes the records one by one.
+   *
+   * @param codec - The engine's codec.
+   * @throws DecodeError when a record is malformed.
+   */
+  records<Message extends EngineMessage>(codec: MessageCodec<Message>): Iterable<RunRecord<Message>>;
+}
+
+/**
+ * Reads a recording of one or more nodes. Blocks that occur twice are used once. After a missing block, the recording
+ * of that node continues at its next checkpoint.
+ *
+ * @param files - Contents of the files, in any order. The result refers to these bytes without copying them.
+ * @param onSkipped - Called for invalid bytes. By default, incomplete blocks are ignored and damage is an error.
+ * @returns The runs, ordered by node and time.
+ * @throws DecodeError when a file has another format, or is damaged and `onSkipped` is not given.
+ */
+export function readRecording(
+  files: Iterable<Uint8Array>,
+  onSkipped: (skipped: SkippedBytes) => void = rejectDamage,
+): RecordedRun[] {
+  if (typeof files?.[Symbol.iterator] !== 'function' || ArrayBuffer.isView(files))
+    throw new InvalidArgumentError('files must be a list of byte arrays');
+  const blocks = [...files].flatMap((bytes, file) =>
+    readBlocks(parseBytes(bytes, 'a file of a recording'), (skipped) => onSkipped({ file, ...skipped })),
+  );
+  blocks.sort((left, right) => compareOrigins(left, right) || left.sequence - right.sequence);
+  const runs: RecordedRun[] = [];
+  let current: Block[] = [];
+  for (const block of blocks) {
+    const last = current.at(-1);
+    if (last !== undefined && compareOrigins(last, block) === 0 && block.sequence <= last.sequence + 1) {
+      if (block.sequence > last.sequence) current.push(block);
+    } else if (block.isCheckpoint) {
+      current = [block];
+      runs.push(runOf(block, current));
+    }
+  }
+  return runs;
+}
+
+function runOf({ node, run, engine, steps, body }: Block, blocks: readonly Block[]): RecordedRun {
+  return {
+    node,
+    run,
+    engine,
+    firstStep: steps + 1,
+    checkpoint: body,
+    *records(codec) {
+      for (const block of blocks) if (!block.isCheckpoint) yield* readRecords(block, codec);
+    },
+  };
+}
+
+function compareOrigins(left: Block, right: Block): number {
+  if (left.node !== right.node) return left.node < right.node ? -1 : 1;
+  return left.run - right.run || left.startedUs - right.startedUs;
+}
+
+function rejectDamage({ file, offset, length, reason }: SkippedBytes): void {
+  if (reason === 'damaged')
+    throw new DecodeError(
+      `file ${file + 1} is damaged or is not a recording: ${length} bytes at offset ${offset} are invalid`,
+    );
+}
