@@ -35,7 +35,8 @@ export async function readMembers(): Promise<MembersView | RequestProblem> {
 /**
  * Makes a change, and repeats the request while a new voter catches up.
  *
- * @param index - Index of the members that the user saw. The change is refused if they have changed since.
+ * @param index - Log index of the membership that the user saw. The change is refused if the members have
+ * changed since.
  * @param onWaiting - Called with the reason why the change is not complete yet. Returns whether to continue.
  * @returns The new members or a problem; `undefined` when `onWaiting` has ended the wait.
  */

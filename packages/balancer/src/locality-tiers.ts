@@ -144,7 +144,7 @@ function shares(callers: Readonly<Record<string, number>>): ReadonlyMap<string, 
   for (const [locality, sent] of entries) {
     if (!isNumber(sent, 0)) {
       throw new InvalidArgumentError(
-        `callers of ${JSON.stringify(locality)} is ${show(sent)}: it must be a finite number from 0`,
+        `the request rate for callers of ${JSON.stringify(locality)} is ${show(sent)}: it must be a finite number, 0 or greater`,
       );
     }
     total += sent;

@@ -10,8 +10,9 @@ import { DecodeError, invariant } from './errors.js';
 export type FieldVisitor = <Value>(value: Value) => Value;
 
 /**
- * Classes whose instances can be encoded. Each function returns an instance whose fields the decoder overwrites. A class
- * with private fields needs a method `visitFields` that passes each of them through a {@link FieldVisitor}.
+ * Classes whose instances can be encoded. Each class is given as a function that creates an instance. The decoder then
+ * overwrites the instance's fields. A class with private fields needs a method `visitFields` that passes each of them
+ * through a {@link FieldVisitor}.
  */
 export type ValueClasses = readonly (() => object)[];
 
@@ -76,7 +77,7 @@ export class ValueWriter {
     else this.#instance(value);
   }
 
-  /** Writes the number of a string, followed by the string itself on its first use. */
+  /** Writes a string's index in the string table. If the string is new, its text follows the index. */
   string(text: string): void {
     const known = this.#strings.get(text);
     this.#writer.varint(known ?? this.#strings.size);
@@ -113,7 +114,7 @@ export class ValueWriter {
 
   #instance(instance: object): void {
     const id = this.#prototypes.indexOf(Object.getPrototypeOf(instance));
-    invariant(id >= 0, `the class ${instance.constructor?.name} is registered for encoding`);
+    invariant(id >= 0, `the class ${instance.constructor?.name} must be registered for encoding`);
     this.#writer.u8(tags.instance);
     this.#writer.varint(id);
     this.#fields(instance);

@@ -61,7 +61,7 @@ export class Random {
    */
   integer(from: number, to: number): number {
     // Does not use `invariant`, which would build the message string at every call.
-    if (!(to > from)) throw new InvariantViolation(`random range ${from}..${to} is not empty`);
+    if (!(to > from)) throw new InvariantViolation(`random range ${from}..${to} must not be empty`);
     return from + Math.floor(this.float() * (to - from));
   }
 

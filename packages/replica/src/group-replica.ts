@@ -388,8 +388,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   /**
-   * Called when the disk has space again. Clears the last snapshot failure if no snapshot is due. Such a snapshot was
-   * attempted only to free space and is not retried, so the failure would otherwise stay in the status.
+   * Called when the disk has space again. Clears the last snapshot failure if no snapshot is due. In that case, the
+   * failed snapshot was only an attempt to free space. It is not retried, so its failure would stay in the status.
    */
   spaceAvailable(): void {
     if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
@@ -426,7 +426,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#rejectFailed(error);
   }
 
-  /** Accepts a call, unless this replica does not take part. */
+  /** Accepts a call, or rejects it if this replica is not running or has diverged. */
   #take<Value>(reason: string, call: () => Promise<Value>): Promise<Value> {
     const refusal = this.#refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
@@ -540,7 +540,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #gap(): string {
     if (!this.#isAdmitted || this.#ticksToWait === 0) return this.#parts.admissionGap();
     const waitMs = this.#ticksToWait * this.#parts.tickMs;
-    return `${this.id} takes part after ${waitMs} ms: until then a leader may have a lease that this node supported with its earlier settings`;
+    return `${this.id} takes part after ${waitMs} ms: before it restarted, it may have granted a leader a longer lease with its earlier settings`;
   }
 
   #end() {

@@ -168,7 +168,7 @@ describe.each(engineNames)('leases of %s', (engine) => {
     await nodes.pass(950);
     expect(replica.status()).toMatchObject({
       state: 'waitingForAdmission',
-      explanation: expect.stringMatching(/takes part after \d+ ms: .* supported with its earlier settings/),
+      explanation: expect.stringMatching(/takes part after \d+ ms: .* lease with its earlier settings/),
     });
     await nodes.pass(200);
     expect(replica.status().state).toBe('running');

@@ -12,7 +12,7 @@ import type { PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from './
 const second = 1_000_000;
 const millisecond = 1_000;
 
-/** For each trigger, the choices for `each`: the fault fires at every n-th occurrence of the trigger. */
+/** Possible values of the field `each`, by trigger. With the value n, the fault fires at every n-th occurrence. */
 const eachOf: Readonly<Record<Trigger, readonly number[]>> = {
   leads: [1, 1, 2],
   truncates: [1],
@@ -190,8 +190,8 @@ export function drawLeaseFaults(
 
 /**
  * Draws a sequence in which one node leads two terms, and responses of the first term arrive in the second. The leader
- * is partitioned with one follower and accepts commands there, another leader overwrites them, and the first one is
- * elected again while the follower is unreachable.
+ * and one follower are cut off from the other nodes, and the leader keeps accepting commands. A new leader overwrites
+ * these commands. Then the old leader is elected again while the follower is unreachable.
  *
  * @param random - A random stream that nothing else uses.
  * @param nodes - All nodes.

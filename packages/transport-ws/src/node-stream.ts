@@ -16,8 +16,8 @@ export interface NodeStream extends AsyncIterable<Uint8Array> {
   /** The header that the opener sent. */
   readonly header: Uint8Array;
   /**
-   * Sends bytes. Resolves once the connection has accepted all of them, which is limited by the credit that the reader
-   * grants. Await it, so that a slow reader slows down the writer.
+   * Sends bytes. Resolves once the connection has accepted all of them. The connection accepts bytes only while the
+   * reader grants credit. Await the promise, so that a slow reader slows down the writer.
    *
    * @param bytes - The bytes, of any length; they are sent in chunks. Do not change them before the promise settles.
    * @throws ExchangeError (as a rejection) when the stream failed.
@@ -142,7 +142,8 @@ export class StreamEnd implements NodeStream {
   async write(bytes: Uint8Array): Promise<void> {
     parseBytes(bytes, 'bytes');
     if (this.#failure !== undefined) throw this.#failure;
-    if (this.#finished !== undefined) throw new InvalidArgumentError('finish() was called: write before it');
+    if (this.#finished !== undefined)
+      throw new InvalidArgumentError('write() was called after finish(): write all data first');
     if (this.#write !== undefined)
       throw new InvalidArgumentError('another write is in progress: wait for it first');
     if (bytes.length === 0) return;
@@ -213,7 +214,7 @@ export class StreamEnd implements NodeStream {
    * Handles the failure or cancellation of the stream by the other side.
    *
    * @param failure - Why.
-   * @param opened - Whether this side opened the stream. If so, and all data had arrived, it can still be read.
+   * @param opened - Whether this side opened the stream. If it did and all data has arrived, the data stays readable.
    * Otherwise the received data is discarded, because a peer must not be able to occupy memory with streams that are no
    * longer open.
    */

@@ -21,7 +21,7 @@ const meanings: readonly (readonly [RegExp, string])[] = [
     /^(OVERLOADED|TOO_MANY_STREAMS|CONNECTION)/,
     'Too many requests or connections were open: send fewer at a time.',
   ],
-  [/^STORAGE_FULL/, 'The disk was full: free space.'],
+  [/^STORAGE_FULL/, 'The disk was full: free up disk space.'],
   [/^NO_SPACE/, 'The quota or the disk was exhausted: delete keys, compact, and run etcdctl alarm disarm.'],
   [/^(STATE_DIVERGED|CORRUPT)/, 'The data of a node differed from that of the others.'],
   [/^(STARTING|NOT_READY|NOT_ADMITTED|CLOSED)/, 'The node was starting or stopping: try again.'],

@@ -55,13 +55,13 @@ export interface TlsPolicy {
 
 /** TLS and token settings for connections between nodes. */
 export interface PeerSecurity {
-  /** Files of the certificate, for renewal, and their contents. */
+  /** Contents of the TLS files, and their paths for reloading. */
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
   /**
-   * Further TLS rules. If they are set, the certificate of a peer must name the host of its address instead of its id.
+   * Further TLS rules. If they are set, a peer's certificate must name the peer's host instead of its node id.
    */
   readonly policy?: TlsPolicy;
-  /** Whether certificates are not verified, because each node has generated its own. */
+  /** Whether to skip certificate verification. Set when each node has generated its own certificate. */
   readonly isUnverified?: boolean;
   /** Accepted tokens. The first one is used for outgoing connections. */
   readonly tokens?: readonly string[];
@@ -69,7 +69,7 @@ export interface PeerSecurity {
 
 /** TLS and token settings of a port for clients. */
 export interface ClientPortSecurity {
-  /** Files of the certificate, for renewal, and their contents. With `ca`, clients must present a certificate. */
+  /** Contents of the TLS files, and their paths for reloading. With `ca`, clients must present a certificate. */
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
   /** Further rules. */
   readonly policy?: TlsPolicy;

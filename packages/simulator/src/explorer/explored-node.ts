@@ -1,7 +1,7 @@
 /**
  * State of one node in an exploration: its engine, its disk, its pending writes, and the history that the invariants
- * need. The result of an input and all checks of a single node are computed here, once for all cluster states that
- * contain this node state.
+ * need. This file applies an input to a node and runs the checks that involve only that node. The result is computed
+ * once and shared by all cluster states that contain the same node state.
  */
 import {
   type ConsensusEngine,

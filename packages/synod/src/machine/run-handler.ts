@@ -63,8 +63,8 @@ function attempt(state: Container, { name, call, input }: HandlerRun): HandlerEf
     const late = describeAsyncValue(value);
     if (late !== undefined)
       throw new NotDeterministicError(
-        `${name} returned ${late}: a handler must do everything before it returns. Wait for other things before the ` +
-          'call, and pass them as input',
+        `${name} returned ${late}: a handler must do everything before it returns. Finish asynchronous work before the ` +
+          'call, and pass its result as input',
       );
     return { result: copyPlain(value, `the result of ${name}`), edits: transaction.settle(), timers };
   } finally {

@@ -82,7 +82,11 @@ const passingCodes: readonly string[] = ['CONFLICT', 'OUTCOME_UNKNOWN'];
 export class MemberService implements Members {
   readonly #parts: MemberServiceParts;
 
-  /** @param parts - The parts of the node. Answers the questions of other nodes from now on. */
+  /**
+   * Creates the service, which immediately starts to answer requests from other nodes.
+   *
+   * @param parts - The parts of the node.
+   */
   constructor(parts: MemberServiceParts) {
     this.#parts = parts;
     parts.channel.onQuestion((question) => this.#answer(question as Question));

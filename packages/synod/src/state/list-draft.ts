@@ -14,7 +14,7 @@ import type { StateTree } from './state-tree.js';
  */
 const growthMax = 100_000;
 
-/** An object that the handler has put into the array, as opposed to one of the state. */
+/** An object that the handler has put into the array, as opposed to an object that was already in the state. */
 class Inserted {
   readonly value: object;
 
