@@ -144,15 +144,18 @@ it('serves every defined metric', async () => {
   await expect.poll(missing, patience).toEqual(['synod_certificate_expiry_timestamp_seconds', ...linuxOnly]);
 });
 
-it.skipIf(spawnSync('promtool', ['--version']).error)('passes promtool check metrics', async () => {
-  for (const url of [cluster.gatewayUrl, leaderUrl, followerUrl]) {
-    const checked = spawnSync('promtool', ['check', 'metrics'], {
-      input: await scrape(url),
-      encoding: 'utf8',
-    });
-    expect(checked).toMatchObject({ status: 0, stderr: '' });
-  }
-});
+it.skipIf(!process.env.CI && spawnSync('promtool', ['--version']).error)(
+  'passes promtool check metrics',
+  async () => {
+    for (const url of [cluster.gatewayUrl, leaderUrl, followerUrl]) {
+      const checked = spawnSync('promtool', ['check', 'metrics'], {
+        input: await scrape(url),
+        encoding: 'utf8',
+      });
+      expect(checked).toMatchObject({ status: 0, stderr: '' });
+    }
+  },
+);
 
 async function collect(incoming: IncomingMessage): Promise<void> {
   // An exiting process may abort its last export.

@@ -62,7 +62,7 @@ const faults: Record<string, Record<string, string>> = {
   },
 };
 
-it.skipIf(promtool('--version').error)(
+it.skipIf(!process.env.CI && promtool('--version').error)(
   'each alert fires during its fault, and not before or after it',
   () => {
     const tests = alertDefinitions.map(({ name }) => ({
