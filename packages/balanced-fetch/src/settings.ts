@@ -8,7 +8,15 @@ import {
   type RetryBudget,
   type Strategy,
 } from '@synod/balancer';
-import { InvalidArgumentError, Random } from '@synod/core';
+import {
+  describeValue,
+  InvalidArgumentError,
+  parseFunction,
+  parseFunctions,
+  parseObject,
+  Random,
+  timerDelayMsMax,
+} from '@synod/core';
 import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
 
 /** Settings of load balancing. */
@@ -59,8 +67,6 @@ export interface Balancing {
 }
 
 const failures = new Set([502, 503, 504]);
-/** Maximum delay of a timer in milliseconds. Runtimes replace a greater delay by 1 ms. */
-const delayMsMax = 2 ** 31 - 1;
 
 /**
  * Creates the balancer for a set of servers.
@@ -73,12 +79,12 @@ export function resolveBalancing(
   servers: readonly (string | URL | Server)[],
   options: BalancingOptions,
 ): Balancing {
-  checkMethods('options', options, []);
+  parseObject(options, 'options');
   const { strategy, health, nowMs = () => performance.now(), keyOf = () => undefined } = options;
   const { isFailure = (status) => failures.has(status) } = options;
-  for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) checkFunction(name, value);
-  if (strategy !== undefined) checkMethods('strategy', strategy, ['update', 'choose']);
-  if (health !== undefined) checkMethods('health', health, ['update', 'advance']);
+  for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) parseFunction(value, name);
+  if (strategy !== undefined) parseFunctions(strategy, 'strategy', ['update', 'choose']);
+  if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
   return {
     balancer: new Balancer({
       endpoints: endpointsOf(servers),
@@ -89,20 +95,24 @@ export function resolveBalancing(
       const now: unknown = nowMs();
       if (typeof now === 'number') return now;
       ignoreRejection(now);
-      throw new InvalidArgumentError(`nowMs returned ${describe(now)}: it must return a number`);
+      throw new InvalidArgumentError(`nowMs returned ${describeValue(now)}: it must return a number`);
     },
     isFailure: (status) => {
       const failed: unknown = isFailure(status);
       if (typeof failed === 'boolean') return failed;
       ignoreRejection(failed);
       // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
-      throw new InvalidArgumentError(`isFailure returned ${describe(failed)}: it must return true or false`);
+      throw new InvalidArgumentError(
+        `isFailure returned ${describeValue(failed)}: it must return true or false`,
+      );
     },
     keyOf: (request) => {
       const key: unknown = keyOf(request);
       if (key === undefined || typeof key === 'string') return key;
       ignoreRejection(key);
-      throw new InvalidArgumentError(`keyOf returned ${describe(key)}: it must return a string or undefined`);
+      throw new InvalidArgumentError(
+        `keyOf returned ${describeValue(key)}: it must return a string or undefined`,
+      );
     },
   };
 }
@@ -114,15 +124,16 @@ export function resolveBalancing(
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function checkFetchOptions(options: BalancedFetchOptions): void {
-  checkMethods('options', options, []);
+  parseObject(options, 'options');
   const { budget, hedging, attemptTimeoutMs, fetch: sends } = options;
-  if (budget !== undefined) checkMethods('budget', budget, ['request', 'tryRetry']);
-  if (hedging !== undefined) checkMethods('hedging', hedging, ['answered', 'tryHedge']);
-  if (sends !== undefined) checkFunction('fetch', sends);
+  if (budget !== undefined) parseFunctions(budget, 'budget', ['request', 'tryRetry']);
+  if (hedging !== undefined) parseFunctions(hedging, 'hedging', ['answered', 'tryHedge']);
+  if (sends !== undefined) parseFunction(sends, 'fetch');
   if (attemptTimeoutMs === undefined) return;
-  if (typeof attemptTimeoutMs === 'number' && attemptTimeoutMs > 0 && attemptTimeoutMs <= delayMsMax) return;
+  if (typeof attemptTimeoutMs === 'number' && attemptTimeoutMs > 0 && attemptTimeoutMs <= timerDelayMsMax)
+    return;
   throw new InvalidArgumentError(
-    `attemptTimeoutMs is ${describe(attemptTimeoutMs)}: it must be a number of milliseconds above 0 and up to ${delayMsMax}`,
+    `attemptTimeoutMs is ${describeValue(attemptTimeoutMs)}: it must be a number of milliseconds above 0 and up to ${timerDelayMsMax}`,
   );
 }
 
@@ -132,29 +143,4 @@ export function checkFetchOptions(options: BalancedFetchOptions): void {
  */
 function ignoreRejection(result: unknown): void {
   if (result instanceof Promise) result.catch(() => {});
-}
-
-function checkFunction(name: string, value: unknown): void {
-  if (typeof value === 'function') return;
-  throw new InvalidArgumentError(`${name} is ${describe(value)}: it must be a function`);
-}
-
-function checkMethods(name: string, value: unknown, methods: readonly string[]): void {
-  const isComplete =
-    typeof value === 'object' &&
-    value !== null &&
-    methods.every((method) => typeof Reflect.get(value, method) === 'function');
-  if (isComplete) return;
-  const wanted = methods.length === 0 ? 'an object' : `an object with the methods ${methods.join(' and ')}`;
-  throw new InvalidArgumentError(`${name} is ${describe(value)}: it must be ${wanted}`);
-}
-
-/**
- * Formats a value for an error message. Text is quoted, to distinguish "2" from 2; objects are shown by their class.
- */
-function describe(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value);
-  return typeof value === 'object' || typeof value === 'function'
-    ? Object.prototype.toString.call(value)
-    : String(value);
 }

@@ -2,9 +2,9 @@
  * Schedules active health checks and decides from their results whether each endpoint is healthy. The caller sends the
  * checks and supplies the time.
  */
-import type { Random } from '@synod/core';
+import { parseChoice, type Random } from '@synod/core';
 import { LenientClock } from './lenient-clock.js';
-import { checkBoolean, checkCount, checkDelay, checkRandom, checkShare } from './value-checks.js';
+import { checkCount, checkDelay, checkRandom, checkShare } from './value-checks.js';
 
 /** Settings of {@link ActiveChecks}. */
 export interface ActiveChecksOptions {
@@ -125,7 +125,7 @@ export class ActiveChecks {
    *   the set or has no check in flight.
    */
   answered(id: string, good: boolean, nowMs: number): 'healthy' | 'unhealthy' | undefined {
-    checkBoolean('good', good);
+    parseChoice(good, 'good', [true, false]);
     const steadyMs = this.#clock.at(nowMs);
     const checked = this.#endpoints.get(id);
     if (checked === undefined || !checked.isInProgress) return undefined;

@@ -2,7 +2,7 @@
  * The part that all strategies share: it keeps the endpoints, counts requests in flight and calls the health policy, so
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError, parseFunctions } from '@synod/core';
 import type { Endpoint, EndpointStatus } from './endpoint.js';
 import { EndpointView } from './endpoint-view.js';
 import type { Health } from './health.js';
@@ -12,7 +12,7 @@ import type { PickExplanation, SkippedEndpoint } from './pick-explanation.js';
 import { noSlot } from './slot.js';
 import { SlotTable } from './slot-table.js';
 import type { Strategy } from './strategy.js';
-import { checkMethods, isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of {@link Balancer}. */
 export interface BalancerOptions<E extends Endpoint = Endpoint> {
@@ -63,8 +63,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * the endpoints.
    */
   constructor({ endpoints = [], strategy, health }: BalancerOptions<E>) {
-    checkMethods('strategy', strategy, ['update', 'choose']);
-    if (health !== undefined) checkMethods('health', health, ['update', 'advance']);
+    parseFunctions(strategy, 'strategy', ['update', 'choose']);
+    if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
     this.#strategy = strategy;
     this.#health = health;
     this.update(endpoints);
@@ -128,7 +128,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const { result } = outcome;
     if (result !== 'success' && result !== 'failure' && result !== 'cancelled') {
       throw new InvalidArgumentError(
-        `the result of a pick is ${show(result)}: it must be "success", "failure" or "cancelled"`,
+        `the result of a pick is ${describeValue(result)}: it must be "success", "failure" or "cancelled"`,
       );
     }
     if (!pick.end(this)) return false;
@@ -155,7 +155,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const slot = this.#strategy.choose(context, nowMs);
     if (slot === noSlot || this.#table.effectiveWeight(slot) > 0) return slot;
     throw new InvalidArgumentError(
-      `strategy ${this.#strategy.name} chose ${show(slot)}: it must return noSlot, or a slot of its view with a weight above 0`,
+      `strategy ${this.#strategy.name} chose ${describeValue(slot)}: it must return noSlot, or a slot of its view with a weight above 0`,
     );
   }
 
@@ -210,9 +210,11 @@ export class Balancer<E extends Endpoint = Endpoint> {
 
 function checkContext({ key, excluded }: PickContext): void {
   if (key !== undefined && typeof key !== 'string' && typeof key !== 'number')
-    throw new InvalidArgumentError(`the key of a request is ${show(key)}: it must be a string or a number`);
+    throw new InvalidArgumentError(
+      `the key of a request is ${describeValue(key)}: it must be a string or a number`,
+    );
   if (excluded !== undefined && !Array.isArray(excluded))
-    throw new InvalidArgumentError(`excluded is ${show(excluded)}: it must be an array of ids`);
+    throw new InvalidArgumentError(`excluded is ${describeValue(excluded)}: it must be an array of ids`);
 }
 
 function latencyOf(pick: Pick, { latencyMs }: Outcome, nowMs: number): number {

@@ -3,6 +3,8 @@
  * limit on requests in flight, and the results of active health checks. It enters panic mode when too many endpoints
  * seem to have failed. An endpoint is called fit if it is neither ejected nor marked unhealthy.
  */
+
+import { parseChoice } from '@synod/core';
 import { EndpointRecord } from './endpoint-record.js';
 import type { Health, HealthVerdicts } from './health.js';
 import {
@@ -15,7 +17,7 @@ import { exceedsFailureShare, isBelowSuccessRate, successRateBound } from './out
 import type { Outcome } from './pick.js';
 import type { Slot } from './slot.js';
 import { slowStartShare, slowStartStepMs } from './slow-start.js';
-import { checkBoolean, isNumber } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
 
@@ -89,7 +91,7 @@ export class EndpointHealth implements Health {
    * @throws InvalidArgumentError when `healthy` is not a boolean.
    */
   mark(id: string, healthy: boolean, nowMs = this.#nowMs): boolean {
-    checkBoolean('healthy', healthy);
+    parseChoice(healthy, 'healthy', [true, false]);
     const slot = this.#verdicts?.slotOf(id);
     const record = slot === undefined ? undefined : this.#records.get(slot);
     if (record === undefined) return false;

@@ -1,6 +1,6 @@
 /** Endpoints, and the state that a balancer keeps for each. */
-import { InvalidArgumentError } from '@synod/core';
-import { isNumber, show } from './value-checks.js';
+import { describeValue, InvalidArgumentError } from '@synod/core';
+import { isNumber } from './value-checks.js';
 
 /**
  * A destination for requests. Add the fields that the caller needs, such as an address: a balancer reads only the
@@ -50,30 +50,32 @@ export interface EndpointStatus<E extends Endpoint = Endpoint> {
  */
 export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map<string, E> {
   if (!Array.isArray(endpoints))
-    throw new InvalidArgumentError(`endpoints is ${show(endpoints)}: it must be an array`);
+    throw new InvalidArgumentError(`endpoints is ${describeValue(endpoints)}: it must be an array`);
   const byId = new Map<string, E>();
   for (const endpoint of endpoints) {
     if (typeof endpoint !== 'object' || endpoint === null)
-      throw new InvalidArgumentError(`an endpoint is ${show(endpoint)}: it must be an object with an id`);
+      throw new InvalidArgumentError(
+        `an endpoint is ${describeValue(endpoint)}: it must be an object with an id`,
+      );
     const { id, weight, priority, locality } = endpoint;
     if (typeof id !== 'string' || id === '') {
-      throw new InvalidArgumentError(`endpoint id is ${show(id)}: it must be a non-empty string`);
+      throw new InvalidArgumentError(`endpoint id is ${describeValue(id)}: it must be a non-empty string`);
     }
     if (byId.has(id))
-      throw new InvalidArgumentError(`endpoint id ${show(id)} is used twice: ids must be unique`);
+      throw new InvalidArgumentError(`endpoint id ${describeValue(id)} is used twice: ids must be unique`);
     if (weight !== undefined && !isWeight(weight)) {
       throw new InvalidArgumentError(
-        `weight of endpoint ${show(id)} is ${show(weight)}: it must be 0 (no new picks) or a number from ${weightLeast} to ${weightMost}`,
+        `weight of endpoint ${describeValue(id)} is ${describeValue(weight)}: it must be 0 (no new picks) or a number from ${weightLeast} to ${weightMost}`,
       );
     }
     if (priority !== undefined && !isPriority(priority)) {
       throw new InvalidArgumentError(
-        `priority of endpoint ${show(id)} is ${show(priority)}: it must be a whole number from 0 to ${priorityMost}`,
+        `priority of endpoint ${describeValue(id)} is ${describeValue(priority)}: it must be a whole number from 0 to ${priorityMost}`,
       );
     }
     if (locality !== undefined && typeof locality !== 'string') {
       throw new InvalidArgumentError(
-        `locality of endpoint ${show(id)} is ${show(locality)}: it must be a string`,
+        `locality of endpoint ${describeValue(id)} is ${describeValue(locality)}: it must be a string`,
       );
     }
     byId.set(id, endpoint);

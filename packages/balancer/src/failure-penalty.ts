@@ -4,11 +4,11 @@
  * the same effect as if each failed request took `failureMs`: an endpoint that fails all requests gets as much traffic
  * as an endpoint whose latency is `failureMs`.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { numbersFor } from './endpoint-view.js';
 import type { Slot } from './slot.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of strategies that count requests in flight. */
 export interface FailurePenaltyOptions {
@@ -32,7 +32,7 @@ export class FailurePenalty {
   constructor({ failureMs = 10_000 }: FailurePenaltyOptions) {
     if (!isNumber(failureMs, 0)) {
       throw new InvalidArgumentError(
-        `failureMs is ${show(failureMs)}: it must be a number of milliseconds from 0`,
+        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds from 0`,
       );
     }
     this.#failureMs = failureMs;

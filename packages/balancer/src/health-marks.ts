@@ -1,9 +1,10 @@
 /**
  * Minimal health policy for callers that run their own checks: it stores what the caller reports for each endpoint.
  */
+
+import { parseChoice } from '@synod/core';
 import type { Health, HealthVerdicts } from './health.js';
 import type { Slot } from './slot.js';
-import { checkBoolean, checkChoice } from './value-checks.js';
 
 /** Settings of {@link HealthMarks}. */
 export interface HealthMarksOptions {
@@ -40,8 +41,8 @@ export class HealthMarks implements Health {
    * @throws InvalidArgumentError that names the first invalid option.
    */
   constructor({ newcomersHealthy = true, whenAllUnhealthy = 'fail' }: HealthMarksOptions = {}) {
-    checkBoolean('newcomersHealthy', newcomersHealthy);
-    checkChoice('whenAllUnhealthy', whenAllUnhealthy, ['fail', 'panic']);
+    parseChoice(newcomersHealthy, 'newcomersHealthy', [true, false]);
+    parseChoice(whenAllUnhealthy, 'whenAllUnhealthy', ['fail', 'panic']);
     this.#newcomersHealthy = newcomersHealthy;
     this.#usesAllInPanic = whenAllUnhealthy === 'panic';
   }
@@ -56,7 +57,7 @@ export class HealthMarks implements Health {
    * @throws InvalidArgumentError when `healthy` is not a boolean.
    */
   set(id: string, healthy: boolean): boolean {
-    checkBoolean('healthy', healthy);
+    parseChoice(healthy, 'healthy', [true, false]);
     const slot = this.#verdicts?.slotOf(id);
     if (slot === undefined) return false;
     if (healthy) this.#unhealthy.delete(id);

@@ -1,8 +1,8 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError, parseChoice } from '@synod/core';
 import type { FailureShareSettings, SuccessRateSettings } from './outlier-arithmetic.js';
 import { type SlowStartOptions, type SlowStartSettings, settleSlowStart } from './slow-start.js';
-import { checkChoice, checkCount, checkShare, checkTime, isNumber, show } from './value-checks.js';
+import { checkCount, checkShare, checkTime, isNumber } from './value-checks.js';
 
 /** Settings of outlier ejection. Names and defaults follow Envoy's outlier detection and gRPC's proposal A50. */
 export interface EjectionOptions {
@@ -136,10 +136,10 @@ export function settleHealth(options: EndpointHealthOptions): HealthSettings {
   if (trialRequests !== undefined) checkCount('trialRequests', trialRequests);
   if (inFlightMost !== undefined) checkCount('inFlightMost', inFlightMost);
   checkShare('panicShare', panicShare);
-  checkChoice('whenInPanic', whenInPanic, ['useAll', 'useNone']);
+  parseChoice(whenInPanic, 'whenInPanic', ['useAll', 'useNone']);
   const { onEvent } = options;
   if (onEvent !== undefined && typeof onEvent !== 'function')
-    throw new InvalidArgumentError(`onEvent is ${show(onEvent)}: it must be a function`);
+    throw new InvalidArgumentError(`onEvent is ${describeValue(onEvent)}: it must be a function`);
   const ejection = 'ejection' in options ? options.ejection : {};
   return {
     ejection: ejection === undefined ? undefined : settleEjection(ejection),
@@ -172,7 +172,7 @@ function settleEjection(options: EjectionOptions): EjectionSettings {
   if (failureShare !== undefined) checkRule('ejection.failureShare', failureShare);
   if (successRate !== undefined && !isNumber(successRate.deviationFactor, 0))
     throw new InvalidArgumentError(
-      `ejection.successRate.deviationFactor is ${show(successRate.deviationFactor)}: it must be a number from 0`,
+      `ejection.successRate.deviationFactor is ${describeValue(successRate.deviationFactor)}: it must be a number from 0`,
     );
   if (failureShare !== undefined)
     checkShare('ejection.failureShare.failureShareMost', failureShare.failureShareMost);

@@ -2,9 +2,9 @@
  * Hedged requests (Dean and Barroso, "The Tail at Scale", 2013): a request that takes longer than nearly all others is
  * sent again to another endpoint, and the first answer is used. Only for requests that may be executed twice.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError, parseFunctions, timerDelayMsMax } from '@synod/core';
 import type { RetryBudget } from './retry-budget.js';
-import { checkCount, checkDelay, checkMethods, delayMsMost, isNumber, show } from './value-checks.js';
+import { checkCount, checkDelay, isNumber } from './value-checks.js';
 
 /** Settings of {@link Hedging}. */
 export interface HedgingOptions {
@@ -58,7 +58,7 @@ export class Hedging {
   }: HedgingOptions) {
     if (!isNumber(quantile, Number.MIN_VALUE, 1 - Number.EPSILON / 2))
       throw new InvalidArgumentError(
-        `quantile is ${show(quantile)}: it must be a number above 0 and below 1`,
+        `quantile is ${describeValue(quantile)}: it must be a number above 0 and below 1`,
       );
     checkCount('samples', samples);
     checkCount('samplesLeast', samplesLeast);
@@ -67,7 +67,7 @@ export class Hedging {
         `samplesLeast is ${samplesLeast}: it must be at most samples, which is ${samples}`,
       );
     checkDelay('waitLeastMs', waitLeastMs);
-    checkMethods('budget', budget, ['tryRetry']);
+    parseFunctions(budget, 'budget', ['tryRetry']);
     this.#budget = budget;
     this.#quantile = quantile;
     this.#samplesLeast = samplesLeast;
@@ -100,7 +100,7 @@ export class Hedging {
     this.#sinceUpdate = 0;
     const sorted = this.#latencies.slice(0, this.#known).sort();
     const position = Math.min(this.#known - 1, Math.ceil(this.#quantile * this.#known) - 1);
-    this.#waitMs = Math.min(delayMsMost, Math.max(this.#waitLeastMs, sorted[position] ?? 0));
+    this.#waitMs = Math.min(timerDelayMsMax, Math.max(this.#waitLeastMs, sorted[position] ?? 0));
   }
 
   /**

@@ -4,10 +4,10 @@
  * limit of an endpoint is ⌈c · w/W · (m + 1)⌉, where c is the load factor, w the endpoint's weight and W the sum of all
  * weights.
  */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import type { Slot } from './slot.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of the hashing strategies. */
 export interface HashOptions {
@@ -41,7 +41,9 @@ export class LoadBound {
    */
   constructor(factor: number | undefined) {
     if (factor !== undefined && !isNumber(factor, 1.001, 1000)) {
-      throw new InvalidArgumentError(`loadFactor is ${show(factor)}: it must be a number from 1.001 to 1000`);
+      throw new InvalidArgumentError(
+        `loadFactor is ${describeValue(factor)}: it must be a number from 1.001 to 1000`,
+      );
     }
     this.#factor = factor;
   }
@@ -111,5 +113,7 @@ export class LoadBound {
  */
 export function checkSeed(seed: number): number {
   if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32) return seed;
-  throw new InvalidArgumentError(`seed is ${show(seed)}: it must be a whole number from 0 to 4294967295`);
+  throw new InvalidArgumentError(
+    `seed is ${describeValue(seed)}: it must be a whole number from 0 to 4294967295`,
+  );
 }

@@ -3,14 +3,14 @@
  * and spill over to other localities when local endpoints fail. It implements two rules of Envoy's documentation: "Zone
  * aware routing" for requests whose locality is known, and "Locality weighted load balancing" for the others.
  */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import { type EndpointGroup, EndpointGroups, healthOf } from './endpoint-groups.js';
 import type { EndpointView } from './endpoint-view.js';
 import type { Outcome, PickContext } from './pick.js';
 import { checkOverprovisioning, chooseInOrder } from './priority-tiers.js';
 import { noSlot, type Slot } from './slot.js';
 import type { Strategy } from './strategy.js';
-import { checkRandom, isNumber, show } from './value-checks.js';
+import { checkRandom, isNumber } from './value-checks.js';
 
 /** Settings of {@link LocalityTiers}. */
 export interface LocalityTiersOptions {
@@ -144,7 +144,7 @@ function shares(callers: Readonly<Record<string, number>>): ReadonlyMap<string, 
   for (const [locality, sent] of entries) {
     if (!isNumber(sent, 0)) {
       throw new InvalidArgumentError(
-        `the request rate for callers of ${JSON.stringify(locality)} is ${show(sent)}: it must be a finite number, 0 or greater`,
+        `the request rate for callers of ${JSON.stringify(locality)} is ${describeValue(sent)}: it must be a finite number, 0 or greater`,
       );
     }
     total += sent;

@@ -152,7 +152,7 @@ describe('values of the wrong type', () => {
   it.each<readonly [string, () => unknown]>([
     ['endpoints is "a": it must be an array', () => balancer.update(untyped('a'))],
     ['an endpoint is null', () => balancer.update(untyped([null]))],
-    ['the key of a request is [object Object]', () => balancer.pick({ nowMs: 0, key: untyped({}) })],
+    ['the key of a request is an object', () => balancer.pick({ nowMs: 0, key: untyped({}) })],
     ['excluded is "a": it must be an array', () => balancer.pick({ nowMs: 0, excluded: untyped('a') })],
     ['strategy is undefined', () => new Balancer<Endpoint>(untyped<BalancerOptions>({ endpoints }))],
     [
@@ -165,7 +165,7 @@ describe('values of the wrong type', () => {
     ['random is undefined', () => new RoundRobin(untyped({}))],
     ['random is 7', () => new EarliestDeadline(untyped({ random: 7 }))],
     ['random is undefined', () => new PowerOfChoices(untyped({}))],
-    ['random is [object Object]', () => new Rendezvous(untyped({ random: {} }))],
+    ['random.float is undefined', () => new Rendezvous(untyped({ random: {} }))],
     ['failureMs is "5"', () => new LeastRequest(untyped({ random, failureMs: '5' }))],
     ['failureMs is null', () => new LeastRequest(untyped({ random, failureMs: null }))],
     ['ejection.intervalMs is "5"', () => new EndpointHealth(untyped({ ejection: { intervalMs: '5' } }))],

@@ -3,14 +3,14 @@
  * moving average with exponential decay that jumps to any higher sample immediately but falls slowly. So an endpoint
  * that becomes slow is avoided after its first slow answer.
  */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { numbersFor } from './endpoint-view.js';
 import type { Outcome, PickContext } from './pick.js';
 import { Sample } from './sample.js';
 import { noSlot, type Slot } from './slot.js';
 import type { Strategy } from './strategy.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of {@link PeakEwma}. */
 export interface PeakEwmaOptions {
@@ -55,12 +55,12 @@ export class PeakEwma implements Strategy {
   constructor({ random, choices = 2, decayMs = 10_000, failureMs = 10_000 }: PeakEwmaOptions) {
     if (!isNumber(decayMs, Number.MIN_VALUE)) {
       throw new InvalidArgumentError(
-        `decayMs is ${show(decayMs)}: it must be a number of milliseconds above 0`,
+        `decayMs is ${describeValue(decayMs)}: it must be a number of milliseconds above 0`,
       );
     }
     if (!isNumber(failureMs, 0)) {
       throw new InvalidArgumentError(
-        `failureMs is ${show(failureMs)}: it must be a number of milliseconds from 0`,
+        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds from 0`,
       );
     }
     this.#sample = new Sample(random, choices);

@@ -5,7 +5,7 @@
  * one with the fewest requests in flight. Unlike the counters of one client, probes reflect the requests of all clients
  * and everything else that slows an endpoint down.
  */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { FailurePenalty, type FailurePenaltyOptions } from './failure-penalty.js';
 import type { Outcome, PickContext } from './pick.js';
@@ -13,7 +13,7 @@ import { type Probe, ProbePool } from './probe-pool.js';
 import { Sample } from './sample.js';
 import { noSlot, type Slot } from './slot.js';
 import type { Strategy } from './strategy.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of {@link Prequal}. The defaults are the paper's. */
 export interface PrequalOptions extends FailurePenaltyOptions {
@@ -178,5 +178,7 @@ export class Prequal implements Strategy {
 
 function check(name: string, value: number, least: number, most: number): void {
   if (isNumber(value, least, most)) return;
-  throw new InvalidArgumentError(`${name} is ${show(value)}: it must be a number from ${least} to ${most}`);
+  throw new InvalidArgumentError(
+    `${name} is ${describeValue(value)}: it must be a number from ${least} to ${most}`,
+  );
 }

@@ -5,13 +5,13 @@
  * remain after the earlier tiers, up to this limit. If all tiers together cannot take all requests, the load is divided
  * in proportion to what each can take.
  */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import { type EndpointGroup, EndpointGroups, healthOf } from './endpoint-groups.js';
 import type { EndpointView } from './endpoint-view.js';
 import type { Outcome, PickContext } from './pick.js';
 import { noSlot, type Slot } from './slot.js';
 import type { Strategy } from './strategy.js';
-import { checkRandom, isNumber, show } from './value-checks.js';
+import { checkRandom, isNumber } from './value-checks.js';
 
 /** Settings of {@link PriorityTiers}. */
 export interface PriorityTiersOptions {
@@ -140,7 +140,9 @@ export function chooseInOrder(
  */
 export function checkOverprovisioning(factor: number): number {
   if (isNumber(factor, 1, 100)) return factor;
-  throw new InvalidArgumentError(`overprovisioning is ${show(factor)}: it must be a number from 1 to 100`);
+  throw new InvalidArgumentError(
+    `overprovisioning is ${describeValue(factor)}: it must be a number from 1 to 100`,
+  );
 }
 
 /** Draws a tier with the probabilities of {@link tierLoads}, without allocating an array. */

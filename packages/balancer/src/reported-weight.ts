@@ -2,9 +2,9 @@
  * Weights from the load that endpoints report, by the formula of gRPC's weighted round robin (gRFC A58): requests per
  * second divided by utilization, with a penalty for errors.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import { weightLeast, weightMost } from './endpoint.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Load that an endpoint reports. */
 export interface LoadReport {
@@ -28,7 +28,7 @@ export function reportedWeight(report: LoadReport, errorPenalty = 1): number | u
   const { perSecond, errorsPerSecond = 0, utilization } = report;
   for (const [name, value] of Object.entries({ perSecond, errorsPerSecond, utilization, errorPenalty })) {
     if (!isNumber(value, 0)) {
-      throw new InvalidArgumentError(`${name} is ${show(value)}: it must be a finite number from 0`);
+      throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a finite number from 0`);
     }
   }
   if (perSecond === 0 || utilization === 0) return undefined;

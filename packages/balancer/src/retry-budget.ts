@@ -3,9 +3,9 @@
  * the load on failing servers. With three retries for each request, an outage causes four times the load; with the
  * defaults here, 1.2 times plus ten retries per second.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import { LenientClock } from './lenient-clock.js';
-import { checkTime, isNumber, show } from './value-checks.js';
+import { checkTime, isNumber } from './value-checks.js';
 
 /** Settings of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
@@ -112,5 +112,5 @@ export class RetryBudget {
 
 function checkRate(name: string, value: number): void {
   if (!isNumber(value, 0))
-    throw new InvalidArgumentError(`${name} is ${show(value)}: it must be a number from 0`);
+    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number from 0`);
 }

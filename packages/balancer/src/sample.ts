@@ -1,8 +1,8 @@
 /** Random sample of distinct endpoints, for the strategies that compare a few. */
-import { InvalidArgumentError, type Random } from '@synod/core';
+import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { noSlot, type Slot } from './slot.js';
-import { checkRandom, show } from './value-checks.js';
+import { checkRandom } from './value-checks.js';
 
 /**
  * Maximum number of random draws before falling back to a linear search. The fallback is needed only when most
@@ -24,7 +24,9 @@ export class Sample {
    */
   constructor(random: Random, choices: number) {
     if (!(Number.isInteger(choices) && choices >= 1 && choices <= 100)) {
-      throw new InvalidArgumentError(`choices is ${show(choices)}: it must be a whole number from 1 to 100`);
+      throw new InvalidArgumentError(
+        `choices is ${describeValue(choices)}: it must be a whole number from 1 to 100`,
+      );
     }
     checkRandom(random);
     this.#random = random;

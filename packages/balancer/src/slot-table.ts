@@ -3,11 +3,11 @@
  * keeps one slot from when it joins until it has left and its last request has ended. Strategies and health policies
  * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import { checkEndpoints, type Endpoint, type EndpointStatus } from './endpoint.js';
 import type { HealthVerdicts } from './health.js';
 import type { Slot } from './slot.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** The endpoints of one balancer. */
 export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts {
@@ -112,7 +112,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   /** {@inheritDoc HealthVerdicts.setShare} */
   setShare(slot: Slot, share: number): void {
     if (!isNumber(share, 0, 1)) {
-      throw new InvalidArgumentError(`share is ${show(share)}: it must be a number from 0 to 1`);
+      throw new InvalidArgumentError(`share is ${describeValue(share)}: it must be a number from 0 to 1`);
     }
     if (this.#listed[slot] !== 1 || this.#shares[slot] === share) return;
     this.#shares[slot] = share;

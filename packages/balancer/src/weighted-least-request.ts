@@ -3,14 +3,14 @@
  * least request does for endpoints of unequal weight (API `LeastRequestLbConfig.active_request_bias`), except that all
  * weights are recomputed for each pick.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { describeValue, InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { FailurePenalty, type FailurePenaltyOptions } from './failure-penalty.js';
 import type { Outcome, PickContext } from './pick.js';
 import { noSlot, type Slot } from './slot.js';
 import { SmoothTurns } from './smooth-turns.js';
 import type { Strategy } from './strategy.js';
-import { isNumber, show } from './value-checks.js';
+import { isNumber } from './value-checks.js';
 
 /** Settings of {@link WeightedLeastRequest}. */
 export interface WeightedLeastRequestOptions extends FailurePenaltyOptions {
@@ -94,5 +94,5 @@ export function busyness(active: number, bias: number): number {
  */
 export function checkBias(bias: number): number {
   if (isNumber(bias, 0, 100)) return bias;
-  throw new InvalidArgumentError(`bias is ${show(bias)}: it must be a number from 0 to 100`);
+  throw new InvalidArgumentError(`bias is ${describeValue(bias)}: it must be a number from 0 to 100`);
 }

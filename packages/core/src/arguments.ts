@@ -88,6 +88,24 @@ export function parseFunction<Value>(value: Value, subject: string): Value {
   throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be a function`);
 }
 
+/**
+ * Checks that a value is one of a few allowed values.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @param choices - The allowed values.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseChoice<const Choice extends string | boolean>(
+  value: unknown,
+  subject: string,
+  choices: readonly Choice[],
+): Choice {
+  for (const choice of choices) if (choice === value) return choice;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${choices.join(' or ')}`);
+}
+
 const typedArrayPrototype: unknown = Object.getPrototypeOf(Uint8Array.prototype);
 const typedArrayName = Object.getOwnPropertyDescriptor(typedArrayPrototype, Symbol.toStringTag)?.get;
 

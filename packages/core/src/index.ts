@@ -23,6 +23,7 @@ export {
   isBytes,
   parseArray,
   parseBytes,
+  parseChoice,
   parseFunction,
   parseFunctions,
   parseKnown,

@@ -1,5 +1,5 @@
 /** Settings of a server, their defaults and their validation. */
-import { describeValue, InvalidArgumentError, parseInteger, parseKnown } from '@synod/core';
+import { parseChoice, parseInteger, parseKnown } from '@synod/core';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
 /** Settings of a server. They may differ between nodes and may change at a restart. */
@@ -88,11 +88,11 @@ export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings
   parseInteger(settings.progressIntervalMs, 'progressIntervalMs', 1);
   parseInteger(settings.bcryptCost, 'bcryptCost', 4, 31);
   for (const name of ['keepsHistory', 'corruptAlarm', 'commonNameAuth'] as const)
-    checkChoice(settings[name], name, [true, false]);
-  checkChoice(tokens?.type, 'tokens.type', ['simple', 'jwt']);
+    parseChoice(settings[name], name, [true, false]);
+  parseChoice(tokens?.type, 'tokens.type', ['simple', 'jwt']);
   parseInteger(tokens.ttlSeconds, 'tokens.ttlSeconds', 1);
   if (autoCompaction === undefined) return settings;
-  checkChoice(autoCompaction?.mode, 'autoCompaction.mode', ['revision', 'periodic']);
+  parseChoice(autoCompaction?.mode, 'autoCompaction.mode', ['revision', 'periodic']);
   if (autoCompaction.mode === 'periodic') parseInteger(autoCompaction.ms, 'autoCompaction.ms', 1);
   else parseInteger(autoCompaction.revisions, 'autoCompaction.revisions', 1);
   return settings;
@@ -119,10 +119,4 @@ export function sizeLimits(requestBytesMax = defaults.requestBytesMax): SizeLimi
       callLaneBytesMax: 2 * frameBytesMax,
     },
   };
-}
-
-/** Throws an InvalidArgumentError unless a value is one of the choices. */
-export function checkChoice(value: unknown, name: string, choices: readonly unknown[]): void {
-  if (!choices.includes(value))
-    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be ${choices.join(' or ')}`);
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type EngineKind, type EngineStart, parseInteger, parseKnown } from '@synod/core';
+import { type EngineKind, type EngineStart, parseChoice, parseInteger, parseKnown } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
@@ -13,7 +13,7 @@ import { ClosedError, NotReadyError, openReplicaHost, type Replica, type Replica
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
 import { EtcdServer } from './etcd-server.js';
 import type { EtcdMembers } from './services/backend.js';
-import { checkChoice, type EtcdSettings, resolveSettings, sizeLimits } from './settings.js';
+import { type EtcdSettings, resolveSettings, sizeLimits } from './settings.js';
 import { ClientProtocols } from './wire/client-protocols.js';
 import { RpcError, status } from './wire/rpc.js';
 
@@ -84,10 +84,10 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     engine = 'raft',
     port = 0,
     settings,
-  } = parseKnown(options, 'the options', ['nodes', 'engine', 'port', 'settings']);
+  } = parseKnown(options, 'options', ['nodes', 'engine', 'port', 'settings']);
   parseInteger(nodes, 'nodes', 1, 9);
   parseInteger(port, 'port', 0, 65_536 - nodes);
-  checkChoice(engine, 'engine', ['raft', 'paxos']);
+  parseChoice(engine, 'engine', ['raft', 'paxos']);
   const cluster = new Cluster(nodes, port, engine, resolveSettings({ electionTimeoutMs: 500, ...settings }));
   try {
     await cluster.open();

@@ -27,6 +27,7 @@ export {
   encodePut,
   encodeTransaction,
 } from './command.js';
+export { nestingDepthMax } from './command-format.js';
 export type { Command } from './command-reader.js';
 export { type CommandTag, encodeTagged } from './command-tag.js';
 export {

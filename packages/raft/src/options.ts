@@ -2,7 +2,7 @@
 import {
   type EngineStart,
   entryDataBytesMax,
-  InvalidArgumentError,
+  parseChoice,
   parseInteger,
   parseNodeId,
   resolveSizes,
@@ -64,15 +64,10 @@ export function resolveOptions(options: RaftOptions): RaftSettings {
       electionSpreadTicks === undefined
         ? undefined
         : parseInteger(electionSpreadTicks, 'electionSpreadTicks', 1, 100_000),
-    preVote: parseSwitch(options.preVote ?? true, 'preVote'),
+    preVote: parseChoice(options.preVote ?? true, 'preVote', [true, false]),
     appendsInFlightMax: parseInteger(options.appendsInFlightMax ?? 64, 'appendsInFlightMax', 1, 100_000),
     bytesInFlightMax: parseInteger(options.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
     pendingReadsMax: parseInteger(options.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
     ...resolveLogAndLeadership(options, electionTicks),
   };
-}
-
-function parseSwitch(value: unknown, subject: string): boolean {
-  if (typeof value === 'boolean') return value;
-  throw new InvalidArgumentError(`${subject} is ${String(value)}: it must be true or false`);
 }

@@ -87,7 +87,9 @@ describe('limits', () => {
   it('preVote is a boolean', () => {
     const preVote: unknown = 'off';
     // @ts-expect-error possible for callers in JavaScript
-    expect(() => createRaftEngine({ ...start, preVote })).toThrow(/preVote is off: it must be true or false/);
+    expect(() => createRaftEngine({ ...start, preVote })).toThrow(
+      /preVote is "off": it must be true or false/,
+    );
   });
 });
 

@@ -75,11 +75,9 @@ export type ClientOf<M> =
  * ```
  */
 export function connect<M>(url: string | readonly string[], options: ConnectOptions = {}): ClientOf<M> {
-  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'] } = parseKnown(
-    options,
-    'the options',
-    ['WebSocket'],
-  );
+  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'] } = parseKnown(options, 'options', [
+    'WebSocket',
+  ]);
   if (WebSocket === undefined)
     throw new InvalidArgumentError(
       'this platform has no WebSocket: install the package ws, and give its WebSocket in the options',

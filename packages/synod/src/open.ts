@@ -124,7 +124,7 @@ const addMs = 3000;
 export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
 ): Promise<Node<State, Commands>> {
-  const { machine, directory, onEvent } = parseKnown(options, 'the options', optionNames);
+  const { machine, directory, onEvent } = parseKnown(options, 'options', optionNames);
   parseMachine(machine);
   if (typeof directory !== 'string' || directory === '')
     throw new InvalidArgumentError('directory is missing: give a directory for the data of this node');

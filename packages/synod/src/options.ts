@@ -3,6 +3,7 @@ import {
   describeValue,
   type EngineKind,
   InvalidArgumentError,
+  parseChoice,
   parseFunctions,
   parseInteger,
   parseKnown,
@@ -43,7 +44,7 @@ export interface CallSettings {
 
 /** Checks the options of a call. */
 export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsMax?: number): CallSettings {
-  const { timeoutMs, signal, key } = parseKnown(options, 'the options', ['timeoutMs', 'signal', 'key']);
+  const { timeoutMs, signal, key } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'key']);
   return {
     timeoutMs: parseTimeout(timeoutMs, timeoutMsMax),
     signal: parseSignal(signal),
@@ -53,8 +54,7 @@ export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsM
 
 /** Checks the name of an engine, and returns it or the default. */
 export function parseEngine(engine: unknown = 'raft'): EngineKind {
-  if (engine === 'raft' || engine === 'paxos') return engine;
-  throw new InvalidArgumentError(`engine is ${describeValue(engine)}: it must be "raft" or "paxos"`);
+  return parseChoice(engine, 'engine', ['raft', 'paxos']);
 }
 
 /** Checks the address of a node, and returns its parts. */

@@ -36,7 +36,7 @@ it.each([{ key: 17 }, { key: '' }, { key: Symbol('key') }, { signal: {} }, { tim
 );
 
 it('misspelled names are refused', async () => {
-  await expect(open({ machine: texts, peer: {} } as never)).rejects.toThrow(/"peer" in the options/);
+  await expect(open({ machine: texts, peer: {} } as never)).rejects.toThrow(/"peer" in options/);
   await expect(openCluster({ initial: {}, commands } as never)).rejects.toThrow(/result of machine/);
   await expect(openCluster(texts, { engine: 'Raft' as never })).rejects.toThrow(/engine is "Raft"/);
   await expect(simulate(texts, { commands: { size: () => '' } as never })).rejects.toThrow(

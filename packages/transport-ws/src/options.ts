@@ -8,6 +8,7 @@ import {
   type NodeId,
   type PeerAddress,
   parseArray,
+  parseChoice,
   parseFunction,
   parseFunctions,
   parseInteger,
@@ -215,8 +216,7 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
   parseObject(reconnect, 'reconnect');
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
   const capMs = reconnect.capMs ?? Math.max(2000, baseMs);
-  if (typeof maskFrames !== 'boolean')
-    throw new InvalidArgumentError(`maskFrames is ${describeValue(maskFrames)}: it must be true or false`);
+  parseChoice(maskFrames, 'maskFrames', [true, false]);
   const random = options.random ?? new Random(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
   return {
     clusterId: parseClusterId(options.clusterId),

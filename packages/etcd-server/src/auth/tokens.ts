@@ -4,8 +4,8 @@
  * authentication is disabled.
  */
 import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { describeThrown, InvalidArgumentError } from '@synod/core';
-import { checkChoice, type TokenSettings } from '../settings.js';
+import { describeThrown, InvalidArgumentError, parseChoice } from '@synod/core';
+import type { TokenSettings } from '../settings.js';
 import { RpcError, status } from '../wire/rpc.js';
 import type { Accounts } from './accounts.js';
 
@@ -106,7 +106,7 @@ function stampOf(user: string, { secret = '', users }: Accounts): string {
 }
 
 function parseKeys({ method, privateKey, publicKey }: Extract<TokenSettings, { type: 'jwt' }>): Keys {
-  checkChoice(method, 'tokens.method', methods);
+  parseChoice(method, 'tokens.method', methods);
   const isSymmetric = method.startsWith('HS');
   const source = isSymmetric ? privateKey : (publicKey ?? privateKey);
   try {

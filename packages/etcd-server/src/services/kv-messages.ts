@@ -1,5 +1,6 @@
 /** Converts between the messages of etcd's KV service and the types of `@synod/kv`, and validates requests. */
 import type * as kv from '@synod/kv';
+import { nestingDepthMax } from '@synod/kv';
 import { etcdError } from '../errors.js';
 import type * as wire from '../wire/messages.js';
 import { RpcError, status } from '../wire/rpc.js';
@@ -9,9 +10,6 @@ const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value']
 const sortOrders = ['ascending', 'ascending', 'descending'] as const;
 const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 const compareResults = ['equal', 'greater', 'less', 'not-equal'] as const;
-
-/** Maximum nesting of transactions in `@synod/kv`. */
-const depthMax = 32;
 
 /** Converts a range request. Negative numbers have the effect that they have in etcd. */
 export function rangeOf(request: wire.RangeRequest): kv.RangeOperation<Uint8Array> {
@@ -60,7 +58,7 @@ export function transactionOf(
   depth = 1,
 ): kv.TransactionOperation<Uint8Array> {
   const nestedMax = operationsMax - Math.max(compare.length, success.length, failure.length);
-  if (nestedMax < 0 || depth > depthMax) throw etcdError('tooManyOps');
+  if (nestedMax < 0 || depth > nestingDepthMax) throw etcdError('tooManyOps');
   const operationOf = ({ requestRange, requestPut, requestDeleteRange, requestTxn }: wire.RequestOp) => {
     if (requestRange) return rangeOf(requestRange);
     if (requestPut) return putOf(requestPut);

@@ -50,7 +50,7 @@ export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Pro
     const { count } = await etcd.call('Range', { ...allKeys, countOnly: true });
     if (count > 0)
       throw new InvalidArgumentError(
-        `${endpoint.url} already has ${count} keys: use an empty etcd, so that no data is overwritten`,
+        `${endpoint.url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
       );
     for (const batch of batchesWithoutLease(machine)) await put(etcd, batch);
     // Leases are copied last, because their TTL starts when they are granted.

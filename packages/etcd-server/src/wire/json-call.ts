@@ -47,6 +47,7 @@ export class JsonCall extends ServerCall {
   protected decode(frame: Buffer): object {
     try {
       const request = decodeJson(this.route.request, frame.toString());
+      // As in etcd, the size limits and the quota apply to the protobuf encoding, not to the JSON text.
       this.requestBytes = encodedSize(this.route.request.name, request);
       this.checkSize(this.requestBytes);
       return request;

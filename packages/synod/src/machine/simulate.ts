@@ -84,7 +84,7 @@ export async function simulate<State, Commands>(
   machine: Machine<State, Commands>,
   options: SimulateOptions<State, Commands>,
 ): Promise<SimulateResult> {
-  parseKnown(options, 'the options', ['commands', 'check', 'engine', 'seeds', 'seconds']);
+  parseKnown(options, 'options', ['commands', 'check', 'engine', 'seeds', 'seconds']);
   const { commands, check, seeds = [1, 10], seconds = 5 } = options;
   parseKnown(commands, 'commands', Object.keys(parseMachine(machine).commands as object));
   if (check !== undefined) parseFunction(check, 'check');

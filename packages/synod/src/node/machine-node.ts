@@ -207,7 +207,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       timeoutMs,
       signal,
       staleMs = 0,
-    } = parseKnown(options, 'the options', ['timeoutMs', 'signal', 'staleMs']);
+    } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'staleMs']);
     parseFunction(select, 'the query');
     if (typeof staleMs !== 'number' || !(staleMs >= 0))
       throw new InvalidArgumentError(`staleMs is ${describeValue(staleMs)}: it must be a number from 0`);
@@ -219,7 +219,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     select: (state: State) => Value,
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Value, undefined> {
-    const { signal } = parseKnown(options, 'the options', ['signal']);
+    const { signal } = parseKnown(options, 'options', ['signal']);
     parseFunction(select, 'the query');
     return this.#watch(() => this.#select(select), parseSignal(signal));
   }

@@ -141,7 +141,7 @@ export class MemberService implements Members {
     requestFor: (isRepeated: boolean, leader: NodeId) => MemberRequest,
     options: MemberOptions = {},
   ): Promise<MemberAnswer> {
-    const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'the options', ['timeoutMs']);
+    const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'options', ['timeoutMs']);
     parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     const { clock, host, replica } = this.#parts;
     const endMs = clock.now() + timeoutMs;

@@ -92,7 +92,7 @@ export async function openCluster<State, Commands>(
   machine: Machine<State, Commands>,
   options: ClusterOptions = {},
 ): Promise<TestCluster<State, Commands>> {
-  const { size = 3, engine } = parseKnown(options, 'the options', ['size', 'engine']);
+  const { size = 3, engine } = parseKnown(options, 'options', ['size', 'engine']);
   parseInteger(size, 'size', 1, 9);
   const cluster = new MemoryCluster(machine, size, parseEngine(engine));
   await cluster.open();
