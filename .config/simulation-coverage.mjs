@@ -43,7 +43,7 @@ for (const { file, line, text } of unexplained) say(`unexplained: ${file}:${line
 const needless = reasons.filter((reason) => !missed.some((branch) => branch.reason === reason));
 for (const { file, text } of needless) say(`this reason matches no branch: ${file ?? 'any file'}: ${text}`);
 say(
-  `${missed.length} branches never reached, ${unexplained.length} unexplained: ${path.relative(root, page)}`,
+  `${missed.length} lines with code that is never reached, ${unexplained.length} unexplained: ${path.relative(root, page)}`,
 );
 
 function readCoverage({ path: place, branchMap, b, fnMap, f }) {
@@ -111,7 +111,9 @@ function pageLines() {
           `| \`${file.file}\` | ${file.branches} | ${file.reached} | ${percent(file.reached, file.branches)} |`,
       ),
     '',
-    `## ${missed.length} branches that are never reached`,
+    '## Code that is never reached',
+    '',
+    'Each row is one source line with at least one branch that is never taken, or with a function that is never called.',
     '',
     '| place | source line | what never happens | reason |',
     '| --- | --- | --- | --- |',

@@ -1,7 +1,6 @@
 // Compares load balancing strategies with five real nodes, one of which responds 200 ms late and one is killed.
-import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, Program, waitFor } from './cluster-process.js';
+import { ClusterProcess, Program, reservePorts, waitFor } from './cluster-process.js';
 import { DelayingProxy } from './delaying-proxy.js';
 
 const slowMs = 200;
@@ -33,7 +32,7 @@ beforeAll(async () => {
     '--nodes',
     addresses.join(','),
     '--listen',
-    `127.0.0.1:${await freePort()}`,
+    `127.0.0.1:${await reservePorts()}`,
   ]);
   [, url = ''] = await gateway.printed(/gateway at (http:\/\/\S+)/);
   await waitFor('five healthy nodes', async () => ((await health()).healthyNodes === 5 ? true : undefined));
@@ -48,15 +47,6 @@ afterAll(async () => {
 
 async function health(): Promise<{ readonly healthyNodes: number }> {
   return JSON.parse(await (await fetch(`${url}/v1/health`)).text());
-}
-
-async function freePort(): Promise<number> {
-  const server = net.createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
 }
 
 async function setStrategy(strategy: string): Promise<void> {

@@ -1,15 +1,14 @@
 /** Sends the same random requests to a real etcd 3.4 and to Synod, and compares the responses and the watch events. */
-import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Random } from '@synod/core';
 import { startEtcd } from '@synod/etcd-server';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { reservePorts, temporaryDirectory } from './cluster-process.js';
+import { startRealEtcd, testWithEtcd } from './real-etcd.js';
 
-const hasEtcd = spawnSync('etcd', ['--help']).error === undefined;
 const random = new Random(Number(process.env.SYNOD_SEED ?? 1));
 const requests = process.env.SYNOD_LONG ? 5000 : 500;
 let revision = 1;
@@ -94,29 +93,32 @@ function nextRequest(): readonly [path: string, body: object] {
   );
 }
 
-test.runIf(hasEtcd || process.env.CI)(
-  'Synod answers random requests like etcd',
-  { timeout: 600_000 },
-  async () => {
-    await using synod = await startEtcd();
-    const urls = [synod.endpoint, await startRealEtcd()];
-    const events = urls.map((): unknown[] => []);
-    for (const [at, url] of urls.entries()) {
-      const lines = await post(url, 'watch', { create_request: { range_end: 'AA==' } });
-      lines
-        .on('line', (line) => events[at]?.push(...(JSON.parse(line).result?.events ?? [])))
-        .on('error', () => {});
-    }
-    for (let count = 0; count < requests; count++) {
-      const [path, body] = nextRequest();
-      const [own, expected] = await Promise.all(urls.map((url) => call(url, path, body)));
-      expect(own, `${path} ${JSON.stringify(body)}`).toEqual(expected);
-      revision = Number(own?.header?.revision ?? revision);
-    }
-    await vi.waitFor(() => expect(events[0]).toEqual(events[1]), 10_000);
-    expect(events[0]?.length).toBeGreaterThan(requests / 5);
-  },
-);
+testWithEtcd('Synod answers random requests like etcd', { timeout: 600_000 }, async () => {
+  await using synod = await startEtcd();
+  const [directory, port] = [await temporaryDirectory('differential'), await reservePorts()];
+  onTestFinished(() => fs.rm(directory, { recursive: true }));
+  const etcdUrl = `http://127.0.0.1:${port}`;
+  await startRealEtcd(etcdUrl, [
+    `--data-dir=${directory}`,
+    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
+  ]);
+  const urls = [synod.endpoint, etcdUrl];
+  const events = urls.map((): unknown[] => []);
+  for (const [at, url] of urls.entries()) {
+    const lines = await post(url, 'watch', { create_request: { range_end: 'AA==' } });
+    lines
+      .on('line', (line) => events[at]?.push(...(JSON.parse(line).result?.events ?? [])))
+      .on('error', () => {});
+  }
+  for (let count = 0; count < requests; count++) {
+    const [path, body] = nextRequest();
+    const [own, expected] = await Promise.all(urls.map((url) => call(url, path, body)));
+    expect(own, `${path} ${JSON.stringify(body)}`).toEqual(expected);
+    revision = Number(own?.header?.revision ?? revision);
+  }
+  await vi.waitFor(() => expect(events[0]).toEqual(events[1]), 10_000);
+  expect(events[0]?.length).toBeGreaterThan(requests / 5);
+});
 
 async function post(url: string, path: string, body: object) {
   const [response] = await once(
@@ -135,24 +137,4 @@ async function call(
   return JSON.parse(line, (field, content) =>
     ['cluster_id', 'member_id', 'raft_term'].includes(field) ? undefined : content,
   );
-}
-
-async function startRealEtcd(): Promise<string> {
-  const [directory, port] = [await temporaryDirectory('differential'), await reservePorts()];
-  const url = `http://127.0.0.1:${port}`;
-  const flags = [
-    `--data-dir=${directory}`,
-    `--listen-client-urls=${url}`,
-    `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
-  ];
-  const etcd = spawn('etcd', flags, { stdio: 'ignore' });
-  const exited = once(etcd, 'exit');
-  onTestFinished(async () => {
-    etcd.kill('SIGKILL');
-    await exited;
-    await fs.rm(directory, { recursive: true });
-  });
-  await vi.waitFor(() => call(url, 'kv/range', { key: 'AA==' }), 60_000);
-  return url;
 }

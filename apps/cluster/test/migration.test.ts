@@ -1,10 +1,9 @@
-/** Migration in both directions with a real etcd. Needs `etcd` and `etcdctl` 3.4 on the path (Debian: etcd-server, etcd-client). */
-import { execFile, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+/** Migration in both directions with a real etcd. */
+import { execFile } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished } from 'vitest';
 import {
   ClusterProcess,
   Program,
@@ -12,8 +11,8 @@ import {
   reservePorts,
   runSynod,
   temporaryDirectory,
-  waitFor,
 } from './cluster-process.js';
+import { clientFlags, healthy, startRealEtcd, testWithEtcd } from './real-etcd.js';
 
 interface Response {
   readonly header: { readonly revision: string };
@@ -21,7 +20,6 @@ interface Response {
   readonly kvs?: readonly Record<string, string>[];
 }
 
-const hasEtcd = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).error === undefined);
 const root = await temporaryDirectory('migration');
 afterAll(() => fs.rm(root, { recursive: true }));
 const base = await reservePorts();
@@ -31,8 +29,8 @@ const allKeys = { key: 'AA==', range_end: 'AA==' };
 const lease = '9223372036854775807';
 const login = { name: 'root', password: 'se:cret' };
 
-test.runIf(hasEtcd)('history, leases and users move from etcd to Synod and back', async () => {
-  await startRealEtcd(1);
+testWithEtcd('history, leases and users move from etcd to Synod and back', async () => {
+  await startRealEtcd(urlOf(1), serverFlags(1));
   await fill(urlOf(1));
   const expected = await contentsOf(urlOf(1));
   const importing = ['import', urlOf(1), '--data', pathOf('imported'), '--nodes', '1', '--engine', 'paxos'];
@@ -58,14 +56,14 @@ test.runIf(hasEtcd)('history, leases and users move from etcd to Synod and back'
     await etcdctl('snapshot', 'status', pathOf('exported.db')),
   );
   await etcdctl('snapshot', 'restore', pathOf('saved.db'), ...memberFlags(2));
-  await startRealEtcd(2);
+  await startRealEtcd(urlOf(2), serverFlags(2));
   expect(await contentsOf(urlOf(2))).toEqual(expected);
   // Makes bbolt rebalance the tree that Synod has written.
   const token = await tokenOf(urlOf(2));
   const { header } = await post(urlOf(2), 'kv/deleterange', allKeys, token);
   await post(urlOf(2), 'kv/compaction', { revision: header.revision, physical: true }, token);
 
-  await startRealEtcd(3);
+  await startRealEtcd(urlOf(3), serverFlags(3));
   await synod('export', urlOf(3), ...source);
   const values = ({ kvs }: Partial<Response> = {}) =>
     kvs?.map(({ key, value, lease }) => [key, value, lease]);
@@ -82,10 +80,10 @@ test.runIf(hasEtcd)('history, leases and users move from etcd to Synod and back'
   });
 });
 
-test.runIf(hasEtcd)(
+testWithEtcd(
   'synod etcd starts from a restored directory, but not from one in which etcd has run',
   async () => {
-    const stopEtcd = await startRealEtcd(4);
+    const stopEtcd = await startRealEtcd(urlOf(4), serverFlags(4));
     await post(urlOf(4), 'kv/put', { key: 'YQ==' });
     await etcdctl('--endpoints', urlOf(4), 'snapshot', 'save', pathOf('etcd.db'));
     await stopEtcd();
@@ -94,13 +92,13 @@ test.runIf(hasEtcd)(
       stderr: expect.stringContaining('etcd has run in it'),
     });
     expect(await synod('import', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
-      'revision 2, 1 keys',
+      'revision 2, 1 key,',
     );
 
     await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
     for (const version of ['1', '2']) {
       const node = startSynodEtcd(5);
-      await healthy(5);
+      await healthy(urlOf(5));
       expect(await post(urlOf(5), 'kv/put', { key: 'YQ==', prev_kv: true })).toMatchObject({
         prev_kv: { version },
       });
@@ -120,39 +118,14 @@ function memberFlags(n: number): string[] {
   ];
 }
 
-function listenFlags(n: number): string[] {
-  return [
-    `--listen-client-urls=${urlOf(n)}`,
-    `--advertise-client-urls=${urlOf(n)}`,
-    `--listen-peer-urls=${urlOf(50 + n)}`,
-  ];
+function serverFlags(n: number): string[] {
+  return [...memberFlags(n), `--listen-peer-urls=${urlOf(50 + n)}`];
 }
 
 function startSynodEtcd(n: number): Program {
-  const node = new Program(['etcd', ...memberFlags(n), ...listenFlags(n)]);
+  const node = new Program(['etcd', ...clientFlags(urlOf(n)), ...serverFlags(n)]);
   onTestFinished(() => void node.child.kill('SIGKILL'));
   return node;
-}
-
-/** Returns a function that kills it. */
-async function startRealEtcd(n: number): Promise<() => Promise<void>> {
-  const child = spawn('etcd', [...memberFlags(n), ...listenFlags(n), '--bcrypt-cost=4'], { stdio: 'ignore' });
-  const exited = once(child, 'exit');
-  const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await exited;
-  };
-  onTestFinished(stop);
-  await healthy(n);
-  return stop;
-}
-
-function healthy(n: number): Promise<unknown> {
-  return waitFor(`the health of ${urlOf(n)}`, () =>
-    fetch(`${urlOf(n)}/health`)
-      .then(readJson)
-      .catch(() => undefined),
-  );
 }
 
 /** Writes enough for a tree of three levels, with overflow pages, tombstones and a compaction. */

@@ -6,6 +6,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
+import { formatAmount } from '../signals/quantities.js';
 import { BackupDamagedError } from './backup-format.js';
 import { BackupReader, type BackupSummary } from './backup-reader.js';
 
@@ -111,7 +112,7 @@ export async function loadBackup(
     if (revision !== header.revision || keys !== header.keys)
       throw new BackupDamagedError(
         0,
-        `its header has revision ${header.revision} and ${header.keys} keys, but the state has ${revision} and ${keys}`,
+        `its header has revision ${header.revision} and ${formatAmount(header.keys, 'key')}, but the state has ${revision} and ${keys}`,
       );
     return { ...summary, machine };
   } catch (error) {

@@ -8,6 +8,7 @@ import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
 import { parseIds } from '../offline/founders.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
+import { formatAmount } from '../signals/quantities.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 
@@ -142,7 +143,9 @@ function printSummary(file: string, { header, trailer, fileBytes }: BackupSummar
   const paint = paintFor(process.stdout);
   const { cluster, node, engine, index, term, revision, keys, createdMs, membership } = header;
   printLine(`${paint.bold(file)}: ${fileBytes} bytes`);
-  printLine(`  state     revision ${revision}, ${keys} keys, index ${index}, ${formatTerm(engine, term)}`);
+  printLine(
+    `  state     revision ${revision}, ${formatAmount(keys, 'key')}, index ${index}, ${formatTerm(engine, term)}`,
+  );
   printLine(
     `  cluster   ${cluster} (${engine}), backed up from ${node}, ${new Date(createdMs).toISOString()}`,
   );
@@ -156,7 +159,7 @@ async function restore(file: string, flags: NewClusterFlags): Promise<void> {
   const { revision, keys } = machine.stats();
   const paint = paintFor(process.stdout);
   printLine(
-    `${paint.green('restored')}: ${cluster} (${engine}), ${nodes.join(', ')}, revision ${revision}, ${keys} keys`,
+    `${paint.green('restored')}: ${cluster} (${engine}), ${nodes.join(', ')}, revision ${revision}, ${formatAmount(keys, 'key')}`,
   );
   printStartCommand(flags.data, identity);
 }

@@ -13,6 +13,7 @@ import { parseUrl } from '../addresses.js';
 import { checkAbsent, loadBackup, writeNewFile } from '../backup/backup-file.js';
 import { createCluster } from '../offline/restore-cluster.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
+import { formatAmount } from '../signals/quantities.js';
 import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
@@ -111,5 +112,7 @@ function parseEtcd(fileOrUrl: string, flags: EtcdFlags): EtcdEndpoint | undefine
 function printResult(verb: string, machine: KvStateMachine): void {
   const { revision, keys } = machine.stats();
   const leases = [...machine.leaseIds()].length;
-  printLine(`${paintFor(process.stdout).green(verb)}: revision ${revision}, ${keys} keys, ${leases} leases`);
+  printLine(
+    `${paintFor(process.stdout).green(verb)}: revision ${revision}, ${formatAmount(keys, 'key')}, ${formatAmount(leases, 'lease')}`,
+  );
 }

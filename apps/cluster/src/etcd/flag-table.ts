@@ -186,7 +186,7 @@ export function isFlagOfEtcd(word: string): boolean {
 /** Returns the text of `--help`. */
 export function helpText(): string {
   const flags = Object.entries(supportedFlags).map(([name, [fallback, description]]) => {
-    const suffix = fallback === '' || fallback === false ? '' : ` (default ${fallback})`;
+    const suffix = fallback === '' || fallback === false ? '' : ` (default: ${JSON.stringify(fallback)})`;
     return `  --${name}${typeof fallback === 'boolean' ? '' : ' VALUE'}\n      ${description}${suffix}`;
   });
   return [

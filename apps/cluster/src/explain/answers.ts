@@ -3,7 +3,7 @@
  * behind, and why requests were refused.
  */
 import type { ExplainDocument } from '../rest/explain-documents.js';
-import { formatDuration } from '../signals/quantities.js';
+import { formatAmount, formatDuration } from '../signals/quantities.js';
 import { type ClusterView, lagOf, type Symptom } from './cluster-view.js';
 
 /** Findings that delay neither elections nor writes. */
@@ -82,7 +82,7 @@ function behind(view: ClusterView, faults: readonly Symptom[]): readonly string[
     return [
       lag === undefined
         ? `${node.id} has not answered this leader.`
-        : `${node.id} is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind.`,
+        : `${node.id} is ${formatAmount(lag, 'entry', 'entries')} behind.`,
       ...(causes.length === 0
         ? [`No fault of ${node.id} was found; a small lag is normal during writes.`]
         : causes),
@@ -98,7 +98,7 @@ function refused({ ports }: ClusterView): readonly string[] {
     .map(({ id, code, count, ageMs }) => {
       const meaning =
         meanings.find(([pattern]) => pattern.test(code))?.[1] ?? 'The response says what was wrong.';
-      return `${id} refused ${count} ${count === 1 ? 'request' : 'requests'} with ${code}, the last ${formatDuration(ageMs)} ago. ${meaning}`;
+      return `${id} refused ${formatAmount(count, 'request')} with ${code}, the last ${formatDuration(ageMs)} ago. ${meaning}`;
     });
   return sentences.length === 0
     ? ['The nodes that answered have refused no request in the last five minutes.']

@@ -17,6 +17,11 @@ export function formatBytes(bytes: number): string {
   return inUnits(bytes, { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 }, 'bytes');
 }
 
+/** Formats a count with its noun, such as `1 key` or `2 keys`. */
+export function formatAmount(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`;
+}
+
 /** Describes the speed of a disk. */
 export function describeSync({ syncMs = 0, blockedMs }: DiskSignals): string {
   return blockedMs > limits.blockedMs

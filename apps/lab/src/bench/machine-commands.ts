@@ -45,8 +45,7 @@ export async function measureCommands(
 ): Promise<Row[]> {
   const { kind } = engine;
   const peers: Record<string, string> = {};
-  const taken = new Set<number>();
-  for (const id of ['n1', 'n2', 'n3']) peers[id] = `ws://127.0.0.1:${await freePort(taken)}`;
+  for (const id of ['n1', 'n2', 'n3']) peers[id] = `ws://127.0.0.1:${await freePort()}`;
   const replicas = await startNodes(path.join(directory, `propose-${kind}`), engine);
   const nodes = await Promise.all(
     Object.keys(peers).map((id) =>

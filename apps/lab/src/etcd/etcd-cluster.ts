@@ -44,15 +44,9 @@ interface Status {
   readonly leader?: string;
 }
 
-/**
- * Ports that are already assigned, shared by all clusters. The port of a killed member looks free, but is needed again
- * when the member restarts.
- */
-const takenPorts = new Set<number>();
-
 /** Returns a loopback address with a free port, as HOST:PORT. */
 export async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort(takenPorts)}`;
+  return `127.0.0.1:${await freePort()}`;
 }
 
 /** A running cluster. */

@@ -1,4 +1,6 @@
 /** Checks one engine in all network partition scenarios ("situations"), or in selected ones. */
+
+import { median } from '../measuring.js';
 import { type Network, nodeIds } from './network.js';
 import { NodeProcesses } from './node-processes.js';
 import {
@@ -77,9 +79,8 @@ async function checkCuts(check: Check): Promise<readonly string[]> {
 /** Returns the median of the rounds, because other load on the machine affects single ones. */
 function medianTicks(results: readonly TrialResult[]): number | undefined {
   const never = Number.POSITIVE_INFINITY;
-  const sorted = results.map(({ ticks }) => ticks ?? never).sort((left, right) => left - right);
-  const median = sorted[Math.floor(sorted.length / 2)];
-  return median === never ? undefined : median;
+  const middle = median(results.map(({ ticks }) => ticks ?? never));
+  return middle === never ? undefined : middle;
 }
 
 function describeTicks({ ticks }: TrialResult): string {
@@ -128,6 +129,5 @@ async function medianWriteMs(nodes: NodeProcesses): Promise<number> {
     if (status !== 200) throw new Error(`a write returned ${status}: ${body}`);
     if (write >= warmUpWrites) tookMs.push(performance.now() - askedAt);
   }
-  tookMs.sort((left, right) => left - right);
-  return tookMs[Math.floor(tookMs.length / 2)] ?? 0;
+  return median(tookMs);
 }

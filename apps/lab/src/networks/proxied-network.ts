@@ -43,9 +43,7 @@ export class ProxiedNetwork implements Network {
    */
   static async open(ids: readonly string[], delayMs = 0): Promise<ProxiedNetwork> {
     const network = new ProxiedNetwork(ids, delayMs);
-    const taken = new Set<number>();
-    for (const id of ids)
-      network.#ownPorts.set(id, { peer: await freePort(taken), client: await freePort(taken) });
+    for (const id of ids) network.#ownPorts.set(id, { peer: await freePort(), client: await freePort() });
     for (const from of ids) {
       for (const to of ids) {
         network.#directions.set(keyOf(from, to), { from, to, flows: new Set(), isCut: false });
@@ -180,11 +178,14 @@ function keyOf(from: string, to: string): string {
   return `${from}>${to}`;
 }
 
+/** Ports that were returned before. Their nodes may not listen yet. */
+const taken = new Set<number>();
+
 /**
  * Returns a free port below the range of ephemeral ports. An ephemeral port could be taken by an outgoing connection
  * before the node listens on it.
  */
-export async function freePort(taken: Set<number>): Promise<number> {
+export async function freePort(): Promise<number> {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 10_000);
     if (taken.has(port) || !(await isFree(port))) continue;

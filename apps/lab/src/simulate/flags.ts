@@ -1,7 +1,7 @@
 /** Command line options of `npm run sim`. */
 import * as os from 'node:os';
 import { type FaultKind, faultKinds } from '@synod/simulator';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseCount } from '../flags.js';
 import { type EngineName, engineNames } from './simulation-subject.js';
 import type { StorageName } from './wal-subject.js';
@@ -28,7 +28,7 @@ export interface Flags {
 
 /** Parses the command line. */
 export function readFlags(argv: readonly string[]): Flags {
-  const program = new Command('sim')
+  const program = new Command('npm run sim --')
     .description('runs simulated clusters under random faults and checks all invariants')
     .option('--engine <name>', 'engine to run: raft or paxos', parseEngine, 'raft')
     .option('--storage <name>', 'model, or wal for the real log on simulated disks', parseStorage, 'model')
@@ -39,11 +39,10 @@ export function readFlags(argv: readonly string[]): Flags {
       parseCount,
     )
     .option('--virtual-seconds <count>', 'runs seeds until their virtual time adds up to this', parseCount)
-    .option(
-      '--faults <list>',
-      `all, none, or a comma-separated list of: ${faultKinds.join(',')}`,
-      parseFaults,
-      faultKinds,
+    .addOption(
+      new Option('--faults <list>', `all, none, or a comma-separated list of: ${faultKinds.join(', ')}`)
+        .argParser(parseFaults)
+        .default(faultKinds, 'all'),
     )
     .option('--nodes <count>', 'number of nodes; default: 3 or 5, drawn from the seed', parseCount)
     .option(

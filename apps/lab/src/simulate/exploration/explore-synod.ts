@@ -54,7 +54,7 @@ interface Flags extends Partial<SynodBudget> {
  * @returns Exit code: 1 when an invariant was violated, or a planted bug was not found.
  */
 export async function exploreSynodCommand(argv: readonly string[]): Promise<number> {
-  const program = new Command('sim --explore --engine synod')
+  const program = new Command('npm run sim -- --explore --engine synod')
     .description('explores all states of a small single-decree Paxos cluster within a budget, breadth-first')
     .option('--explore', 'selects this command')
     .option('--engine <name>', 'synod')

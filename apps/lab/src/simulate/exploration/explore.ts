@@ -53,7 +53,7 @@ export const defaultBudget: ClusterBudget = {
  * @returns Exit code: 1 when an invariant was violated, or a planted bug was not found.
  */
 export async function exploreCommand(argv: readonly string[]): Promise<number> {
-  const program = new Command('sim --explore')
+  const program = new Command('npm run sim -- --explore')
     .description('explores all states of a small cluster within a budget, breadth-first')
     .option('--explore', 'selects this command')
     .addOption(new Option('--engine <name>', 'engine to explore').choices(['raft', 'synod']))

@@ -4,6 +4,7 @@
  */
 import type { EngineMessage, NodeId } from '@synod/core';
 import { type Conditions, runScript, type Script } from '@synod/simulator';
+import { quantile } from '../../measuring.js';
 import type { SimulationSubject } from '../simulation-subject.js';
 import { observeEffects } from '../watched-engine.js';
 
@@ -91,13 +92,10 @@ export function measureCommitLatency<Message extends EngineMessage>(
       },
     },
   );
-  latenciesUs.sort((left, right) => left - right);
-  const quantileMs = (share: number) =>
-    (latenciesUs[Math.min(latenciesUs.length - 1, Math.floor(latenciesUs.length * share))] ?? 0) / 1000;
   return {
     decided: latenciesUs.length,
-    medianMs: quantileMs(0.5),
-    p99Ms: quantileMs(0.99),
+    medianMs: quantile(latenciesUs, 0.5) / 1000,
+    p99Ms: quantile(latenciesUs, 0.99) / 1000,
     finding: finding === undefined ? undefined : `${finding.invariant}: ${finding.message}`,
   };
 }

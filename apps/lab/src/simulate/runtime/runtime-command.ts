@@ -59,7 +59,7 @@ export async function runtimeCommand(argv: readonly string[]): Promise<number> {
 }
 
 function readFlags(argv: readonly string[]): Flags {
-  return new Command('sim --runtime')
+  return new Command('npm run sim -- --runtime')
     .description(
       'runs the real runtime, write-ahead log and key-value store in virtual time under faults, and checks all answers',
     )
