@@ -12,6 +12,8 @@ export interface Observation {
   readonly timeMs: number;
   readonly nodes: readonly ObservedNode[];
   readonly gatewayTraffic?: TrafficSignals;
+  /** Present if the nodes run as `synod etcd`. */
+  readonly etcd?: { nameOf(id: NodeId): string | undefined } | undefined;
 }
 
 /** One member. */

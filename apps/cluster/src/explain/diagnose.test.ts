@@ -225,3 +225,24 @@ describe('answers', () => {
     );
   });
 });
+
+it('uses the flags of synod etcd, and the names of its members if they are unique', () => {
+  const names = new Map([
+    ['8e9e05c52164694d', 'east'],
+    ['91bc3c398fb3c146', 'default'],
+    ['fd422379fda50e48', 'default'],
+  ]);
+  const etcd = { nameOf: (id: string) => names.get(id) };
+  const named = diagnose({
+    observer: '8e9e05c52164694d',
+    timeMs,
+    etcd,
+    nodes: [...names.keys()].map((id) => ({ id })),
+  });
+  expect(named.nodes.map(({ id }) => id)).toEqual(['east', '91bc3c398fb3c146', 'fd422379fda50e48']);
+  expect(JSON.stringify(named)).not.toContain('8e9e05c52164694d');
+  const nodes = ids.map((id) => ({ id, status: statusOf(id, { engine: { [id]: { role: 'candidate' } } }) }));
+  expect(diagnose({ observer: 'n1', timeMs, etcd, nodes }).findings.at(-1)?.next).toContain(
+    '--election-timeout',
+  );
+});

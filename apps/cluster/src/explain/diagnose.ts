@@ -17,6 +17,7 @@ import { clockFaults, linkFaults } from './link-rules.js';
 import { absentMembers } from './member-rules.js';
 import { outageOf, unexplainedFault } from './progress-rules.js';
 import { nodeFaults, overloads } from './resource-rules.js';
+import { withMemberNames } from './wording.js';
 
 /** Returns the diagnosis. A pure function: it reads no clock and contacts no node. */
 export function diagnose(observation: Observation): ExplainDocument {
@@ -28,7 +29,7 @@ export function diagnose(observation: Observation): ExplainDocument {
   const [first] = symptoms;
   const service =
     outage === undefined ? `${leader} leads.` : `Writes through ${view.observer} cannot commit.`;
-  return {
+  return withMemberNames(observation, {
     timeMs,
     verdict: outage === undefined ? (first === undefined ? 'healthy' : 'degraded') : 'unavailable',
     summary: `${service} ${first?.cause ?? 'No fault was found.'}`,
@@ -38,7 +39,7 @@ export function diagnose(observation: Observation): ExplainDocument {
     })),
     answers: answersOf(view, faults, outage),
     nodes: nodes.map((node) => summaryOf(node, view)),
-  };
+  });
 }
 
 function faultsOf(view: ClusterView): readonly Symptom[] {

@@ -10,6 +10,7 @@ import {
   works,
 } from './cluster-view.js';
 import { linkFacts } from './link-facts.js';
+import { adviceFor } from './wording.js';
 
 /** A node with the links from and to it. */
 interface Member extends ObservedNode {
@@ -19,14 +20,6 @@ interface Member extends ObservedNode {
 
 type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
 
-/** Maps the error code of a refused handshake to the option that must be corrected. */
-const optionsByRefusal: Readonly<Record<string, string>> = {
-  WRONG_CLUSTER: 'the --cluster of the others (synod etcd: --initial-cluster and --initial-cluster-token)',
-  UNAUTHENTICATED: 'the --peer-token-file of the others',
-  WRONG_CERTIFICATE: 'a --peer-cert that has its id as a DNS name',
-  VERSION_MISMATCH: 'the release of the others',
-};
-
 /** Returns at most one finding for each node that has no working link. */
 export function absentMembers(view: ClusterView): readonly Symptom[] {
   return view.nodes.flatMap((node) => {
@@ -34,7 +27,7 @@ export function absentMembers(view: ClusterView): readonly Symptom[] {
     if (links.some(works) || (links.length === 0 && node.status !== undefined)) return [];
     const member = { ...node, links, incoming: links.filter(({ peer }) => peer === node.id) };
     const cause =
-      lostData(member) ??
+      lostData(member, view) ??
       stopped(member, view) ??
       expired(member, view) ??
       misconfigured(member, view) ??
@@ -55,7 +48,7 @@ export function absentMembers(view: ClusterView): readonly Symptom[] {
   });
 }
 
-function lostData({ id, links, process }: Member): Cause | undefined {
+function lostData({ id, links, process }: Member, view: ClusterView): Cause | undefined {
   const isRefused = links.some(
     ({ from, refusal }) =>
       refusal?.code === 'INCARNATION_LOST' && refusal.by === (from === id ? 'peer' : 'us'),
@@ -64,7 +57,7 @@ function lostData({ id, links, process }: Member): Cause | undefined {
   return {
     code: 'DATA_LOST',
     cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it has lost its votes.`,
-    next: `Start ${id} with its old directory. If that is gone, start a node NEW with --join and run: synod member replace ${id} NEW (synod etcd: etcdctl member remove, then add)`,
+    next: `Start ${id} with its old directory. If that is gone, ${adviceFor(view).replace(id)}`,
   };
 }
 
@@ -82,15 +75,15 @@ function stopped({ id, status, incoming, process, reason }: Member, view: Cluste
   };
 }
 
-function expired({ id, status, incoming }: Member, { timeMs }: ClusterView): Cause | undefined {
+function expired({ id, status, incoming }: Member, view: ClusterView): Cause | undefined {
   const own = status?.certificates.filter(({ use }) => use.endsWith('between nodes')) ?? [];
   const seen = incoming.flatMap(({ probe }) => probe?.certificateExpiresAtMs ?? []);
   const expiresAtMs = Math.min(...own.map((certificate) => certificate.expiresAtMs), ...seen);
-  if (expiresAtMs > timeMs) return undefined;
+  if (expiresAtMs > view.timeMs) return undefined;
   return {
     code: 'CERTIFICATE_EXPIRED',
     cause: `A certificate of ${id} for connections between nodes expired at ${new Date(expiresAtMs).toISOString()}.`,
-    next: `Write a new one to the same file, which needs no restart: synod certificates --nodes ${id}`,
+    next: adviceFor(view).renewCertificate(id),
   };
 }
 
@@ -110,10 +103,11 @@ function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefi
   const isOutvoted = others.size > 1 || view.links.some((link) => others.has(link.from) && works(link));
   const refusal = refused[0]?.refusal;
   if (refusal === undefined || !isOutvoted) return undefined;
+  const { flagsByRefusal, memberFlags } = adviceFor(view);
   return {
     code: 'WRONG_CONFIGURATION',
     cause: `The options of ${id} do not match those of ${[...others].join(' and ')}: ${refusal.reason}.`,
-    next: `Restart ${id} with ${optionsByRefusal[refusal.code] ?? 'the --peers and --engine of the others'}.`,
+    next: `Restart ${id} with ${flagsByRefusal[refusal.code] ?? memberFlags}.`,
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import { limits } from '../signals/limits.js';
 import { type ClusterView, lagOf, type ObservedNode, type Symptom, works } from './cluster-view.js';
+import { adviceFor } from './wording.js';
 
 /** Returns why no write can commit; `undefined` while writes commit. */
 export function outageOf(view: ClusterView): Symptom | undefined {
@@ -51,7 +52,8 @@ export function unexplainedFault(node: ObservedNode, view: ClusterView): Symptom
   };
 }
 
-function noLeader({ voters, quorum, reports, links, observer }: ClusterView): Symptom {
+function noLeader(view: ClusterView): Symptom {
+  const { voters, quorum, reports, links, observer } = view;
   const inContact = (id: string): number =>
     voters.filter(
       (voter) => voter === id || links.some((link) => link.from === id && link.peer === voter && works(link)),
@@ -75,7 +77,7 @@ function noLeader({ voters, quorum, reports, links, observer }: ClusterView): Sy
     next:
       most < quorum
         ? 'Bring the missing voters back. Ask them too: they may have a leader on the other side of a partition.'
-        : 'Ask again in five seconds. If disks or links are slower than the election timeout, raise --election-ticks.',
+        : `Ask again in five seconds. If disks or links are slower than the election timeout, raise ${adviceFor(view).electionFlag}.`,
   };
 }
 

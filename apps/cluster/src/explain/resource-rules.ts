@@ -2,12 +2,15 @@
 import { isFilling, isSlow, limits, overloadOf } from '../signals/limits.js';
 import { describeSpace, describeSync, formatDuration } from '../signals/quantities.js';
 import type { ClusterView, Report, Symptom } from './cluster-view.js';
+import { adviceFor } from './wording.js';
 
 /** Returns the findings about one node. */
 export function nodeFaults(report: Report, view: ClusterView): readonly Symptom[] {
   const disk =
     report.storage?.full === true ? [diskFull(report)] : [diskSlow(report, view), diskFilling(report)];
-  return [diverged(report), ...disk, ...otherProblems(report), stalled(report)].flatMap((each) => each ?? []);
+  return [diverged(report, view), ...disk, ...otherProblems(report, view), stalled(report)].flatMap(
+    (each) => each ?? [],
+  );
 }
 
 /** Returns a finding for each node or gateway that refuses clients because of overload. */
@@ -40,7 +43,10 @@ export function overloads({ ports, reports }: ClusterView): readonly Symptom[] {
   });
 }
 
-function diverged({ id, replica, engine, addresses, signals }: Report): Symptom | undefined {
+function diverged(
+  { id, replica, engine, addresses, signals }: Report,
+  view: ClusterView,
+): Symptom | undefined {
   if (replica?.diverged !== true) return undefined;
   return {
     code: 'STATE_DIVERGED',
@@ -50,7 +56,7 @@ function diverged({ id, replica, engine, addresses, signals }: Report): Symptom 
     cause: `The data of ${id} differs from that of the other nodes after the same entries.`,
     effect: `${id} refuses clients.`,
     evidence: [{ node: id, fact: String(replica.explanation) }],
-    next: `Copy its data directory for a bug report. Then ${engine?.kind === 'raft' ? `run: synod resync --endpoint ${addresses.client}` : `start a node NEW with --join and run: synod member replace ${id} NEW`}`,
+    next: `Copy its data directory for a bug report. Then ${engine?.kind === 'raft' ? `run: synod resync --endpoint ${addresses.client}` : adviceFor(view).replace(id)}`,
   };
 }
 
@@ -98,7 +104,7 @@ function diskFilling({ id, signals }: Report): Symptom | undefined {
 }
 
 /** Passes on the problems in the status that no other rule covers. */
-function otherProblems({ id, problems = [] }: Report): readonly Symptom[] {
+function otherProblems({ id, problems = [] }: Report, view: ClusterView): readonly Symptom[] {
   return problems
     .filter(({ code }) => code !== 'STORAGE_FULL' && code !== 'STATE_DIVERGED')
     .map(({ code, message }) => ({
@@ -110,7 +116,7 @@ function otherProblems({ id, problems = [] }: Report): readonly Symptom[] {
       ...(code.startsWith('CERTIFICATE')
         ? {
             effect: 'After the expiry, open connections stay and new ones fail.',
-            next: `Run: synod certificates --nodes ${id}`,
+            next: adviceFor(view).renewCertificate(id),
           }
         : { effect: `${id} may fail if this continues.`, next: `Read the log of ${id}.` }),
     }));

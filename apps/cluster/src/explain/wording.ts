@@ -1,0 +1,61 @@
+/** The parts of a diagnosis that differ between `synod node` and `synod etcd`: flags, commands and names of nodes. */
+import type { NodeId } from '@synod/core';
+import type { ExplainDocument } from '../rest/explain-documents.js';
+import type { Observation } from './cluster-view.js';
+
+/** Phrases for the next step of a finding. */
+export interface Advice {
+  readonly electionFlag: string;
+  /** What to correct, by the code of a refused hello. */
+  readonly flagsByRefusal: Readonly<Record<string, string>>;
+  /** What to correct after any other refusal. */
+  readonly memberFlags: string;
+  replace(id: NodeId): string;
+  renewCertificate(id: NodeId): string;
+}
+
+const forNode: Advice = {
+  electionFlag: '--election-ticks',
+  flagsByRefusal: {
+    WRONG_CLUSTER: 'the --cluster of the others',
+    UNAUTHENTICATED: 'the --peer-token-file of the others',
+    WRONG_CERTIFICATE: 'a --peer-cert that has its id as a DNS name',
+    VERSION_MISMATCH: 'the release of the others',
+  },
+  memberFlags: 'the --peers and --engine of the others',
+  replace: (id) => `start a node NEW with --join and run: synod member replace ${id} NEW`,
+  renewCertificate: (id) =>
+    `Write a new certificate to the same file, which needs no restart: synod certificates --nodes ${id}`,
+};
+
+const forEtcd: Advice = {
+  electionFlag: '--election-timeout',
+  flagsByRefusal: {
+    WRONG_CLUSTER: 'the --initial-cluster and --initial-cluster-token of the others',
+    WRONG_CERTIFICATE: 'a --peer-cert-file that the others accept',
+    VERSION_MISMATCH: 'the release of the others',
+  },
+  memberFlags: 'the --initial-cluster and --engine of the others',
+  replace: (id) => `replace ${id}: etcdctl member list, then member remove and member add`,
+  renewCertificate: (id) => `Write a new certificate to the same file on ${id}, which needs no restart.`,
+};
+
+/** Returns the advice for the command that runs the nodes. */
+export function adviceFor({ etcd }: Observation): Advice {
+  return etcd === undefined ? forNode : forEtcd;
+}
+
+/**
+ * Replaces the hexadecimal ids of etcd members by their names, also in quoted messages of engine and transport. A member
+ * without a unique name keeps its id.
+ */
+export function withMemberNames({ etcd, nodes }: Observation, document: ExplainDocument): ExplainDocument {
+  if (etcd === undefined) return document;
+  const nameOf = (word: string): string => {
+    const name = etcd.nameOf(word);
+    return name && nodes.every(({ id }) => id === word || etcd.nameOf(id) !== name) ? name : word;
+  };
+  return JSON.parse(JSON.stringify(document), (_, value: unknown) =>
+    typeof value === 'string' ? value.replace(/\b[0-9a-f]{8,16}\b/g, nameOf) : value,
+  );
+}
