@@ -9,7 +9,9 @@ import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import type { ExplainDocument } from '../src/rest/explain-documents.js';
 import { Program, readJson, reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
+import { healthy } from './real-etcd.js';
 
 interface Member {
   readonly ID: string;
@@ -94,6 +96,9 @@ test('a member that has lost its directory is refused, and can be added again', 
   await stop(lost);
   const replaced = `${flags} --data-dir ${path.join(root, 'new-disk')}`;
   expect(await startMember(33, replaced).ended).toMatchObject({ code: 11 });
+  const { findings, nodes } = await readJson<ExplainDocument>(await fetch(`${clientUrl(31)}/v1/explain`));
+  expect(findings[0]).toMatchObject({ nodes: ['m33'] });
+  expect(nodes.map(({ id }) => id).sort()).toEqual(['m31', 'm32', 'm33']);
   await post(31, 'cluster/member/remove', { ID: members.find(({ name }) => name === 'm33')?.ID });
   await post(31, 'cluster/member/add', { peerURLs: [peerUrl(33)] });
   await logged(startMember(33, `${replaced} --initial-cluster-state existing`));
@@ -102,7 +107,7 @@ test('a member that has lost its directory is refused, and can be added again', 
 test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
   const [allowed, revoked] = [issue('a', 'app'), issue('b', 'app')];
   const socketPath = path.join(root, 'socket');
-  await logged(
+  const member = await logged(
     startMember(
       10,
       `--listen-client-urls ${clientUrl(10)},${clientUrl(10, 'https')},unix://${socketPath} --listen-metrics-urls ${clientUrl(11)} ` +
@@ -126,7 +131,11 @@ test('every listener enforces its rules, and REST needs root once authentication
   expect(await (await fetch(`${clientUrl(11)}/metrics`)).text()).toContain('etcd_server_is_leader 1');
   expect((await fetch(`${clientUrl(11)}/v1/kv`)).status).toBe(404);
 
+  const events = (authorization: string) =>
+    fetch(`${clientUrl(10)}/v1/events`, { headers: { authorization } });
+  const anonymous = await events('');
   await enableAuthentication(10);
+  await expect(anonymous.text()).rejects.toThrow('terminated');
   const login = async (name: string) =>
     (await post<{ token: string }>(10, 'auth/authenticate', { name, password: 'secret' })).token;
   const tokens = ['', await login('guest'), await login('root')];
@@ -153,6 +162,15 @@ test('every listener enforces its rules, and REST needs root once authentication
   }
   const publicStatus = await (await fetch(`${clientUrl(10)}/v1/status`)).json();
   expect(publicStatus).toMatchObject({ signals: { traffic: { clients: [] } } });
+
+  const authorization = await login('root');
+  const ofRoot = await events(authorization);
+  await post(10, 'auth/user/grant', { user: 'guest', role: 'root' }, { authorization });
+  const ofGuest = await events(await login('guest'));
+  await post(10, 'auth/user/revoke', { name: 'guest', role: 'root' }, { authorization });
+  await expect(ofGuest.text()).rejects.toThrow('terminated');
+  await stop(member);
+  await expect(ofRoot.text(), 'ends normally').resolves.toContain('leaderChanged');
 });
 
 test('a node can change to --store lmdb at a restart', async () => {
@@ -206,6 +224,31 @@ test('a member that has missed the start of authentication does not serve REST r
   });
   for (const { child } of others) child.kill('SIGCONT');
   expect(await Promise.all(answers)).toEqual([401, 401, 401, 401]);
+});
+
+test('without a quorum, a restarted synod node serves its state only if its log does not enable authentication', async () => {
+  const peers = [21, 22].map((n) => `n${n}=ws://127.0.0.1:${base + 50 + n}`);
+  const startNode = (n: number) =>
+    start(
+      `node --id n${n} --cluster c --peers ${peers.join()} --client-listen ${base + n} --data ${root}/n${n}`,
+    );
+  let first = startNode(21);
+  for (const isEnabled of [false, true]) {
+    const second = startNode(22);
+    await healthy(clientUrl(21));
+    await post(21, 'kv/put', { key: 'YQ==' });
+    if (isEnabled) await enableAuthentication(21);
+    for (const { child } of [first, second]) child.kill('SIGKILL');
+    await Promise.all([first.ended, second.ended]);
+    first = startNode(21);
+    await waitFor('the replica', () =>
+      fetch(`${clientUrl(21)}/version`)
+        .then(readJson)
+        .catch(() => undefined),
+    );
+    for (const route of ['log', 'events', 'kv?consistency=stale'])
+      expect((await fetch(`${clientUrl(21)}/v1/${route}`)).ok, route).toBe(!isEnabled);
+  }
 });
 
 test('the token of synod node also protects gRPC and JSON', async () => {

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { mayEnableAuth } from './auth/accounts.js';
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
 export type { PeerCalls } from './replication/batched-calls.js';

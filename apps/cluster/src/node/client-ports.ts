@@ -162,7 +162,9 @@ export class ClientPorts {
       await this.#etcd.authorizeRoot(token);
       request.waitedMs = Math.floor(performance.now() - startMs);
       try {
-        return await route.handler(request, outgoing);
+        const reply = await route.handler(request, outgoing);
+        if (route.path === '/v1/events') this.#etcd.keepAuthorized(token, outgoing);
+        return reply;
       } finally {
         // While the read waited, this node may have applied the entry that enables authentication.
         if (isLocal) await this.#etcd.authorizeRoot(token);

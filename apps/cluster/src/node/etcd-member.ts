@@ -1,7 +1,8 @@
 /** A node in the role of an etcd member: its services, its entry in the member list, and its removal. */
+import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeId } from '@synod/core';
-import { EtcdServer, type ProposalListener, RpcError, status } from '@synod/etcd-server';
+import type { NodeId, RecoveredState } from '@synod/core';
+import { EtcdServer, mayEnableAuth, type ProposalListener, RpcError, status } from '@synod/etcd-server';
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
@@ -43,7 +44,9 @@ export class EtcdMember {
   readonly #options: NodeOptions;
   readonly #machine: KvStateMachine;
   #open: OpenMember | undefined;
-  #hasCaughtUp = false;
+  #hasReadSinceLeaderChange = false;
+  /** Last index in the recovered snapshot and log that may enable authentication. */
+  #authIndex = 0;
   #wasReady = false;
   #isClosed = false;
 
@@ -63,10 +66,19 @@ export class EtcdMember {
   }
 
   /**
-   * Whether this is a member of `synod etcd` that has not caught up since its start. Like etcd, it serves no data yet.
+   * Whether this node must catch up before it serves its local state. Like etcd, `synod etcd` must do so after every
+   * start. `synod node` must only until it has applied everything on its disk that may enable authentication.
    */
   get isStarting(): boolean {
-    return this.#options.etcd !== undefined && !this.#wasReady;
+    if (this.#options.etcd === undefined && this.#open !== undefined)
+      this.#wasReady ||= this.#open.replica.status().appliedIndex >= this.#authIndex;
+    return !this.#wasReady;
+  }
+
+  /** Inspects what the storage has recovered. Must be called before {@link EtcdMember.open}. */
+  recovered({ snapshot, entries }: RecoveredState): void {
+    const entry = entries.filter(({ data }) => mayEnableAuth(data)).at(-1);
+    this.#authIndex = Math.max(snapshot?.index ?? 0, entry?.index ?? 0);
   }
 
   /** Starts the services. */
@@ -112,7 +124,7 @@ export class EtcdMember {
 
   /** Records that the leader has changed or is no longer known. */
   leaderChanged(): void {
-    this.#hasCaughtUp = false;
+    this.#hasReadSinceLeaderChange = false;
   }
 
   /**
@@ -120,13 +132,13 @@ export class EtcdMember {
    * may not know that authentication is enabled.
    */
   async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
-    if (this.#hasCaughtUp) return;
+    if (this.#hasReadSinceLeaderChange) return;
     const { replica } = this.opened();
     const endMs = performance.now() + timeoutMs;
     if (waitsForLeader) await replica.waitForLeader({ timeoutMs });
     await replica.read(
       () => {
-        this.#hasCaughtUp = true;
+        this.#hasReadSinceLeaderChange = true;
       },
       { timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) },
     );
@@ -139,6 +151,23 @@ export class EtcdMember {
    */
   async authorizeRoot(credentials: string | undefined): Promise<void> {
     await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
+  }
+
+  /** Authorizes a stream again whenever users or roles may have changed, and disconnects it if that fails. */
+  keepAuthorized(credentials: string | undefined, stream: ServerResponse): void {
+    if (stream.writableEnded || stream.destroyed) return;
+    const authorize = (): void => {
+      // Nothing is sent until the decision, which may need a read barrier.
+      stream.cork();
+      // Deferred, because the store reports a change while the replica is still applying it.
+      Promise.resolve()
+        .then(() => this.authorizeRoot(credentials))
+        .then(
+          () => stream.uncork(),
+          () => stream.destroy(),
+        );
+    };
+    stream.once('close', this.#machine.subscribe({ onMetadata: authorize, onRestore: authorize }));
   }
 
   /** Sends a REST write to the leader. Its credentials must pass {@link EtcdMember.authorizeRoot}. */
@@ -174,6 +203,11 @@ export class EtcdMember {
   /** Returns an HTTP URL that a member has published for clients. */
   clientUrlOf(id: NodeId): string | undefined {
     return this.#open?.members.clientUrlsOf(id).find((url) => url.startsWith('http'));
+  }
+
+  /** Returns the name of a member; `undefined` until the replica is open. */
+  nameOf(id: NodeId): string | undefined {
+    return this.#open?.members.describe(id).name;
   }
 
   /** Answers a joining member on the port for peers. */

@@ -173,7 +173,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
         },
         resync: () => this.#resync(),
         log: this.#log,
-        observe: () => observeCluster(this.#transport, () => this.#status(false, true)),
+        observe: async () => ({
+          ...(await observeCluster(this.#transport, () => this.#status(false, true))),
+          etcd: options.etcd && this.etcd,
+        }),
         logThreshold,
         events: this.events,
         urlOf: (id) => this.etcd.clientUrlOf(id),
@@ -316,7 +319,10 @@ class Node<Message extends EngineMessage> implements RunningNode {
 
   #startReplica(host: ReplicaHost): void {
     const replica = host.openGroup({
-      createEngine: (start) => this.#traced(this.#log.watch(this.#makeEngine(start))),
+      createEngine: (start) => {
+        this.etcd.recovered(start.recovered);
+        return this.#traced(this.#log.watch(this.#makeEngine(start)));
+      },
       codec: this.#engine.codec,
       stateMachine: this.#machine,
       snapshotEveryEntries: this.#options.snapshots.snapshotEntries,
