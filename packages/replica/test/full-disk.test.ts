@@ -171,6 +171,20 @@ describe('a full disk', () => {
       .toEqual([total + 1, total + 1, total + 1]);
   }, 30_000);
 
+  it('of a follower: it keeps taking snapshots of new entries, to shorten its log', async () => {
+    nodes = await startAll(['n1', 'n2', 'n3']);
+    const leader = await leading(nodes);
+    const full = nodes.find((node) => node !== leader) ?? expect.unreachable();
+    full.disk.hasSpaceOfReserve = true;
+    full.disk.isFull = true;
+    for (const amount of [1, 2]) {
+      const { index } = await leader.replica.propose(add(amount));
+      await expect
+        .poll(() => full.replica.status().engine.snapshot.index, { timeout: 10_000 })
+        .toBeGreaterThanOrEqual(index);
+    }
+  }, 30_000);
+
   it('of every node: elections, linearizable reads and commands that free space use the reserve', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
     const before = await leading(nodes);
