@@ -3,7 +3,7 @@ import { describeValue } from './describe-value.js';
 import { InvalidArgumentError } from './errors.js';
 
 /**
- * Returns whether a value is a `Uint8Array`, of this realm or another (a worker, a `vm` context, jsdom).
+ * Returns whether a value is a `Uint8Array`, even one from another realm (a worker, a `vm` context, jsdom).
  *
  * @param value - Anything. A `Buffer` is a `Uint8Array`; an `ArrayBuffer`, a `DataView` and other typed arrays are not.
  */
@@ -12,7 +12,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /**
- * Checks that a value is a `Uint8Array`, of this realm or another.
+ * Checks that a value is a `Uint8Array`. It may come from another realm.
  *
  * @param value - The value to check.
  * @param subject - Name of the value, for the message.
@@ -63,7 +63,7 @@ export function parseObject<Value>(value: Value, subject: string): Value {
 }
 
 /**
- * Checks that a value is an array, of this realm or another.
+ * Checks that a value is an array. It may come from another realm.
  *
  * @param value - The value to check.
  * @param subject - Name of the value, for the message.

@@ -23,8 +23,8 @@ const empty = new Uint8Array(0);
 export class ByteWriter {
   // No DataView: creating one costs more than it saves for the few numbers in a message.
   #buffer: Uint8Array;
-  // View that was last returned. Reused while the length is the same, because creating a view costs as much as encoding
-  // a message, and messages of one kind often have the same length.
+  // The most recently returned view. It is reused while the length stays the same, because creating a view costs as
+  // much as encoding a message. Messages of one kind often have the same length.
   #view: Uint8Array = empty;
   #length = 0;
 

@@ -1,7 +1,7 @@
 /**
- * Calls functions provided by the user of a package. Exceptions, and rejections of promises that are not awaited, are
- * reported and not thrown again. Without this, an exception in a callback could interrupt the package's own code
- * halfway through a change, or end the process.
+ * Calls functions provided by the user of a package. If a function throws or returns a promise that rejects, the error
+ * is reported instead of being rethrown. Without this, an exception in a callback could interrupt the package's own
+ * code halfway through a change, or end the process.
  */
 import { describeThrown } from './describe-value.js';
 
@@ -67,7 +67,8 @@ export class CallbackGuard {
 }
 
 /**
- * Detects a value that is computed only after the function has returned: a promise or an iterator.
+ * Detects whether a function's result is a promise or an iterator. Both deliver their values only after the function
+ * has returned.
  *
  * @param value - Result of a synchronous user function.
  * @param rejected - Called when such a promise rejects. The rejection then counts as handled.

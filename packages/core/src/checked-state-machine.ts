@@ -1,6 +1,6 @@
 /**
- * Calls a state machine and checks its results, so that a bug in it is found at the first occurrence, before anything
- * that depends on it is stored or discarded. Used by every runtime, in production and in simulation.
+ * Calls a state machine and checks its results. A bug in the state machine is thus detected before an invalid result
+ * causes data to be stored or discarded. Used by every runtime, in production and in simulation.
  */
 
 import { isBytes } from './arguments.js';
@@ -53,7 +53,7 @@ export class StateMachineError extends SynodError {
   }
 }
 
-/** Minimum size in bytes of the chunks in which a captured state is kept, except for the last one. */
+/** Minimum chunk size in bytes for a snapshot that is copied into memory. The last chunk may be smaller. */
 const capturedBytes = 64 * 1024;
 
 /**
@@ -66,8 +66,8 @@ export class CheckedStateMachine<Result> {
   readonly #machine: StateMachine<Result>;
 
   /**
-   * Takes a first snapshot to check its type now instead of after thousands of commands. If `snapshot` throws, the
-   * error is ignored here.
+   * Takes a first snapshot so that a wrong return type is detected now instead of after thousands of commands. If
+   * `snapshot` throws, the error is ignored here.
    *
    * @param machine - The state machine, newly created and empty.
    * @throws {@link InvalidArgumentError} when a method is missing, or the state machine has state from an earlier use.
@@ -153,7 +153,7 @@ export class CheckedStateMachine<Result> {
    * Starts to replace the state with a snapshot.
    *
    * @param at - The last entry that the snapshot covers.
-   * @returns Receives the snapshot's bytes. Its methods can also throw {@link StateMachineError}.
+   * @returns An object that receives the snapshot's bytes. Its methods can also throw {@link StateMachineError}.
    * @throws {@link StateMachineError} when the state machine throws, or does not return an object with `write` and
    * `finish`.
    */

@@ -29,11 +29,11 @@ export function describeValue(value: unknown): string {
 }
 
 /**
- * Describes a value by its whole content, for messages that need all of it.
+ * Describes a value in full, for error messages that must show its whole content.
  *
  * @param value - Anything.
- * @returns The value as JSON, or the result of {@link describeValue} if it has no JSON, such as bigints and circular
- * objects.
+ * @returns The value as JSON. Values that JSON cannot represent, such as bigints and circular objects, are passed to
+ * {@link describeValue}.
  */
 export function describeContent(value: unknown): string {
   try {

@@ -28,8 +28,8 @@ export interface GroupIdentity {
   /** Protocol that wrote the log. Never changes. */
   readonly engine: EngineKind;
   /**
-   * Longest time in milliseconds for which this node promises a leader not to vote for another one; 0 without leases. A
-   * node that restarts with other settings waits this long before it takes part.
+   * Longest time in milliseconds for which this node promises a leader not to vote for another node; 0 without leases.
+   * A node that restarts with other settings waits this long before it takes part.
    */
   readonly promisedMs: number;
   /** Settings of the state machine that applies the log, as text; absent if it has none. */
@@ -146,9 +146,8 @@ export interface GroupStorage {
 }
 
 /**
- * Identifies the node that owns a storage, and the cluster it was founded with. Written once, when the node is first
- * admitted to vote. Every later start must match this record, because the log is valid only for this node id and these
- * founding members.
+ * Identifies a storage's node and that node's original cluster. Written once, when the node is first admitted to vote.
+ * Every later start must match this record, because the log is valid only for this node id and these founding members.
  */
 export interface NodeIdentity {
   /** The node's id. */
@@ -200,8 +199,8 @@ export interface IncarnationRegister {
 }
 
 /**
- * Free space of a storage that keeps working when its disk is full. A save that an engine has requested cannot be
- * withdrawn, so it waits for space. The caller must refuse new requests, such as proposals, while
+ * Reports whether the disk is full. Provided by storages that keep working on a full disk. A save that an engine has
+ * requested cannot be withdrawn, so it waits for space. The caller must refuse new requests, such as proposals, while
  * {@link StorageSpace.isFull} is true.
  */
 export interface StorageSpace {

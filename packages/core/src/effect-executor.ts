@@ -95,8 +95,7 @@ export class EffectExecutor<Message extends EngineMessage> {
 
   /**
    * @param handlers - Functions that execute single effects.
-   * @param pending - Saves in progress that another executor of the same engine has started, oldest first. Default:
-   * none.
+   * @param pending - Unfinished saves to take over from the engine's previous executor, oldest first. Default: none.
    */
   constructor(handlers: EffectHandlers<Message>, pending: readonly PendingSave<Message>[] = []) {
     this.#handlers = handlers;

@@ -1,7 +1,7 @@
 /**
- * Explains why a group has no leader, or why its leader makes no progress, from the events and states of all nodes.
- * Events tell which nodes asked for votes, and who refused them and why; states tell which nodes can be reached and
- * whom they follow.
+ * Explains why a group has no leader, or why its leader makes no progress. The explanation is based on the events and
+ * states of all nodes. Events tell which nodes asked for votes, and who refused them and why; states tell which nodes
+ * can be reached and whom they follow.
  */
 import { unreachable } from './errors.js';
 import type { EngineEvent } from './events.js';
@@ -116,8 +116,8 @@ export class ElectionJournal {
 }
 
 /**
- * Returns the leader of the latest term, if a majority of the voters of each configuration can be reached and follows
- * it.
+ * Returns the leader of the latest term, provided that in each configuration a majority of the voters is reachable and
+ * follows that leader.
  */
 function findLeader(statuses: readonly EngineStatus[]): EngineStatus | undefined {
   const leaders = statuses.filter(({ role }) => role === 'leader');

@@ -72,7 +72,8 @@ export function resolveSizes(
 }
 
 /**
- * Returns the maximum data length of an entry that can be stored and sent, for entries of any kind and from any node.
+ * Returns the maximum data length that still allows an entry to be stored and sent. The limit applies to every entry,
+ * whatever its kind or origin.
  *
  * @param limits - Limits of storage, transport and runtime; if absent, there is no limit.
  */

@@ -29,7 +29,10 @@ export interface EngineMessage {
 
 /** A command that a caller proposes for the log. */
 export interface ProposedCommand {
-  /** Number that the caller chose, unique among pending proposals. The committed entry or the refusal returns it. */
+  /**
+   * Number that the caller chose, unique among pending proposals. The committed entry or the refusal carries the same
+   * number.
+   */
   readonly proposal: ProposalId;
   /** The command's bytes. Not copied: the caller must not change them afterwards. */
   readonly data: Uint8Array;
@@ -58,8 +61,8 @@ export interface MembershipChange {
    */
   readonly target: Membership;
   /**
-   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until it has.
-   * Default `false`: such a change is refused with `NOT_READY`; add the node as a learner first.
+   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until the node has
+   * caught up. Default `false`: such a change is refused with `NOT_READY`; add the node as a learner first.
    */
   readonly admitLagging?: boolean;
   /**
@@ -104,7 +107,7 @@ export type EngineInput<Message extends EngineMessage> =
   | { readonly type: 'applied'; readonly through: LogIndex }
   /** A snapshot that this node took of its own state machine is durable: the log up to it may be discarded. */
   | { readonly type: 'snapshotSaved'; readonly meta: SnapshotMeta }
-  /** Whether the snapshot of a `send` effect reached the peer's disk. */
+  /** Reports whether the snapshot transfer that a `send` effect requested has reached the peer's disk. */
   | { readonly type: 'snapshotSent'; readonly peer: NodeId; readonly delivered: boolean }
   /** Changes the members of the group. */
   | { readonly type: 'changeMembership'; readonly change: MembershipChange; readonly proposal: ProposalId }
@@ -117,10 +120,10 @@ export type EngineInput<Message extends EngineMessage> =
   /** Starts an election now, without waiting for the election timeout. For operators and tests. */
   | { readonly type: 'campaign' }
   /**
-   * The caller knows that the leader has failed, before the election timeout shows it. The node stays in its term and
-   * its election timeout continues, but it may now vote for another candidate. Leaders, candidates and nodes that are
-   * bound by a lease ignore this input. Use it when a quorum of nodes knows of the failure, for example from a failure
-   * detector: the election then need not wait until each of them has heard nothing for an election timeout.
+   * The caller knows that the leader has failed, although the election timeout has not expired yet. The node stays in
+   * its term and its election timeout continues, but it may now vote for another candidate. Leaders, candidates and
+   * nodes that are bound by a lease ignore this input. Use this input when a quorum knows of the failure, for example
+   * from a failure detector. The election then does not have to wait for each voter's timeout.
    */
   | { readonly type: 'forgetLeader' }
   /**
@@ -157,7 +160,7 @@ export type RefusalCode =
   | 'ABORTED'
   /** Another entry was committed at the index of this proposal, so the proposal never takes effect. */
   | 'SUPERSEDED'
-  /** A snapshot covers the index of the proposal, so this node cannot tell whether it was committed. */
+  /** A snapshot covers the index of the proposal, so this node cannot tell whether the proposal was committed. */
   | 'OUTCOME_UNKNOWN'
   /** This engine does not have this feature. */
   | 'UNSUPPORTED';
@@ -307,8 +310,8 @@ export interface MessageCodec<Message extends EngineMessage> {
    */
   decode(reader: ByteReader, from: NodeId, to: NodeId): Message;
   /**
-   * Returns the same offer for another snapshot. Used when the stored snapshot is newer than the one that the engine
-   * asked to send.
+   * Returns a copy of a snapshot offer that describes a different snapshot. Used when the stored snapshot is newer than
+   * the one that the engine asked to send.
    *
    * @param message - A message of a `send` effect.
    * @param meta - The snapshot that is actually sent.

@@ -41,8 +41,8 @@ export interface Entry {
 const entryOverheadBytes = 32;
 
 /**
- * Returns the size with which an entry counts towards all limits. This is at least its size in messages and on disk, so
- * an entry within the limit can be sent and stored. An empty command has a size too.
+ * Returns the entry size that all limits use. It is an upper bound for the size in messages and on disk, so an entry
+ * within the limits can be sent and stored. An empty command has a size too.
  *
  * @param dataBytes - Length of the entry's data.
  */

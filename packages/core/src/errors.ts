@@ -72,7 +72,7 @@ export class InvalidArgumentError extends SynodError {
   }
 }
 
-/** Bytes from outside (a peer, a client, a file) cannot be decoded. They have changed nothing. */
+/** Bytes from outside (a peer, a client, a file) cannot be decoded. No state was changed. */
 export class DecodeError extends SynodError {
   /** @param message - Says what was expected and what was found. */
   constructor(message: string) {

@@ -53,7 +53,7 @@ export type EngineEvent =
   | { readonly type: 'entriesAppended'; readonly from: LogIndex; readonly to: LogIndex; readonly term: Term }
   /** Entries that conflicted with the leader's log were deleted. */
   | { readonly type: 'logTruncated'; readonly from: LogIndex; readonly reason: string }
-  /** A follower refused an append and returned a hint where the logs may agree. */
+  /** A follower refused an append and returned a hint about where the logs may agree. */
   | {
       readonly type: 'appendRefused';
       readonly peer: NodeId;
@@ -76,11 +76,14 @@ export type EngineEvent =
   | { readonly type: 'snapshotOffered'; readonly peer: NodeId; readonly index: LogIndex }
   /**
    * A peer needs a snapshot up to the given index, but the stored snapshot is older. The runtime should take a new
-   * snapshot once its state machine has applied that index. Repeated with every answer of the peer until such a
-   * snapshot exists.
+   * snapshot once its state machine has applied that index. The event is emitted again each time the peer answers,
+   * until such a snapshot exists.
    */
   | { readonly type: 'snapshotWanted'; readonly peer: NodeId; readonly index: LogIndex }
-  /** A snapshot replaces this node's log, or only its state machine if that was requested. */
+  /**
+   * A snapshot replaces this node's log. If the node requested the snapshot to repair its state machine, only the state
+   * machine is replaced.
+   */
   | { readonly type: 'snapshotInstalled'; readonly at: LogPosition; readonly from: NodeId }
   /** Entries at the start of the log were discarded. */
   | { readonly type: 'logDiscarded'; readonly through: LogPosition }
@@ -90,9 +93,9 @@ export type EngineEvent =
    */
   | { readonly type: 'dataLossFound'; readonly reason: string }
   /**
-   * The membership changed from an index on. It takes effect when its entry is in the log, committed or not (Raft §6).
-   * With outgoing voters, the change is still in progress. A lower index than before means that the entry of the last
-   * change was truncated.
+   * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not
+   * (Raft §6). With outgoing voters, the change is still in progress. A lower index than before means that the entry of
+   * the last change was truncated.
    */
   | {
       readonly type: 'membershipChanged';

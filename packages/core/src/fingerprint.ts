@@ -12,8 +12,8 @@ export type Fingerprint = string;
 export interface FingerprintView {
   /**
    * Leaves out state that only matters as time passes: clocks, the random numbers for timeouts, and the number of
-   * saves. Engines with equal digests then behave the same, except for the sequence numbers of receipts, until a
-   * timeout expires. For model checkers, which choose themselves when timeouts expire.
+   * saves. Engines with equal digests then behave the same until a timeout expires, although their receipts may have
+   * different sequence numbers. Intended for model checkers, which control when timeouts expire.
    */
   readonly untimed?: boolean;
   /**

@@ -70,11 +70,11 @@ export function votersOf(membership: Membership): readonly NodeId[] {
 }
 
 /**
- * Returns an ordinal for a new member, which no member of the group has had.
+ * Returns an ordinal for a new member. The ordinal has never been used in the group.
  *
  * @param membership - The latest membership of the group.
  * @returns 1 to {@link membersMax}.
- * @throws {@link InvalidArgumentError} when all of them are used up.
+ * @throws {@link InvalidArgumentError} when all ordinals are used up.
  */
 export function nextOrdinal(membership: Membership): number {
   const ordinal = greatestOrdinal(membership) + 1;
@@ -113,8 +113,8 @@ function greatestOrdinal({ members, ordinalMax = 0 }: Membership): number {
 /**
  * Returns whether two memberships are equal.
  *
- * @param left - One.
- * @param right - The other.
+ * @param left - First membership.
+ * @param right - Second membership.
  */
 export function sameMembership(left: Membership, right: Membership): boolean {
   return (

@@ -7,8 +7,8 @@ import { describeValue } from './describe-value.js';
 import { InvalidArgumentError } from './errors.js';
 
 /**
- * Largest step back that counts as reordering. After a larger one, the clock is treated as set back and an offset
- * compensates for it.
+ * Largest backward jump that is treated as reordering. A larger jump means that the clock was set back, and is
+ * compensated by an offset.
  */
 const jitterMs = 1000;
 const readingMax = Number.MAX_SAFE_INTEGER;

@@ -33,7 +33,7 @@ const tags = {
 
 const depthMax = 32;
 
-/** A node of the prefix tree of all lists of field names written so far. */
+/** A node in the prefix tree that stores every field name list written so far. */
 interface Shape {
   id: number | undefined;
   readonly next: Map<string, Shape>;
@@ -127,7 +127,7 @@ export class ValueWriter {
   }
 }
 
-/** Reads the values of a {@link ValueWriter}. Byte arrays are views into the source. */
+/** Reads the values written by a {@link ValueWriter}. Byte arrays are views into the source. */
 export class ValueReader {
   readonly #reader: ByteReader;
   readonly #classes: ValueClasses;
@@ -174,7 +174,7 @@ export class ValueReader {
     }
   }
 
-  /** Reads a string of {@link ValueWriter.string}. */
+  /** Reads a string written by {@link ValueWriter.string}. */
   string(): string {
     return this.#numbered(this.#strings, () => this.#reader.string());
   }

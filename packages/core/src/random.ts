@@ -76,7 +76,7 @@ export class Random {
 
   /**
    * Returns an independent stream for one purpose. Using it does not affect this stream. The same label gives the same
-   * stream, as long as no numbers are drawn from this one in between.
+   * stream, as long as no numbers are drawn from the parent stream between the calls.
    *
    * @param label - Name of the purpose.
    */

@@ -45,8 +45,8 @@ export interface StateMachineRestore {
  */
 export interface StateMachine<Result> {
   /**
-   * Whether `apply` neither changes the bytes of a command nor keeps a reference to them. It then gets the bytes of the
-   * log itself, which saves one copy per command. Default `false`: it gets its own copy.
+   * Set this if `apply` neither modifies a command's bytes nor keeps a reference to them. `apply` then receives the
+   * log's own bytes, which saves one copy per command. By default, it receives a copy.
    */
   readonly readsCommandsInPlace?: boolean;
   /**
@@ -77,9 +77,9 @@ export interface StateMachine<Result> {
   /**
    * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
    * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
-   * group opens. A log with commands cannot be opened with other settings, because the commands would get other results
-   * than those that were acknowledged. If a value must be changeable, store it in the state and change it with a
-   * command.
+   * group opens. A log with commands cannot be opened with other settings, because the commands could then produce
+   * results that differ from the acknowledged ones. If a value must be changeable, store it in the state and change it
+   * with a command.
    */
   readonly settings?: Readonly<Record<string, number | string>>;
   /**

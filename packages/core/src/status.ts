@@ -62,7 +62,7 @@ export interface EngineStatus {
   readonly membership: Membership;
   /** Index of the entry that contains this membership; 0 for the founding members. */
   readonly membershipIndex?: LogIndex;
-  /** Membership in effect at the applied index. A snapshot taken there contains it. */
+  /** Membership in effect at the applied index. A snapshot at that index stores this membership. */
   readonly appliedMembership?: Membership;
   /**
    * Whether a leader cannot decide entries yet: the membership changed after its election, and too few of the new

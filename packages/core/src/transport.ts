@@ -1,7 +1,7 @@
 /**
  * The contract of a transport, which carries bytes between the nodes of one cluster. It may lose, duplicate, reorder or
- * delay payloads. Every payload that it delivers is intact and comes from the peer that it names. The consensus
- * protocols need no further guarantees.
+ * delay payloads. Every payload that it delivers is intact and comes from the stated sender. The consensus protocols
+ * need no further guarantees.
  */
 import type { GroupId, Incarnation, NodeId } from './ids.js';
 
@@ -39,7 +39,7 @@ export type HelloRefusalCode =
   | 'UNKNOWN_NODE'
   /** The peer expected another node at this address. */
   | 'WRONG_NODE'
-  /** The peer's certificate was issued to a different node than the id that it claims. */
+  /** The peer's certificate does not match the node id that the peer claims. */
   | 'WRONG_CERTIFICATE'
   /** The peer did not prove that it knows the cluster's token, or only one of the two sides has a token. */
   | 'UNAUTHENTICATED'

@@ -44,7 +44,7 @@ export class Lease {
   ended = false;
   #sent: SentRounds[] = [];
 
-  /** Returns an independent copy, for the copy of an engine. */
+  /** Returns an independent copy. Used when an engine is cloned. */
   clone(): Lease {
     const copy = new Lease();
     copy.since = this.since;
@@ -80,7 +80,7 @@ export class Lease {
     if (newest !== undefined && newest.round <= round) this.since = newest.tick;
   }
 
-  /** Ends the lease after a membership change, until a quorum of the new members answers. */
+  /** Suspends the lease after a membership change. It resumes when a quorum of the new members answers. */
   restart(): void {
     this.since = undefined;
   }

@@ -1,4 +1,4 @@
-/** Checks of a requested membership change that do not depend on the protocol. */
+/** Protocol-independent checks for a requested membership change. */
 import type { Refusal } from '../engine.js';
 import { isSynodError } from '../errors.js';
 import type { LogIndex, NodeId } from '../ids.js';
@@ -42,7 +42,7 @@ export function reasonInvalid(present: Membership, target: Membership): Reason |
   return undefined;
 }
 
-/** Returns a refusal if the entry of a membership has more than `dataBytesMax` bytes. */
+/** Returns a refusal if the encoded membership is longer than `dataBytesMax` bytes. */
 export function reasonTooLarge(membership: Membership, dataBytesMax: number): Reason | undefined {
   const { length } = encodeMembership(membership);
   if (length <= dataBytesMax) return undefined;

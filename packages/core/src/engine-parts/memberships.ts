@@ -77,12 +77,12 @@ export class Memberships {
     return this.#known.length < before;
   }
 
-  /** Replaces all memberships by that of a snapshot. */
+  /** Replaces all memberships with a snapshot's membership. */
   reset(first: EffectiveMembership): void {
     this.#known = [first];
   }
 
-  /** Removes memberships that are no longer needed because only indexes from `index` on matter. */
+  /** Removes the memberships that were in effect only before `index`. */
   forgetBefore(index: LogIndex): void {
     while ((this.#known[1]?.index ?? Number.POSITIVE_INFINITY) <= index) this.#known.shift();
   }

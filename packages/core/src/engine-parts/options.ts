@@ -64,8 +64,8 @@ export interface SharedLimits {
   readonly promotionLagEntriesMax?: number;
   /**
    * Preference of this node as leader, 0 to 10. Each step below 10 adds half of `electionTicks` to the election
-   * timeout, so that a node with a lower priority campaigns only when no preferred node does. A difference of two steps
-   * guarantees this order. A higher priority never deposes a leader. Default 10.
+   * timeout, so that a node with a lower priority campaigns only when no preferred node does. This order is guaranteed
+   * if the priorities differ by at least 2. A higher priority never deposes a leader. Default 10.
    */
   readonly priority?: number;
   /**
@@ -125,7 +125,7 @@ export function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): 
 }
 
 /**
- * Validates the limits of the log's retention and of leadership, and applies defaults.
+ * Validates the options for log retention and leadership, and applies defaults.
  *
  * @param limits - The caller's options.
  * @param electionTicks - The validated election timeout.

@@ -84,8 +84,8 @@ export class Outbox<Message extends EngineMessage> {
    * Returns all pending effects together with the save, and clears the outbox.
    *
    * @param save - The durable write that belongs to these effects.
-   * @param hasMore - Whether more must be saved than fits into this save. Messages that wait for a save may depend on
-   *   the rest, so they stay in the outbox.
+   * @param hasMore - Whether unsaved data remains after this save. If so, the messages that wait for a save stay in the
+   * outbox, because they may depend on that data.
    */
   take(save: DurableWrite | undefined, hasMore: boolean): Effects<Message> | undefined {
     const { sendNow, committed, reads, refused, snapshots, events } = this;

@@ -108,8 +108,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Returns all unconfirmed reads to the waiting list after a membership change, because a quorum of the new members
-   * must confirm them.
+   * Returns all unconfirmed reads to the waiting list after a membership change, because the reads must be confirmed by
+   * a quorum of the new members.
    */
   restart(): void {
     this.waiting = [...this.batches.flatMap(({ readers }) => readers), ...this.waiting];
@@ -155,7 +155,7 @@ export class ReadBarriers {
     return contexts;
   }
 
-  /** Removes and returns all reads that wait for this node's confirmation as leader. */
+  /** Removes and returns all reads that are waiting for this node to confirm its leadership. */
   takeLeaderReads(): readonly Reader[] {
     this.restart();
     const readers = this.waiting;

@@ -1,4 +1,4 @@
-/** Answers and refusals of linearizable reads that do not depend on the protocol. */
+/** Protocol-independent code for answering and refusing linearizable reads. */
 import type { ReadContext } from '../engine.js';
 import type { LogIndex, NodeId } from '../ids.js';
 import { type EngineView, leaderCode, leaderHint } from './refusals.js';
@@ -9,7 +9,7 @@ export function refuseRead(state: EngineView, context: ReadContext, reason: stri
   state.outbox.refuse({ subject, code: leaderCode(state), effect: 'none', ...leaderHint(state), reason });
 }
 
-/** Refuses a read because `pending` reads are already waiting, which is the limit. */
+/** Refuses a read because the number of waiting reads, `pending`, has reached the limit. */
 export function refuseExcessRead(state: EngineView, context: ReadContext, pending: number): void {
   const reason = `${pending} reads are waiting for a barrier: at most ${state.settings.pendingReadsMax} are allowed`;
   state.outbox.refuse({ subject: { type: 'read', context }, code: 'OVERLOADED', effect: 'none', reason });

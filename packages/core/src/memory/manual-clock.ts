@@ -56,8 +56,8 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Advances the time and fires all timers that become due, earliest first, each at its own time. Timers that their
-   * callbacks create fire too if they are due within the duration.
+   * Advances the time and fires all timers that become due, earliest first, each at its own time. If a callback creates
+   * a timer that is due within the duration, that timer fires too.
    *
    * @param durationMs - Milliseconds, at least 0.
    * @throws InvalidArgumentError when the duration is negative or not a number.

@@ -84,7 +84,7 @@ export class MemoryLink {
     return this.#inbox(to).bytes[lane];
   }
 
-  /** Sends a payload; `settle` is called with whether it was delivered. */
+  /** Sends a payload. The argument passed to `settle` tells whether the payload was delivered. */
   send(to: NodeId, payload: MemoryPayload, lane: Lane, settle: (delivered: boolean) => void): void {
     const inbox = this.#inbox(to);
     inbox[lane].push({ payload, settle });

@@ -19,7 +19,7 @@ export interface BlockHeader {
   readonly sequence: number;
   /** Number of steps before this block. */
   readonly steps: number;
-  /** Time from which the block's first record counts. */
+  /** Base time of the block. The first record's time is stored relative to it. */
   readonly atUs: number;
   /** Whether the body is a checkpoint. Otherwise it is a sequence of records. */
   readonly isCheckpoint: boolean;
@@ -46,7 +46,9 @@ export interface SkippedBytes {
 const magic = 0x43525953;
 const version = 3;
 const frameBytes = 12;
-/** Limits the time spent on a damaged file, because each invalid block can require a checksum of the rest of it. */
+/**
+ * Limits the time spent on a damaged file, because each invalid block can require a checksum over the rest of the file.
+ */
 const invalidBlocksMax = 100;
 
 /** Clears the writer and starts a block in it. The caller writes the body and then calls {@link endBlock}. */
@@ -124,7 +126,10 @@ function readBlock(reader: ByteReader): Block {
   };
 }
 
-/** Hashes four bytes at a time. The CRCs of `@synod/integrity` are not available, because it depends on this package. */
+/**
+ * Hashes four bytes at a time. The CRCs of `@synod/integrity` are not available, because that package depends on
+ * `@synod/core`.
+ */
 function checksumOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let hash = ~bytes.length;

@@ -7,7 +7,7 @@ import type { RecordedRun } from './recorded-run.js';
 export interface ReplicaHash {
   /** The node. */
   readonly node: NodeId;
-  /** Number of the node's start. */
+  /** Run number, which increases each time the node starts. */
   readonly run: number;
   /** Number of the step at which the node reported that it had applied the entry. */
   readonly step: number;

@@ -10,7 +10,7 @@ import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 export interface RecorderOptions<Message extends EngineMessage> {
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
-  /** Number that tells the starts of a node apart, from 1. Default 1. */
+  /** Run number, starting at 1. Use a higher number each time the node starts. Default 1. */
   readonly run?: number;
   /** Returns the time in microseconds. If it decreases, the recording keeps the latest time. */
   readonly nowUs: () => number;
@@ -32,7 +32,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
 
 /** Size at which a block is written without waiting for `flush`. */
 const blockBytes = 256 * 1024;
-/** Minimum ratio of the time between two fingerprints to the time that one takes. */
+/** The interval between fingerprints is at least this many times as long as computing a fingerprint takes. */
 const checkPauseFactor = 400;
 
 /**
@@ -115,7 +115,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     });
   }
 
-  /** Adds a text about an event outside the engine. */
+  /** Adds a note that describes an event outside the engine. */
   note(text: string): void {
     this.#guarded(() => this.#add({ type: 'note', text }));
   }
@@ -225,7 +225,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     return Math.max(this.#lastUs, Math.round(this.#options.nowUs()));
   }
 
-  /** Runs work of the recorder, whose errors must not reach the caller of the engine. */
+  /** Runs recorder code and catches its errors, so that they do not reach the engine's caller. */
   #guarded(work: () => void): void {
     if (this.#hasEnded) return;
     try {

@@ -10,7 +10,10 @@ import { type RunRecord, readRecords } from './records.js';
 export interface RecordedRun {
   /** The engine's node. */
   readonly node: NodeId;
-  /** Number of the node's start, from 1. Runs before and after a gap have the same number. */
+  /**
+   * Run number, which starts at 1 and increases each time the node starts. Runs before and after a gap have the same
+   * number.
+   */
   readonly run: number;
   /** The protocol. */
   readonly engine: EngineKind;

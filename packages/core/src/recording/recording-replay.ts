@@ -48,7 +48,7 @@ export interface ReplayedRun {
  * that returns them. A difference that affects only the engine's internal state is found at the next fingerprint.
  *
  * @param run - A run from `readRecording`.
- * @param options - The build of the engine to replay it with.
+ * @param options - The engine implementation to use for the replay.
  * @throws DecodeError when the checkpoint or a record cannot be decoded.
  *
  * @example

@@ -9,7 +9,10 @@ import type { LogIndex } from '../ids.js';
 import { ValueReader, ValueWriter } from '../plain-values.js';
 import { type Block, mix } from './blocks.js';
 
-/** A step of an engine: an input, or a call of `takeEffects`. These calls are steps because they determine batching. */
+/**
+ * A step of an engine: an input, or a call of `takeEffects`. Calls of `takeEffects` count as steps because they
+ * determine batching.
+ */
 export type EngineStep<Message extends EngineMessage> =
   | EngineInput<Message>
   | { readonly type: 'takeEffects' };
@@ -146,8 +149,8 @@ function readContent<Message extends EngineMessage>(
 const hashedBytesMax = 32;
 
 /**
- * Returns a hash of effects that is cheap enough for every step. It covers only the length and the last element of a
- * list of entries. It ignores events and reasons, so that builds with different wording still match.
+ * Returns a hash of effects that is cheap enough for every step. For a list of entries, it covers only the list's
+ * length and last element. It ignores events and reasons, so that builds with different wording still match.
  */
 export function hashEffects(effects: Effects<EngineMessage> | undefined): number {
   return hashOf(effects) >>> 4;
