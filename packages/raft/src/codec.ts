@@ -4,8 +4,8 @@
  * term as the difference to the previous one.
  *
  * Nodes of different releases can run in one cluster: a message without newer fields has the same bytes as in the first
- * release. Newer fields follow the message as numbered fields, marked by the top bit of the type number. A reader skips
- * fields that it does not know.
+ * release. Newer fields follow the message as numbered fields. The top bit of the type number indicates their presence.
+ * A reader skips fields that it does not know.
  */
 import {
   ByteReader,
@@ -194,7 +194,10 @@ function decodeFields(bytes: Uint8Array): AddedFields {
   return fields;
 }
 
-/** Adds the decoded fields to a message. Fields that its type does not have are ignored, like unknown ones. */
+/**
+ * Adds the decoded fields to a message. Fields that do not belong to the message type are ignored, as unknown fields
+ * are.
+ */
 function withAddedFields(message: RaftMessage, fields: AddedFields): RaftMessage {
   const { session, transfer, snapshotWanted, notMemberAt } = fields;
   switch (message.type) {

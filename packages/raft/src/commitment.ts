@@ -1,6 +1,6 @@
 /**
- * Commits entries and passes them to the runtime (Raft §5.3, §5.4.2). A leader commits by counting replicas only for
- * entries of its own term, and no node applies an entry that is not durable on its own disk.
+ * Commits entries and passes them to the runtime (Raft §5.3, §5.4.2). A leader counts replicas only to commit entries
+ * from its own term. No node applies an entry that is not durable on its own disk.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
 import { entryBytes } from './log.js';
@@ -53,8 +53,8 @@ export function emitCommitted(state: RaftState): void {
 }
 
 /**
- * Resolves a proposal whose entry was truncated, once its index is committed: either another node kept the entry and it
- * is committed after all, or another entry was committed in its place.
+ * Resolves a proposal whose entry was truncated, once the entry's index is committed. Either another node kept the
+ * entry and it is committed after all, or another entry was committed in its place.
  */
 function resolveDroppedProposal(state: RaftState, entry: Entry): Entry {
   const dropped = state.dropped.get(entry.index);
@@ -70,7 +70,7 @@ function resolveDroppedProposal(state: RaftState, entry: Entry): Entry {
   return entry;
 }
 
-/** Remembers this node's proposals among entries that were removed from its log. */
+/** Remembers which of the truncated entries were proposed by this node. */
 export function rememberDropped(state: RaftState, entries: readonly Entry[]): void {
   for (const { index, term, kind, proposal } of entries) {
     if (proposal === undefined || index <= state.emittedIndex) continue;
@@ -93,8 +93,8 @@ function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex
 }
 
 /**
- * Reports an unknown outcome for truncated proposals whose indexes a snapshot covers, because this node will never see
- * which entries were committed there.
+ * Reports an unknown outcome for truncated proposals at indexes covered by a snapshot. This node will never see which
+ * entries were committed at those indexes.
  */
 export function refuseDroppedThrough(state: RaftState, index: LogIndex): void {
   for (const [at, { proposal }] of state.dropped) {

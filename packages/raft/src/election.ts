@@ -31,9 +31,9 @@ export function tickElection(state: RaftState): void {
 }
 
 /**
- * Handles one tick of a removed node. It does not campaign, because that would disrupt the group and keep it from going
- * idle. But it must forget a silent leader: the node may have been added again without knowing it, and then candidates
- * need its vote.
+ * Handles one tick of a removed node. It does not campaign, because that would disrupt the group and prevent
+ * quiescence. But the node must forget a silent leader: the node may have been added again without knowing it, and then
+ * candidates need its vote.
  */
 function tickRemoved(state: RaftState): void {
   if (state.leader === undefined) return;
@@ -114,7 +114,10 @@ function becomeLeader(state: RaftState): void {
   appendNoop(state);
 }
 
-/** Answers a request for a vote or a pre-vote. For a vote, the caller has already adopted the term of the request. */
+/**
+ * Answers a request for a vote or a pre-vote. Unless it is a pre-vote, the caller has already adopted the term of the
+ * request.
+ */
 export function receiveRequestVote(state: RaftState, message: RequestVote): void {
   const refusal = reasonToRefuse(state, message);
   const granted = refusal === undefined;

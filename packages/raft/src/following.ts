@@ -107,13 +107,13 @@ function appendMissing(state: RaftState, message: AppendEntries): LogIndex | und
 
 /**
  * Removes unsent acknowledgements of truncated entries. If they were sent, they would acknowledge entries that are no
- * longer on disk. To the leader this looks like lost messages.
+ * longer on disk. To the leader, the removal looks like message loss.
  */
 function withdrawAcknowledgements({ outbox }: RaftState, from: LogIndex): void {
   outbox.removeUnsent((message) => message.type === 'appendAccepted' && message.matchIndex >= from);
 }
 
-/** Returns the position of the first entry that is missing in the log, or the number of entries if none is. */
+/** Returns the position of the first entry that is missing in the log, or the number of entries if none is missing. */
 function firstMissing({ log, commitIndex }: RaftState, entries: readonly Entry[]): number {
   let position = 0;
   for (const { index, term } of entries) {
@@ -197,8 +197,8 @@ export function requestSnapshot(state: RaftState): void {
 }
 
 /**
- * Replaces the log by a snapshot that is already durable here, unless the log already contains the entries that it
- * covers.
+ * Replaces the log with a snapshot that is already durable on this node. The log is kept if it already contains the
+ * entries covered by the snapshot.
  */
 export function receiveInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   if (!followLeader(state, message)) return;

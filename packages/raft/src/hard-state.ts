@@ -39,8 +39,8 @@ export function encodeHardState({ term, votedFor, commitIndex, startNumber }: Ha
 }
 
 /**
- * Encodes a hard state from separate arguments. The engine saves one very often, and this avoids allocating an object
- * for it.
+ * Encodes a hard state from separate arguments. The engine saves its hard state very often, and separate arguments
+ * avoid an object allocation.
  */
 export function writeHardState(
   term: Term,

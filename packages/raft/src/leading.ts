@@ -93,7 +93,7 @@ export function tickHeartbeat(state: RaftState): void {
   if (state.heartbeatElapsed >= state.settings.heartbeatTicks) broadcastHeartbeat(state);
 }
 
-/** Sends a heartbeat to every peer. Its commit index is at most the follower's match index. */
+/** Sends a heartbeat to every peer. The commit index in each heartbeat is capped at that follower's match index. */
 export function broadcastHeartbeat(state: RaftState): void {
   state.heartbeatElapsed = 0;
   // With leases, every round of heartbeats gets its own number, so that an answer shows when its heartbeat was sent.
@@ -112,8 +112,8 @@ export function broadcastHeartbeat(state: RaftState): void {
 }
 
 /**
- * Sends missing entries to every follower, within its flow-control window. Called once for all inputs since effects
- * were last taken.
+ * Sends missing entries to every follower, within its flow-control window. Called once per `takeEffects`, so that
+ * entries are batched.
  */
 export function replicate(state: RaftState): void {
   for (const progress of state.progress.all) replicateTo(state, progress);
@@ -176,8 +176,8 @@ function pushAppend(
 function offerSnapshot(state: RaftState, progress: Progress): void {
   const peer = progress.id;
   const meta = state.snapshot;
-  // A snapshot is not sent to a follower that seems unreachable. This function is called again after its next heartbeat
-  // answer.
+  // A snapshot is not sent to a follower that seems unreachable. This function is called again after the follower's
+  // next heartbeat answer.
   if (meta === undefined || progress.silentTicks > state.settings.electionTicks) return;
   progress.awaitSnapshot(meta.index);
   report(state, { type: 'snapshotOffered', peer, index: meta.index });
@@ -192,8 +192,8 @@ function offerSnapshot(state: RaftState, progress: Progress): void {
 }
 
 /**
- * Sends a snapshot to a follower that asked for one because its state machine is damaged. Its log is intact, so
- * replication continues as before.
+ * Sends a snapshot to a follower that asked for one because its state machine is damaged. The follower's log is intact,
+ * so replication continues as before.
  */
 function sendRequestedSnapshot(state: RaftState, progress: Progress, index: LogIndex): void {
   const peer = progress.id;
@@ -225,7 +225,7 @@ function sendSnapshot(state: RaftState, progress: Progress, meta: SnapshotMeta):
   });
 }
 
-/** Handles an accepted append: the follower's log matches this one up to an index. */
+/** Handles an accepted append: the follower's log matches the leader's log up to an index. */
 export function receiveAppendAccepted(state: RaftState, progress: Progress, message: AppendAccepted): void {
   if (message.matchIndex > state.log.lastIndex) return;
   const isNew = progress.accepted(message.matchIndex);
@@ -316,8 +316,8 @@ export function receivePeerUnreachable(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * Handles the result of sending a snapshot: continues probing after the snapshot if it was delivered, otherwise after
- * the match index.
+ * Handles the result of sending a snapshot. Probing resumes after the snapshot's index if the snapshot was delivered,
+ * and after the match index otherwise.
  */
 export function receiveSnapshotSent(state: RaftState, peer: NodeId, delivered: boolean): void {
   const progress = state.progress.get(peer);
@@ -325,7 +325,7 @@ export function receiveSnapshotSent(state: RaftState, peer: NodeId, delivered: b
   progress.sendingRequestedSnapshot = false;
   if (progress.state !== 'snapshot') return;
   progress.probeFrom(delivered ? progress.nextIndex : progress.matchIndex + 1);
-  // The next probe is sent after the follower's answer to the snapshot or its next heartbeat answer.
+  // The next probe is sent when the follower answers either the snapshot or a heartbeat.
   progress.probeSent = true;
   report(state, {
     type: 'progressChanged',

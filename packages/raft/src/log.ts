@@ -1,7 +1,8 @@
 /**
- * The in-memory log (Raft §5.3, §7): the entries after the discarded prefix, and up to which index they are durable. An
- * entry counts as durable only when the save that last wrote its index is durable. The runtime confirms each durable
- * save with a receipt. The receipt of an earlier save says nothing about entries that have replaced the saved ones.
+ * The in-memory log (Raft §5.3, §7): the entries after the discarded prefix, and the index up to which they are
+ * durable. An entry counts as durable only when the save that last wrote its index is durable. The runtime confirms
+ * each durable save with a receipt. The receipt of an earlier save says nothing about entries that have replaced the
+ * saved ones.
  */
 
 import {
@@ -41,7 +42,7 @@ export class RaftLog {
   /** For each save without a receipt: its sequence number, and the last index that its receipt will prove durable. */
   #savesUnderWay = new NumberPairs();
   #saveSequence = 0;
-  /** Upper bound of the bytes of unsaved entries: truncated and partly saved entries are not subtracted. */
+  /** Upper bound on the size of the unsaved entries, in bytes. It is not reduced by a truncation or a partial save. */
   #unsavedBytes = 0;
   /** The latest slice that reached the end of the log. */
   #lastSlice: LogSlice | undefined;
@@ -204,7 +205,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the last index that may be discarded after a snapshot if some of the covered entries are to be kept.
+   * Returns the last index that may be discarded after a snapshot. The newest covered entries are kept, within the
+   * given limits.
    *
    * @param covered - Last index that the snapshot covers.
    * @param entriesMax - Maximum number of covered entries to keep.
@@ -259,8 +261,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the last index that the next save will contain if it is limited to `bytesMax` bytes of entries, but at
-   * least one entry.
+   * Returns the last index of the next save. The save holds at most `bytesMax` bytes of entries, but always at least
+   * one entry.
    */
   savedThrough(bytesMax: number): LogIndex {
     const { lastIndex } = this;
@@ -348,7 +350,7 @@ export class RaftLog {
 
 const overheadBytes = entryBytesOf(0);
 
-/** Returns the bytes that an entry counts towards limits, or 0 for `undefined`. */
+/** Returns an entry's size in bytes as the limits count it, or 0 for `undefined`. */
 export function entryBytes(entry: Entry | undefined): number {
   return entry === undefined ? 0 : entry.data.length + overheadBytes;
 }

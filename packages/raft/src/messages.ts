@@ -34,7 +34,7 @@ export interface Vote extends EngineMessage {
   readonly preVote: boolean;
   /** Whether the vote was granted. */
   readonly granted: boolean;
-  /** In a refusal: index of a committed membership without the candidate. */
+  /** Set in a refusal if a committed membership excludes the candidate: the log index of that membership. */
   readonly notMemberAt?: LogIndex | undefined;
 }
 
@@ -71,8 +71,8 @@ export interface AppendAccepted extends EngineMessage {
 }
 
 /**
- * Refuses an append because the follower's log does not match at `prevLogIndex`. Carries an index and a term as a hint
- * where the leader should probe next (§5.3).
+ * Refuses an append because the follower's log does not match at `prevLogIndex`. Carries an index and a term that tell
+ * the leader where to probe next (§5.3).
  */
 export interface AppendRefused extends EngineMessage {
   readonly type: 'appendRefused';
@@ -81,8 +81,8 @@ export interface AppendRefused extends EngineMessage {
   /** `prevLogIndex` of the refused append. */
   readonly refusedIndex: LogIndex;
   /**
-   * Highest index at which the logs can match: every later entry of the follower up to the refused index has a higher
-   * term than `prevLogTerm`.
+   * Highest index at which the logs can match. After it, up to the refused index, all of the follower's entries have a
+   * higher term than `prevLogTerm`.
    */
   readonly hintIndex: LogIndex;
   /** Term of the entry at that index. */
@@ -145,7 +145,10 @@ export interface ReadRequest extends EngineMessage {
   readonly type: 'readRequest';
   /** The follower's term. */
   readonly term: Term;
-  /** The follower's restart counter, with which it recognizes answers to requests from before a restart. */
+  /**
+   * The follower's restart counter. The follower uses it to recognize answers to requests that it sent before a
+   * restart.
+   */
   readonly startNumber: number;
   /** Number of the request; begins again after a restart. */
   readonly request: number;

@@ -1,4 +1,4 @@
-/** Options of the engine: those of all engines, and the limits of Raft's messages. */
+/** Engine options: the options shared by all engines, plus Raft's message limits. */
 import {
   type EngineStart,
   entryDataBytesMax,

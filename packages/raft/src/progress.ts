@@ -34,7 +34,10 @@ export class Progress {
   heard = true;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;
-  /** Match index at the last heartbeat answer. If it has not changed since, appends may have been lost. */
+  /**
+   * Match index at the last heartbeat answer. If the match index is the same at the next answer, appends may have been
+   * lost.
+   */
   matchAtHeartbeat: LogIndex = 0;
   /** Whether a snapshot that the follower asked for is being sent, while replication continues. */
   sendingRequestedSnapshot = false;
@@ -64,7 +67,7 @@ export class Progress {
     this.#inFlightBytes = visit(this.#inFlightBytes);
   }
 
-  /** Adds all state that affects replication to this follower to the fingerprint. */
+  /** Adds this follower's replication state to the fingerprint. */
   addTo(digest: FingerprintBuilder, view: FingerprintView): void {
     digest.text(this.state).number(this.matchIndex).number(this.nextIndex);
     digest.boolean(this.probeSent).boolean(this.sendingRequestedSnapshot);
@@ -110,7 +113,7 @@ export class Progress {
     this.#inFlightBytes += bytes;
   }
 
-  /** Records that the follower's log matches up to `index`. Returns whether this is new. */
+  /** Records that the follower's log matches up to `index`. Returns whether the match index advanced. */
   accepted(index: LogIndex): boolean {
     while (this.#inFlight.length > 0 && this.#inFlight.first(0) <= index) {
       this.#inFlightBytes -= this.#inFlight.second(0);

@@ -1,6 +1,6 @@
 /**
- * Recovery of a group that has permanently lost so many voters that it cannot elect a leader. It breaks the rule that a
- * majority makes every decision, so it is a tool for operators; an engine never uses it by itself.
+ * Recovery of a group that has permanently lost so many voters that it cannot elect a leader. Recovery breaks the rule
+ * that a majority makes every decision, so it is a tool for operators; an engine never uses it by itself.
  */
 import {
   type DurableWrite,

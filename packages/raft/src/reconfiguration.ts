@@ -1,8 +1,8 @@
 /**
  * Membership changes by joint consensus (Raft §6; dissertation §4.3). The leader first appends a joint membership,
- * under which decisions need a majority of the old voters and a majority of the new ones. Once it is committed, the
- * leader appends the new membership alone. Any number of nodes may change at once, because majorities of consecutive
- * configurations always intersect. A change that does not affect the voters needs only one entry.
+ * under which decisions need a majority of the old voters and a majority of the new ones. Once the joint membership is
+ * committed, the leader appends the new membership alone. Any number of nodes may change at once, because majorities of
+ * consecutive configurations always intersect. A change that does not affect the voters needs only one entry.
  */
 import { type Membership, type MembershipChange, type NodeId, type ProposalId, votersOf } from '@synod/core';
 import {

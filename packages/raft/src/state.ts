@@ -91,7 +91,7 @@ export interface RaftState {
    */
   stalledSave: number;
   stalledTicks: number;
-  /** Index of a committed membership without this node, as reported by a voter; 0 if none was reported. */
+  /** Log index of a committed membership that excludes this node, as reported by a voter; 0 if none was reported. */
   notMemberAt: LogIndex;
   /** Votes of the current campaign. */
   votes: Map<NodeId, boolean>;
@@ -217,7 +217,7 @@ export function cloneState(state: RaftState): RaftState {
 /**
  * Returns the next durable write, or `undefined` when nothing changed. It holds at most `saveBytesMax` bytes of
  * entries, but at least one entry. The saved commit index never exceeds the last saved entry, because a restart
- * requires the log to contain all entries up to it.
+ * requires the log to contain all entries up to the commit index.
  */
 export function takeSave(state: RaftState): DurableWrite | undefined {
   const { log } = state;
@@ -262,8 +262,8 @@ function passiveRole(state: RaftState): Role {
 
 /**
  * Whether this node may campaign. Voters may, and so may a removed voter until it knows that its removal is committed.
- * It may be the only node that has the membership entry and can commit it (dissertation §4.2.2). Its own vote does not
- * count then.
+ * The removed voter might be the only node that has the membership entry and can commit it (dissertation §4.2.2). Its
+ * own vote does not count then.
  */
 export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): boolean {
   if (quorum.isVoter(id)) return true;
@@ -272,9 +272,9 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 }
 
 /**
- * Returns whether a voter has reported a committed membership without this node. If so, this node need not campaign. If
- * its log lacks that membership entry, the log is too old to win an election. If its log has the entry, the node is not
- * a voter.
+ * Returns whether a voter has reported a committed membership that excludes this node. If so, this node need not
+ * campaign. If its log lacks that membership entry, the log is too old to win an election. If its log has the entry,
+ * the node is not a voter.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;
@@ -317,7 +317,7 @@ export function adoptTerm(state: RaftState, term: Term, reason: string): void {
   becomeFollower(state, undefined, reason);
 }
 
-/** Becomes a follower (or learner) of a leader, or of none yet. */
+/** Becomes a follower or learner. The leader may still be unknown. */
 export function becomeFollower(state: RaftState, leader: NodeId | undefined, reason: string): void {
   changeRole(state, passiveRole(state), reason);
   setLeader(state, leader);

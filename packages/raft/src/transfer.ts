@@ -18,7 +18,7 @@ function bestTarget(state: RaftState): NodeId | undefined {
   return mostAdvancedVoter(state, state.settings.electionTicks);
 }
 
-/** Asks the target to campaign after it has the whole log. */
+/** Asks the target to campaign once the target has the whole log. */
 export function advanceTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === undefined || transfer.targetAsked) return;
