@@ -2,9 +2,9 @@
  * Ballots (Paxos Made Simple §2.2). A ballot is a round and the ordinal (unique member number) of its proposer, packed
  * into one number and ordered by round first. 0 means no ballot and is lower than all ballots.
  *
- * A proposer owns the ballots with its ordinal and must never use one for two proposals. It therefore takes a ballot
- * above the highest one that it has issued or seen, and makes it durable before sending a message with it. Then no
- * restart can make it issue a ballot twice.
+ * A proposer owns the ballots with its ordinal and must never use one for two proposals. It therefore picks a ballot
+ * above the highest one that it has issued or seen, and saves the new ballot before using it in a message. This
+ * prevents a ballot from being issued twice, even across restarts.
  */
 import { type Member, membersMax, parseInteger, type Term } from '@synod/core';
 
@@ -48,11 +48,11 @@ export function ordinalOf(ballot: Term): number {
 }
 
 /**
- * Returns the lowest ballot of a proposer that is higher than a given one.
+ * Returns the proposer's lowest ballot that is higher than `above`.
  *
  * @param above - The highest ballot issued or seen so far; 0 for none.
  * @param ordinal - The proposer's ordinal, 1 to 1023.
- * @returns A ballot that no other proposer has. It must be durable as the highest one issued before it is used.
+ * @returns A ballot that no other proposer has. Before using it, durably record it as the highest ballot issued.
  * @throws InvalidArgumentError when the ordinal is out of range or no round is left.
  *
  * @example
@@ -78,7 +78,7 @@ export function isBallot(value: unknown): value is Term {
 
 /**
  * Returns whether a ballot from a peer is plausible: it is valid and in the lower half of the rounds. Normal operation
- * never reaches higher rounds, and accepting one could use up all ballots.
+ * never reaches higher rounds, and accepting such a ballot could use up all ballots.
  *
  * @param ballot - The ballot in the peer's message.
  */

@@ -114,7 +114,7 @@ function extreme<Item>(
   return chosen ?? 0;
 }
 
-/** Adds up weights in descending order of progress until the quorum's weight is reached. */
+/** Sorts the nodes by descending progress, and adds up their weights until the sum reaches the quorum's threshold. */
 function reachedByWeight(
   weights: readonly number[],
   needed: number,

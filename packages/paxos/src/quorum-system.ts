@@ -147,8 +147,8 @@ export class QuorumSystem {
   }
 
   /**
-   * Returns the highest value that all nodes of some phase-2 quorum have reached. If the values are the slots up to
-   * which each node has accepted, everything up to the result is chosen.
+   * Returns the highest value that all nodes of some phase-2 quorum have reached. For example, if each value is the
+   * slot up to which a node has accepted everything, all slots up to the result are chosen.
    *
    * @param progressOf - Returns the value that a node has reached; 0 when unknown.
    */

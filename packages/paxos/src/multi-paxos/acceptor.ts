@@ -1,7 +1,8 @@
 /**
- * The acceptor (Paxos Made Simple §2.2): promises a ballot, or votes in it, unless it has promised a higher one, and
- * answers only once this is durable. It also refuses new ballots while it is hearing from a leader. This second rule
- * prevents a partitioned node from deposing a healthy leader. Leases depend on the rule, but agreement does not.
+ * The acceptor (Paxos Made Simple §2.2). It promises a ballot or votes in it, unless it has already promised a higher
+ * one. It answers only once the promise or vote is durable. It also refuses new ballots while it is hearing from a
+ * leader. This second rule prevents a partitioned node from deposing a healthy leader. Leases depend on the rule, but
+ * agreement does not.
  */
 import type { LogIndex, Term } from '@synod/core';
 import { holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
@@ -44,8 +45,8 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
 function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined {
   if (message.ballot < state.promised) return `this node has promised ballot ${state.promised}`;
   if (message.ballot === state.promised) return undefined;
-  // A leadership transfer bypasses the checks for a live leader, but only if this node has promised no ballot after
-  // that of the transferring leader. A deposed leader cannot give up the lease of its successor.
+  // A leadership transfer bypasses the checks for a live leader, but only if this node has promised no ballot higher
+  // than the transferring leader's. A deposed leader cannot give up the lease of its successor.
   if (message.transferBallot > 0 && message.transferBallot >= state.promised) return undefined;
   if (message.from === state.leader) return undefined;
   if (isBoundByLease(state))
@@ -82,7 +83,8 @@ function refuseBallot(state: PaxosState, message: MultiPaxosMessage & { readonly
 }
 
 /**
- * Reports as many votes as fit into one message. If requested slots are discarded here, a snapshot is offered as well.
+ * Reports as many votes as fit into one message. If requested slots have been discarded on this node, a snapshot is
+ * offered as well.
  */
 function reportVotes(state: PaxosState, message: Prepare): void {
   const { slots, settings } = state;

@@ -1,6 +1,6 @@
 /**
- * Learns decisions from any node that knows more (a learner of Paxos Made Simple §2.3). This serves nodes to which no
- * leader replicates, because the leader cannot reach them, or because they were removed and do not know it.
+ * Learns decisions from any node that knows more (a learner of Paxos Made Simple §2.3). A node needs this when no
+ * leader replicates to it: either the leader cannot reach the node, or the node was removed without knowing it.
  */
 import type { LogIndex, NodeId } from '@synod/core';
 import { holdsMembership } from '@synod/core/engine-parts';
@@ -75,8 +75,8 @@ function sendDecidedIndex(state: PaxosState, to: NodeId): void {
 }
 
 /**
- * Handles an announced decided index: requests decisions if the sender knows more, and answers if this node knows more
- * or must confirm a removed node's announcement.
+ * Handles an announced decided index. Requests decisions if the sender knows more. Answers if this node knows more, or
+ * if the sender was removed and needs a confirmation.
  */
 function receiveAnnouncement(state: PaxosState, { from, decided }: Learned): void {
   const { commitIndex, memberships, quorums, membership } = state;

@@ -149,7 +149,7 @@ function encodeRest(
 
 /**
  * Encodes entries. The term of a proposed value is at most the message's ballot, so only the difference is written.
- * Decided values may have any term; for them `ballot` is `undefined` and the term is written itself.
+ * Decided values may have any term; for them `ballot` is `undefined` and the full term is written.
  */
 function encodeEntries(writer: ByteWriter, entries: readonly Entry[], ballot: Term | undefined): void {
   writer.varint(entries.length);

@@ -56,7 +56,7 @@ function decideThrough(state: PaxosState, index: LogIndex): void {
 }
 
 /**
- * Adopts decisions of another node, as far as they directly follow the slots that are decided here.
+ * Adopts another node's decisions, as long as they extend this node's decided slots without a gap.
  *
  * @returns Whether this node's own ballot, if it has one, may continue: `false` if the decisions show that a higher
  *   ballot has superseded it.
@@ -92,10 +92,7 @@ function contradicts({ role, proposer, slots }: PaxosState, { index, term }: Ent
   return role === 'leader' && (index >= proposer.nextSlot || slots.termAt(index) !== term);
 }
 
-/**
- * Passes entries that are decided and durable on this node to the runtime. Called once for all inputs since effects
- * were last taken.
- */
+/** Passes entries that are decided and durable on this node to the runtime. Called once per `takeEffects`. */
 export function emitCommitted(state: PaxosState): void {
   const { memberships, emittedIndex } = state;
   const stopSign = memberships.latest.index;
@@ -129,7 +126,7 @@ export function newMembersHaveChange({ memberships, quorums, progress, slots, id
 
 /**
  * If this node is no longer the leader, detaches the proposal from a membership entry and reports an unknown outcome
- * for it. Only a leader can tell when the new members have learned the decision.
+ * for the proposal. Only a leader can tell when the new members have learned the decision.
  */
 function answered(state: PaxosState, entry: Entry): Entry {
   if (entry.proposal === undefined || state.role === 'leader') return entry;
@@ -144,8 +141,8 @@ function answered(state: PaxosState, entry: Entry): Entry {
 }
 
 /**
- * Resolves a replaced proposal once its slot is decided: either another node got its value decided after all, or a
- * different value was decided in its place.
+ * Resolves a replaced proposal once its slot is decided: either another node got the proposed value decided after all,
+ * or a different value was decided in its place.
  */
 function resolveReplacedProposal(state: PaxosState, entry: Entry): Entry {
   const replaced = state.replaced.get(entry.index);
@@ -161,7 +158,7 @@ function resolveReplacedProposal(state: PaxosState, entry: Entry): Entry {
   return entry;
 }
 
-/** Remembers a proposal of this node whose value was replaced in its slot. */
+/** Remembers a local proposal after another value has replaced it in its slot. */
 export function rememberReplaced(state: PaxosState, { index, term, proposal }: Entry): void {
   if (proposal !== undefined && index > state.emittedIndex) state.replaced.set(index, { term, proposal });
 }

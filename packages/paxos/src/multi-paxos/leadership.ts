@@ -5,7 +5,7 @@
  * node can be elected if it reaches enough nodes that have lost their leader. It does not need the latest votes,
  * because the promises report them. This gives the same guarantees as the ballot leader election of OmniPaxos (EuroSys
  * 2023, §5), but exchanges messages only when a leader is missing. The node with the most complete log is preferred: a
- * candidate that is behind asks that node once to campaign instead.
+ * candidate that is behind asks that node to campaign instead, but asks only once.
  */
 import { invariant, type NodeId, type Term } from '@synod/core';
 import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
@@ -128,8 +128,8 @@ function countProbed(state: PaxosState): void {
   if (better === undefined) return prepare(state, 'a phase-1 quorum would promise');
   state.yielded = true;
   becomeFollower(state, undefined, `${better} is more advanced`);
-  // Give the nominated node time for two round trips: its probe and its phase 1. If it reaches too few nodes, this node
-  // campaigns again after this shortened timeout.
+  // Give the nominated node time for two round trips: its probe and its phase 1. If that node reaches too few nodes,
+  // this node campaigns again after this shortened timeout.
   state.electionTimeout = Math.ceil(state.settings.electionTicks / 2);
   sendNominate(state, better, false);
 }
@@ -185,8 +185,8 @@ export function prepare(state: PaxosState, reason: string, transferBallot: Term 
 }
 
 /**
- * Forgets the leader, because the runtime knows that it is gone. This node is then willing to promise the ballot of
- * another candidate. Has no effect when leases are on, because a promise could violate a lease.
+ * Forgets the leader, because the runtime knows that the leader has failed. This node is then willing to promise the
+ * ballot of another candidate. Has no effect when leases are on, because a promise could violate a lease.
  */
 export function forgetLeader(state: PaxosState): void {
   if (state.leader === undefined || state.leader === state.id || state.settings.lease !== undefined) return;

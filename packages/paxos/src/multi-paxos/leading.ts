@@ -79,8 +79,8 @@ export function tickLeader(state: PaxosState): void {
 }
 
 /**
- * Whether a member cannot follow this leader because it has promised a higher ballot, most likely for a campaign of its
- * own that failed. The leader is not deposed in this case; it continues in a higher ballot.
+ * Whether some member has promised a higher ballot and therefore cannot follow this leader. The usual cause is a failed
+ * campaign by that member. The leader is not deposed in this case; it continues in a higher ballot.
  */
 function isPreempted({ progress, peers, proposer }: PaxosState): boolean {
   return peers.some((peer) => (progress.get(peer)?.promisedAbove ?? 0) > proposer.ballot);
@@ -89,8 +89,8 @@ function isPreempted({ progress, peers, proposer }: PaxosState): boolean {
 /** Sends a heartbeat to every node to which this leader replicates. */
 export function broadcastHeartbeat(state: PaxosState): void {
   state.heartbeatElapsed = 0;
-  // Every round has its own number, so that an answer shows when its heartbeat was sent and which values were sent
-  // before it.
+  // Every round has its own number, so that an answer shows when its heartbeat was sent and which values preceded that
+  // heartbeat.
   const round = ++state.reads.round;
   state.lease?.sent(round, state.ticks);
   for (const [peer, progress] of state.progress) {

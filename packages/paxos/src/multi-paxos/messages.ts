@@ -37,10 +37,13 @@ export interface ProbeAnswer extends EngineMessage {
   readonly last: LogIndex;
 }
 
-/** Asks the receiver to campaign, because it is more advanced or because the leader transfers its leadership to it. */
+/**
+ * Asks the receiver to campaign, either because the receiver is more advanced than the sender, or as part of a
+ * leadership transfer.
+ */
 export interface Nominate extends EngineMessage {
   readonly type: 'nominate';
-  /** Highest ballot that the sender has promised; a leader's own ballot. */
+  /** Highest ballot that the sender has promised. For a leader, this is its own ballot. */
   readonly ballot: Term;
   /** Whether this is a leadership transfer. Then the receiver campaigns although the leader is alive. */
   readonly transfer: boolean;
@@ -131,7 +134,7 @@ export interface Heartbeat extends EngineMessage {
   /** The leader's decided index. */
   readonly decided: LogIndex;
   /**
-   * Slot up to which the receiver has acknowledged everything as durable. With it, the receiver can detect lost data.
+   * Slot up to which the receiver has acknowledged everything as durable. The receiver uses this to detect lost data.
    */
   readonly held: LogIndex;
   /**
@@ -150,7 +153,7 @@ export interface HeartbeatAnswer extends EngineMessage {
   readonly decided: LogIndex;
   /** The sender has a durable vote in this ballot for every slot after `decided`, up to and including this one. */
   readonly accepted: LogIndex;
-  /** Last slot up to which all values have arrived, durable or not. Values sent after it may be lost. */
+  /** Last slot up to which all values have arrived, durable or not. Values for later slots may have been lost. */
   readonly received: LogIndex;
   /** The round of the heartbeat. */
   readonly round: number;
@@ -220,7 +223,9 @@ export interface VotesRequest extends EngineMessage {
   readonly type: 'votesRequest';
   /** Highest ballot that the sender has promised. */
   readonly ballot: Term;
-  /** The sender's restart counter, with which it recognizes answers to requests from before a restart. */
+  /**
+   * The sender's restart counter. The sender uses it to recognize answers to requests that it sent before a restart.
+   */
   readonly startNumber: number;
   /** Number of the request; begins again after a restart. */
   readonly request: number;

@@ -276,7 +276,7 @@ function applied(state: PaxosState, through: number): void {
 /**
  * Returns the next durable write, or `undefined` when nothing changed. It holds at most `saveBytesMax` bytes of
  * entries, but at least one entry. The saved decided index never exceeds the last slot whose value is saved, because a
- * restart relies on all values up to it.
+ * restart relies on all values up to the decided index.
  */
 function takeSave(state: PaxosState): DurableWrite | undefined {
   const { slots } = state;

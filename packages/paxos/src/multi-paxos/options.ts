@@ -1,4 +1,4 @@
-/** Options of the engine: those of all engines, and the limits and quorums of Multi-Paxos. */
+/** Engine options: the options shared by all engines, plus the limits and quorums of Multi-Paxos. */
 import { type EngineStart, entryDataBytesMax, parseInteger, parseNodeId, resolveSizes } from '@synod/core';
 import {
   resolveLogAndLeadership,

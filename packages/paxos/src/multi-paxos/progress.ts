@@ -29,7 +29,7 @@ export class Progress {
   answeredRound = 0;
   /** Ticks since the last message from the acceptor. */
   silentTicks = 0;
-  /** Highest ballot above the leader's that the acceptor has promised; 0 for none. */
+  /** The acceptor's highest promised ballot if it exceeds the leader's ballot; otherwise 0. */
   promisedAbove: Term = 0;
   /** Heartbeat round used to detect lost messages: all slots up to `markedThrough` were sent before it. 0 for none. */
   markedRound = 0;
@@ -55,7 +55,7 @@ export class Progress {
     this.#inFlightBytes = visit(this.#inFlightBytes);
   }
 
-  /** Adds all state that affects replication to this acceptor and the counting of its votes to the fingerprint. */
+  /** Adds this acceptor's replication state and counted votes to the fingerprint. */
   addTo(digest: FingerprintBuilder, view: FingerprintView): void {
     digest.text(this.state).number(this.decided).number(this.nextIndex).number(this.sentDecided);
     digest.number(this.answeredRound).number(this.promisedAbove);
@@ -86,8 +86,8 @@ export class Progress {
   }
 
   /**
-   * Returns the last slot of the consecutive durable votes in the leader's ballot that follow `after`, or `after` if
-   * there are none.
+   * Returns the highest slot such that every slot from `after + 1` up to it has a durable vote in the leader's ballot.
+   * Returns `after` if there is no such slot.
    */
   votedThrough(after: LogIndex): LogIndex {
     return this.decided > after ? after : this.#accepted.runFrom(after + 1);
@@ -132,7 +132,7 @@ export class Progress {
     this.rewind(this.matchIndex + 1);
   }
 
-  /** Retransmits from a slot on. Everything that was sent after it is considered lost. */
+  /** Retransmits, starting at the given slot. Values already sent for later slots are considered lost. */
   rewind(nextIndex: LogIndex): void {
     this.nextIndex = nextIndex;
     this.#inFlight = [];

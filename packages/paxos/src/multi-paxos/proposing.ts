@@ -24,7 +24,7 @@ import type { PaxosState, Promiser } from './state.js';
 
 const nothing = new Uint8Array(0);
 
-/** Requests promises, or the rest of their votes, from all voters that have not reported all votes. */
+/** Sends a phase-1 request to each voter that has not yet promised or has not yet reported all its votes. */
 export function requestPromises(state: PaxosState, transferBallot: Term = 0): void {
   const { proposer } = state;
   proposer.mustRequestPromises = false;
@@ -119,8 +119,8 @@ function adopt(state: PaxosState, vote: Vote): void {
 function advancePromiser(state: PaxosState, message: PromiseGiven, promiser: Promiser): void {
   const needed = state.commitIndex + 1;
   promiser.decided = message.decided;
-  // The acceptor sends a snapshot for slots that it has discarded. Until it arrives, the request is repeated at
-  // intervals.
+  // The acceptor sends a snapshot for slots that it has discarded. Until the snapshot arrives, the request is repeated
+  // at intervals.
   if (message.first > Math.max(needed, message.slot)) return;
   if (message.next === undefined) {
     // The acceptor may have omitted decided slots at the start of its report. The report counts as complete once this
@@ -188,10 +188,7 @@ function findAdopted(state: PaxosState): void {
   proposer.adoptedThrough = through;
 }
 
-/**
- * Proposes values in the next slots: first adopted ones, then queued ones. Called once for all inputs since effects
- * were last taken.
- */
+/** Proposes values in the next slots: first adopted ones, then queued ones. Called once per `takeEffects`. */
 export function proposeNext(state: PaxosState): void {
   const { proposer, settings } = state;
   const from = proposer.nextSlot;

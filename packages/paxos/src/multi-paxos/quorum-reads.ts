@@ -1,14 +1,14 @@
 /**
  * Reads without a leader (Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos, HotStorage 2019). A node
- * asks the voters for the last slot in which they voted. Every value that was decided before the read has votes of a
+ * asks the voters for the last slot in which they voted. Every value that was decided before the read has votes from a
  * phase-2 quorum, which intersects every phase-1 quorum. So the highest answer of a phase-1 quorum is at least the last
  * decided slot. The node waits until all slots up to this answer are decided (the paper's "rinse" phase), and then
  * reads. Without an active leader such a slot may never be decided, so a read that has waited for an election timeout
  * is retried through the leader.
  *
  * The membership may change in the meantime. A phase-2 quorum of the old members has then voted for the membership
- * entry, so the answers include its slot. The read waits for it as for any other slot, and then starts again with the
- * new members.
+ * entry, so the answers include its slot. The read waits until that slot is decided, and then starts again with the new
+ * members.
  */
 import type { LogIndex, NodeId, ReadContext } from '@synod/core';
 import type { VotesAnswer, VotesRequest } from './messages.js';
@@ -16,7 +16,7 @@ import type { QuorumRound } from './quorum-rounds.js';
 import { ignore, report } from './roles.js';
 import type { PaxosState } from './state.js';
 
-/** Starts one round of requests for all waiting reads. Called once for all inputs since effects were last taken. */
+/** Starts one round of requests for all waiting reads. Called once per `takeEffects`. */
 export function requestLastVotes(state: PaxosState): void {
   const { quorumReads, quorums, slots, id } = state;
   if (quorumReads.waiting.length === 0) return;
@@ -70,8 +70,8 @@ function countAnswers(state: PaxosState, round: QuorumRound): void {
   // If the membership has changed, answers of the old members are not sufficient, and the read starts again.
   if (memberships.latest.index !== round.membershipIndex) return;
   if (quorums.phase1((voter) => round.answers.has(voter)) !== 'won') return;
-  // Wait at least for the slot of the membership entry. Earlier members decided the slots up to it, so the current
-  // voters may have no votes there.
+  // Wait at least for the slot of the membership entry. Earlier members decided the slots up to that entry, so the
+  // current voters may have no votes in those slots.
   let through = round.membershipIndex;
   for (const [voter, last] of round.answers) if (quorums.isVoter(voter) && last > through) through = last;
   round.through = through;

@@ -1,8 +1,8 @@
 /**
- * Linearizable reads: determines the slot up to which a node must have applied entries before it answers a read. A
- * leader knows all earlier decisions once all slots in which its phase 1 found votes are decided. The leader then sends
- * heartbeats. If a phase-2 quorum answers in this ballot, no later ballot has decided anything, because that ballot
- * would have needed a promise from a member of this quorum.
+ * Linearizable reads: determines the slot up to which a node must have applied entries before it answers a read. A new
+ * leader must first decide every slot in which its phase 1 found votes. At that point it knows all earlier decisions.
+ * The leader then sends heartbeats. If a phase-2 quorum answers in this ballot, no later ballot has decided anything,
+ * because that ballot would have needed a promise from a member of this quorum.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
 import { leaseTicksLeft, readByLeader, refuseExcessRead, tickForwardedReads } from '@synod/core/engine-parts';

@@ -86,9 +86,9 @@ function reasonLagging(state: PaxosState, target: Membership): Reason | undefine
 }
 
 /**
- * Steps down if this leader is not a voter of the decided membership. It waits until a quorum of the new members has
- * the decision, because only the old members have decided it. By then the leader has answered the caller that requested
- * the change.
+ * Steps down if this leader is not a voter of the decided membership. The leader first waits until a quorum of the new
+ * members has learned the decision, because only the old members voted on it. By then the leader has answered the
+ * caller that requested the change.
  */
 export function stepDownWhenRemoved(state: PaxosState): void {
   const { quorums, memberships, emittedIndex } = state;

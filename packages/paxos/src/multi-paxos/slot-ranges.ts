@@ -69,7 +69,7 @@ export class SlotRanges {
     return this.#through(slot) >= slot;
   }
 
-  /** Returns the last slot of the consecutive slots that begin at `slot`, or `slot - 1` if it is not in the set. */
+  /** Returns the end of the contiguous range that contains `slot`, or `slot - 1` if `slot` is not in the set. */
   runFrom(slot: LogIndex): LogIndex {
     return Math.max(slot - 1, this.#through(slot));
   }

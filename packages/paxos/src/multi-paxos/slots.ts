@@ -74,7 +74,7 @@ export class Slots {
   /**
    * @param discarded - The last discarded position.
    * @param entries - The durable entries after it, in ascending order.
-   * @param votesAgain - Votes for these entries in later ballots than the ones that first proposed them.
+   * @param votesAgain - Votes that were cast in a later ballot than the one that first proposed the entry.
    */
   constructor(discarded: LogPosition, entries: readonly Entry[], votesAgain: readonly VotesAgain[]) {
     this.#discarded = discarded;
@@ -147,7 +147,7 @@ export class Slots {
     return this.#savesUnderWay[0] ?? 0;
   }
 
-  /** Returns how many pending saves have at most the given sequence number. */
+  /** Returns the number of pending saves whose sequence number does not exceed the given one. */
   savesThrough(sequence: number): number {
     return this.#savesUnderWay.filter((save) => save <= sequence).length;
   }
@@ -176,7 +176,7 @@ export class Slots {
   /**
    * Records a vote for a value in a ballot.
    *
-   * @returns The entry with a different value that was replaced, if any.
+   * @returns The replaced entry, if the slot held a different value.
    */
   vote(entry: Entry, ballot: Term): Entry | undefined {
     const known = this.#at(entry.index);
@@ -201,7 +201,7 @@ export class Slots {
    * Stores a decided value in its slot. The ballot of an earlier vote is kept, because the ballots of a slot never
    * decrease.
    *
-   * @returns The entry with a different value that was replaced, if any.
+   * @returns The replaced entry, if the slot held a different value.
    */
   setDecided(entry: Entry): Entry | undefined {
     const known = this.#at(entry.index);
@@ -230,8 +230,9 @@ export class Slots {
   }
 
   /**
-   * Returns the last slot of the consecutive votes in a ballot that start at `from`, or `from - 1` if there are none.
-   * Checks slots up to `last`, and counts only durable votes if `durable` is set.
+   * Finds the run of consecutive slots, starting at `from`, that have a vote in the given ballot. Returns the run's
+   * last slot, or `from - 1` if the run is empty. Checks slots up to `last`, and counts only durable votes if `durable`
+   * is set.
    */
   runOf(ballot: Term, from: LogIndex, last: LogIndex, durable: boolean): LogIndex {
     let index = from;
@@ -243,7 +244,8 @@ export class Slots {
   }
 
   /**
-   * Returns the last slot that may be discarded after a snapshot if some of the covered slots are to be kept.
+   * Returns the last slot that may be discarded after a snapshot. The newest covered slots are kept, within the given
+   * limits.
    *
    * @param covered - Last slot that the snapshot covers.
    * @param entriesMax - Maximum number of covered slots to keep.
@@ -261,8 +263,8 @@ export class Slots {
   }
 
   /**
-   * Discards slots up to one that this node's own snapshot covers. Returns the last discarded position, or `undefined`
-   * if there was nothing to discard.
+   * Discards all slots up to the given one, which must be covered by this node's own snapshot. Returns the last
+   * discarded position, or `undefined` if there was nothing to discard.
    */
   discardThrough(index: LogIndex): LogPosition | undefined {
     const term = this.termAt(index);
@@ -271,7 +273,7 @@ export class Slots {
     return this.#discarded;
   }
 
-  /** Replaces all slots that a snapshot covers and returns their entries. Votes after them are kept. */
+  /** Replaces all slots that a snapshot covers and returns their entries. Votes in later slots are kept. */
   coverThrough(position: LogPosition): readonly Entry[] {
     if (position.index <= this.#discarded.index) return [];
     const covered = this.#slots.slice(0, position.index - this.#discarded.index);
@@ -345,8 +347,8 @@ export class Slots {
   }
 
   /**
-   * Assigns to this save the votes that changed only the ballot of an already saved value. They are stored in the
-   * save's hard state.
+   * Marks a vote as part of this save if its value is already saved and only its ballot has changed. Such votes are
+   * stored in the save's hard state.
    */
   #takeVotesAgain(sequence: number): void {
     let waiting = 0;
@@ -434,7 +436,7 @@ export class Slots {
   }
 }
 
-/** Returns the bytes that an entry counts towards limits. */
+/** Returns an entry's size in bytes as the limits count it. */
 export function entryBytes(entry: Entry): number {
   return entryBytesOf(entry.data.length);
 }

@@ -23,7 +23,7 @@ import type { QuorumReads } from './quorum-rounds.js';
 import type { SlotRanges } from './slot-ranges.js';
 import type { Slots } from './slots.js';
 
-/** A proposal of this node whose value was replaced in its slot. Another node may still get the proposal decided. */
+/** A local proposal whose value was replaced in its slot. Another node may still get the proposal decided. */
 export interface ReplacedProposal {
   readonly term: Term;
   readonly proposal: ProposalId;
@@ -36,7 +36,7 @@ export interface ProbedVoter {
   readonly last: LogIndex;
 }
 
-/** Progress of an acceptor's report of its votes to a proposer. */
+/** Tracks how much of its vote report an acceptor has sent to the proposer. */
 export interface Promiser {
   /** First slot that the acceptor has not reported yet. */
   position: LogIndex;
@@ -63,7 +63,7 @@ export interface Proposer {
   mustRequestPromises: boolean;
   /** Whether a phase-1 quorum of the current members has promised and reported all votes. */
   established: boolean;
-  /** Last slot in which phase 1 found a vote. Once it is decided, the leader knows all earlier decisions. */
+  /** Last slot in which phase 1 found a vote. Once that slot is decided, the leader knows all earlier decisions. */
   adoptedThrough: LogIndex;
   /** Next slot in which to propose. */
   nextSlot: LogIndex;
@@ -134,7 +134,8 @@ export interface PaxosState {
   probe: number;
   probed: Map<NodeId, ProbedVoter>;
   /**
-   * Whether this node has asked a more advanced one to campaign, or was asked itself. Reset when a leader is known.
+   * Whether this node has asked a more advanced node to campaign, or has received such a request. Reset when a leader
+   * is known.
    */
   yielded: boolean;
   /** Slots with votes that are not acknowledged yet. */

@@ -1,7 +1,7 @@
 /**
- * Leadership transfer: the leader stops accepting commands, waits until the target has voted in every slot, and asks it
- * to campaign immediately. It gives up after an election timeout. The target's requests are marked as a transfer, so
- * that acceptors consider them even though they have recently heard from the leader.
+ * Leadership transfer: the leader stops accepting commands, waits until the target has voted in every slot, and asks
+ * the target to campaign immediately. The leader gives up after an election timeout. The target's requests are marked
+ * as a transfer, so that acceptors consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
 import { abortTransfer, mostAdvancedVoter, startTransfer } from '@synod/core/engine-parts';

@@ -4,9 +4,9 @@
  * of this register by the same node can skip phase 1 (§2.2.1).
  *
  * A change must take effect at most once, even if its proposer is preempted during phase 2 and has to retry. The
- * highest vote that the next phase 1 finds tells the outcome. If it belongs to one of the proposer's own attempts, the
- * change took effect. If there is none, or it is older than the first attempt, the change did not take effect. If it is
- * newer and belongs to another proposer, the outcome is unknown.
+ * proposer determines the outcome from the highest vote reported in its next phase 1. If that vote belongs to one of
+ * the proposer's own attempts, the change took effect. If there is none, or it is older than the first attempt, the
+ * change did not take effect. If it is newer and belongs to another proposer, the outcome is unknown.
  */
 import type { NodeId, Random, Term } from '@synod/core';
 import { ProposerClock, type ProposerTiming } from '../proposer-clock.js';
@@ -50,7 +50,7 @@ export class KeyProposer {
   #queue: PendingChange[] = [];
   /** Changes in progress. */
   #batch: readonly PendingChange[] = [];
-  /** For each ballot in which votes were requested: the answers to the changes if its value turns out to be chosen. */
+  /** Maps each ballot that reached phase 2 to the answers that the callers get if that ballot's value is chosen. */
   readonly #attempts = new Map<Term, readonly RegisterAnswer[]>();
   readonly #promises = new Map<NodeId, RegisterVote | undefined>();
   readonly #votes = new Set<NodeId>();
@@ -122,7 +122,7 @@ export class KeyProposer {
   }
 
   /**
-   * Starts phase 2: computes the next value from the one that phase 1 found.
+   * Starts phase 2: computes the next value from the value found in phase 1.
    *
    * @returns Whether there is a value to vote for. This is `false` if all changes failed.
    */
@@ -140,7 +140,7 @@ export class KeyProposer {
 
   /**
    * Reports an unknown outcome for the changes in progress if another proposer's value was accepted after their first
-   * attempt. That value may or may not include them.
+   * attempt. That value may or may not include the changes.
    */
   #dropUnknown(found: Term, answers: RegisterAnswer[]): void {
     const [first] = this.#attempts.keys();

@@ -1,4 +1,7 @@
-/** The messages of registers (Rystsov, CASPaxos, 2018, §2.2): those of single-decree Synod with a key. */
+/**
+ * The messages of registers (Rystsov, CASPaxos, 2018, §2.2). They are the single-decree Synod messages with an added
+ * key.
+ */
 import type { EngineMessage, Term } from '@synod/core';
 
 /** An acceptor's vote: the state of a register in one ballot. */

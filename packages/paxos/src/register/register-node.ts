@@ -36,7 +36,7 @@ import { type RegisterOptions, type RegisterSettings, resolveOptions } from './o
 import { RegisterAcceptor } from './register-acceptor.js';
 import { isValidMessage } from './valid-message.js';
 
-/** An answer of this node's own acceptor that waits until its state is durable. */
+/** An answer from this node's own acceptor. It is held back until the acceptor's state is durable. */
 interface OwnAnswer {
   readonly sequence: number;
   readonly message: RegisterPromise | RegisterAccepted;

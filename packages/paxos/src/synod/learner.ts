@@ -8,7 +8,8 @@ import type { SynodVote } from './messages.js';
 import { namedInOrder } from './named-in-order.js';
 
 /**
- * Counts the votes of one ballot of this node's own proposer, so this node is the distinguished learner of that ballot.
+ * Counts the votes in a ballot that this node's own proposer started. This node is the distinguished learner for that
+ * ballot.
  */
 export class Learner {
   #counted: SynodVote | undefined;

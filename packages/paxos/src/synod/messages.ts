@@ -50,7 +50,7 @@ export interface SynodRefused extends EngineMessage {
   readonly promised: Term;
 }
 
-/** Announces the chosen value. It never changes, so any node may send it. */
+/** Announces the chosen value. The value never changes, so any node may send this message. */
 export interface SynodDecided extends EngineMessage {
   readonly type: 'decided';
   /** The chosen value. */

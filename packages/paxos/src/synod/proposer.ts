@@ -1,6 +1,6 @@
 /**
- * The proposer (Paxos Made Simple §2.2). Once a phase-1 quorum has promised its ballot, it may propose one value in it:
- * the value of the highest vote that was reported, or its own value if there was no vote.
+ * The proposer (Paxos Made Simple §2.2). Once a phase-1 quorum has promised its ballot, the proposer may propose one
+ * value in that ballot: the value of the highest vote that was reported, or its own value if there was no vote.
  */
 import type { FingerprintBuilder, FingerprintView, NodeId, Random, Term } from '@synod/core';
 import { ProposerClock, type ProposerTiming } from '../proposer-clock.js';
@@ -14,7 +14,7 @@ import { namedInOrder } from './named-in-order.js';
  * - `idle`: there is nothing to do.
  * - `prepare`: phase 1, collects promises.
  * - `accept`: phase 2, collects votes.
- * - `waiting`: a higher ballot preempted it; it backs off before it tries again.
+ * - `waiting`: backs off before a retry, after being preempted by a higher ballot.
  */
 export type ProposerPhase = 'idle' | 'prepare' | 'accept' | 'waiting';
 

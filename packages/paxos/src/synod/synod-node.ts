@@ -2,8 +2,8 @@
  * One node of a single-decree Synod, which combines a proposer, an acceptor and a learner. The nodes choose exactly one
  * value (Lamport, Paxos Made Simple, 2001, §2).
  *
- * The answers of a node's acceptor to its own proposer do not use the network, but like all answers they are delivered
- * only once the acceptor's state is durable.
+ * A node's acceptor answers the local proposer directly. These answers do not use the network, but like all answers
+ * they are delivered only once the acceptor's state is durable.
  */
 import {
   type Fingerprint,
@@ -212,14 +212,14 @@ export class SynodNode {
     this.#outcomes.push({ type: 'decided', value });
   }
 
-  /** Starts a ballot unless one is already in progress, which then also serves this request. */
+  /** Starts a ballot. If a ballot is already in progress, that ballot serves this request too. */
   #begin(): void {
     if (this.#parts.proposer.phase === 'idle') this.#beginAnew();
   }
 
   /**
    * Starts phase 1 of a new ballot. This node's own promise makes the ballot durable before any other node sees it, so
-   * it is never issued again.
+   * the ballot is never issued again.
    */
   #beginAnew(): void {
     const { proposer, acceptor } = this.#parts;
@@ -274,8 +274,8 @@ export class SynodNode {
   }
 
   /**
-   * Whether a message is valid: the sender is a member, requests use its own ballots, and values are not too long.
-   * Invalid messages are dropped.
+   * Whether a message is valid: the sender is a member, requests use the sender's own ballots, and values are not too
+   * long. Invalid messages are dropped.
    */
   #isValidMessage(message: SynodMessage): boolean {
     const ordinal = this.#ordinals.get(message.from);
@@ -333,8 +333,8 @@ export class SynodNode {
   }
 
   /**
-   * Starts phase 2. The request may be sent while this node's own vote is being saved, because it does not depend on
-   * unsaved state.
+   * Starts phase 2. The request may be sent while this node's own vote is being saved, because the request does not
+   * depend on unsaved state.
    */
   #proposeInBallot(ballot: Term, value: Uint8Array): void {
     const { acceptor, learner, proposer } = this.#parts;
