@@ -9,9 +9,9 @@
  *
  * Why this is enough: suppose that an earlier incarnation of the node was admitted. Then at least min(m, N - 1) of its
  * N - 1 peers recorded it. Since 2 * min(m, N - 1) > N - 1, any two sets of this size intersect, so every set of peers
- * that could admit the new incarnation contains a peer that remembers the earlier one. That peer refuses the new one.
- * Two incarnations of a node are therefore never both admitted, as long as the peers keep their records. An incarnation
- * that was never admitted gave no vote that could be forgotten.
+ * that could admit the new incarnation contains a peer that remembers the earlier one. That peer refuses the new
+ * incarnation. Two incarnations of a node are therefore never both admitted, as long as the peers keep their records.
+ * An incarnation that was never admitted gave no vote that could be forgotten.
  *
  * When members change, nodes that remember an incarnation may leave, and nodes that have never met the others may join.
  * Therefore, before the voters change, a majority of the new voters must record the incarnations of all new voters
@@ -91,8 +91,8 @@ export class Admission {
    * current ones.
    *
    * @param voters - Voters as a peer knows them.
-   * @param index - Index of the entry that contains them. The call is ignored if the voters of a later entry are
-   * already known.
+   * @param index - Index of the entry that contains them. The call is ignored if voters from a later entry are already
+   * known.
    */
   votersAre(voters: readonly NodeId[], index: LogIndex): void {
     if (index <= this.#votersIndex) return;
@@ -117,7 +117,7 @@ export class Admission {
   }
 
   /**
-   * Records that a peer has accepted this node, which means that it has recorded the incarnation.
+   * Records that a peer has accepted this node, which means that the peer has recorded this node's incarnation.
    *
    * @param peer - The peer. It counts only if it is a voter.
    */
@@ -130,9 +130,9 @@ export class Admission {
    * Records that a peer has refused this node.
    *
    * @param peer - The peer.
-   * @param refusal - Reason of the refusal.
-   * @returns `lost` when this node must stop permanently: it was never admitted, and a peer has recorded an earlier
-   * incarnation.
+   * @param refusal - Reason for the refusal.
+   * @returns `lost` when this node must stop permanently: this node was never admitted, and a peer has recorded an
+   * earlier incarnation.
    */
   refusedBy(peer: NodeId, refusal: HelloRefusal): 'lost' | 'noted' {
     this.#refusals.set(peer, refusal);

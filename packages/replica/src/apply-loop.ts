@@ -32,7 +32,7 @@ const cheapSnapshotBytes = 8 * 1024 * 1024;
 /** Estimated memory of a log entry without its command, in bytes. */
 const entryOverheadBytes = 256;
 
-/** Functions of the replica that an apply loop calls. */
+/** Callbacks from the apply loop into the replica. */
 export interface ApplyHooks {
   /**
    * Restores the state machine from the stored snapshot, which may be newer than requested, and returns the snapshot's
@@ -45,7 +45,7 @@ export interface ApplyHooks {
   readonly beforeCommand: (index: LogIndex, command: Uint8Array) => void;
   /** Called after the entries `from` to `to` have been applied. */
   readonly applied: (from: LogIndex, to: LogIndex) => void;
-  /** Returns the term of the command to skip at an index; `undefined` if there is none. */
+  /** If the command at this index is on the skip list, returns the listed term; otherwise `undefined`. */
   readonly skipAt: (index: LogIndex) => Term | undefined;
   /** Asks the other nodes whether to skip a command. {@link ApplyLoop.skipAgreed} must be called when they agree. */
   readonly requestSkip: (at: LogPosition, membership: Membership) => void;
@@ -170,7 +170,7 @@ export class ApplyLoop<Result> {
   }
 
   /**
-   * Records that the snapshot that was started last was not stored. The entries that it would have covered count
+   * Records that the most recently started snapshot was not stored. The entries that it would have covered count
    * towards the next snapshot.
    */
   snapshotNotStored(): void {

@@ -43,9 +43,7 @@ export class CallTable<Call extends PendingCall> {
   readonly #signalOf = new Map<number, AbortSignal>();
   readonly #watched = new Map<AbortSignal, WatchedSignal>();
   readonly #dueAt = new Map<number, number[]>();
-  /**
-   * Actual deadlines of the calls that expire more than `ticksAheadMax` ticks after they were scheduled, by call id.
-   */
+  /** Deadlines that are more than `ticksAheadMax` ticks away, by call id. */
   readonly #later = new Map<number, number>();
   #tick = 0;
   #lastId = 0;

@@ -1,4 +1,7 @@
-/** Copies memberships that callers pass or receive, so that a caller who sorts or extends one cannot change the group. */
+/**
+ * Copies the memberships that are exchanged with callers, so that a caller cannot change the group by modifying such an
+ * object.
+ */
 import type { Membership } from '@synod/core';
 
 /** Returns a deep copy. */

@@ -1,8 +1,8 @@
 /**
- * Handles a full disk. Saves that the engines have already requested either use the disk space that the storage has
- * reserved for this case, or wait. Proposals are refused before they reach an engine, a leader transfers its leadership
- * to a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
- * space again, normal operation resumes.
+ * Handles a full disk. Saves that the engines have already requested use the storage's reserved disk space if possible,
+ * and wait otherwise. Proposals are refused before they reach an engine, a leader transfers its leadership to a node
+ * that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is space
+ * again, normal operation resumes.
  */
 import type { Clock, GroupId, NodeId, NodeStorage } from '@synod/core';
 import type { RuntimeEvent } from './events.js';
@@ -18,7 +18,7 @@ const closeRetryMs = 50;
 const transferPauseFirst = 10;
 const transferPauseMax = 640;
 
-/** Methods of a replica that are needed on a full disk. */
+/** Replica methods that are called to handle a full disk. */
 export interface DiskSpaceUser {
   readonly group: GroupId;
   readonly isLeader: boolean;
@@ -67,7 +67,7 @@ export class DiskSpaceWatch {
     const ticks = this.#ticksFull++;
     if (ticks % this.#retryTicks !== 0) return;
     const isTransferDue = this.#checks++ >= this.#nextTransfer;
-    // Failures of the storage are reported by the saves that it rejects.
+    // Ignore the error here. A failed storage also rejects its saves, and that reports the failure.
     space.retry().catch(() => undefined);
     for (const user of this.#users.values()) {
       user.shortenLog();
@@ -80,7 +80,7 @@ export class DiskSpaceWatch {
   }
 
   /**
-   * Waits until some work is done or the disk is full, in which case the work might never be done.
+   * Waits until some work is done or the disk is full. On a full disk, the work might never finish.
    *
    * @param work - The work.
    * @param clock - Clock for the checks.

@@ -29,17 +29,17 @@ import type { ReplicaSettings } from './limits.js';
 import type { PeerOutbox } from './peer-outbox.js';
 
 /**
- * Limit for the total size of the entries in saves that are waiting for disk space, in bytes. While it is exceeded, the
- * driver takes no more effects from the engine.
+ * Limit for the total size of the entries in saves that are waiting for disk space, in bytes. While the limit is
+ * exceeded, the driver takes no more effects from the engine.
  */
 const heldBytesMax = 32 * 1024 * 1024;
 
-/** Functions of the replica that the driver calls. */
+/** Callbacks from the driver into the replica. */
 export interface TurnHooks<Message extends EngineMessage>
   extends Pick<EffectHandlers<Message>, 'sendSnapshot' | 'install' | 'apply' | 'answer'> {
   /** Passes the queued calls to the engine. Called once per turn, before the effects are taken. */
   readonly submit: () => void;
-  /** Processes the refusals and events of effects that were executed. */
+  /** Processes the refusals and events, after the other effects have been executed. */
   readonly report: (effects: Effects<Message>) => void;
   /** Advances the state machine. Called once at the end of each turn. `true` requests another turn. */
   readonly advance: () => boolean;
@@ -54,8 +54,8 @@ export interface DriverParts<Message extends EngineMessage> {
   /** State of the disk space; `undefined` if the storage does not report it. */
   readonly space: StorageSpace | undefined;
   /**
-   * Identity of the group, which is written as part of the first save. This makes it durable before any message that
-   * relies on it is sent, without an extra sync.
+   * Identity of the group, which is written as part of the first save. The identity is thus durable before the node
+   * sends a message that relies on it, and no extra sync is needed.
    */
   readonly identityToRecord?: GroupIdentity | undefined;
   readonly outbox: PeerOutbox<Message>;
@@ -191,8 +191,8 @@ export class EngineDriver<Message extends EngineMessage> {
    * Returns whether a peer's payload can be accepted.
    *
    * @param bytes - Size of the payload.
-   * @returns `false` when the engine's effects are blocked by the disk and too many bytes have arrived since they
-   * became blocked.
+   * @returns `false` when a slow disk is blocking the engine's effects and too many bytes have arrived during the
+   * stall.
    */
   canAccept(bytes: number): boolean {
     if (this.#mayTakeEffects()) return true;

@@ -4,7 +4,7 @@
  */
 import { type Effect, type EngineKind, type LogIndex, type NodeId, SynodError } from '@synod/core';
 
-/** Another node is the leader, or there is none: try that node, or try again soon. Definite error. */
+/** This node is not the leader. Try the leader if one is known, or try again soon. Definite error. */
 export class NotLeaderError extends SynodError {
   /** The node to try instead, if known. */
   readonly leader: NodeId | undefined;
@@ -103,7 +103,7 @@ export class TimedOutError extends SynodError {
 export class AbortedError extends SynodError {
   /**
    * @param what - What was aborted.
-   * @param cause - Reason of the signal.
+   * @param cause - The signal's abort reason.
    */
   constructor(what: string, cause: unknown) {
     super({ code: 'ABORTED', message: `${what} was aborted by its caller`, cause });
@@ -127,8 +127,8 @@ export class NotAdmittedError extends SynodError {
 }
 
 /**
- * A peer has recorded another incarnation of this node: its disk was replaced or wiped, and the votes that it gave are
- * lost. The node must not take part, because it could vote twice.
+ * A peer has recorded another incarnation of this node. This means that this node's disk was replaced or wiped, and its
+ * votes are lost. The node must not take part, because it could vote twice.
  */
 export class IncarnationLostError extends SynodError {
   /** The peer that has recorded another incarnation. */
@@ -161,7 +161,7 @@ export class ReplicaFailedError extends SynodError {
 
   /**
    * @param reason - Description of the failure.
-   * @param effect - Whether the call that this error ends may have taken effect.
+   * @param effect - Whether the failed call may have taken effect.
    * @param cause - The original error.
    */
   constructor(reason: string, effect: Effect, cause: unknown) {
@@ -216,7 +216,7 @@ const identityRemedies: Readonly<Record<IdentityOption, string>> = {
 
 /**
  * The storage belongs to a different node or cluster than the options say. Nothing was changed, and the node has not
- * taken part: a node whose founding members differ from those of its log could elect a second leader.
+ * taken part. Starting with founding members other than the recorded ones could lead to a second leader.
  */
 export class IdentityMismatchError extends SynodError {
   /** The option that differs. */
@@ -248,7 +248,7 @@ export type ChangeStep =
   | 'addLearners'
   /** The learners receive the log. */
   | 'catchUp'
-  /** The members are changed to those of the target. */
+  /** The target membership is put into effect. */
   | 'changeVoters';
 
 const stepWords: Readonly<Record<ChangeStep, string>> = {
@@ -258,12 +258,12 @@ const stepWords: Readonly<Record<ChangeStep, string>> = {
 };
 
 /**
- * A gradual membership change stopped before it was complete. If `effect` is `unknown`, the step at which it stopped
- * may still be committed. If it is `none`, the members are as the earlier steps left them. Call the function again with
- * the same target to continue.
+ * A gradual membership change stopped before it was complete. If `effect` is `unknown`, the step that was interrupted
+ * may still be committed. If `effect` is `none`, the members are as the earlier steps left them. Call the function
+ * again with the same target to continue.
  */
 export class GradualChangeError extends SynodError {
-  /** The step at which it stopped. */
+  /** The step at which the change stopped. */
   readonly step: ChangeStep;
   /** Nodes that were added. They are learners now and stay so until the members are changed again. */
   readonly added: readonly NodeId[];
@@ -271,10 +271,10 @@ export class GradualChangeError extends SynodError {
   readonly membershipIndex: LogIndex | undefined;
 
   /**
-   * @param step - The step at which it stopped.
+   * @param step - The step at which the change stopped.
    * @param added - Learners that were added.
    * @param membershipIndex - Index of the entry with the current members.
-   * @param cause - Reason why it stopped.
+   * @param cause - Reason why the change stopped.
    */
   constructor(
     step: ChangeStep,

@@ -82,7 +82,7 @@ export type RuntimeEvent =
   | { readonly type: 'quiesced'; readonly leader: NodeId; readonly at: LogPosition }
   /** The group is no longer quiescent and gets ticks again. */
   | { readonly type: 'unquiesced'; readonly reason: string }
-  /** A payload of a peer was dropped. */
+  /** A payload from a peer was dropped. */
   | { readonly type: 'payloadDropped'; readonly peer: NodeId; readonly reason: string }
   /** A connection to a peer was opened. */
   | { readonly type: 'peerUp'; readonly peer: NodeId }

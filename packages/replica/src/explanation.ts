@@ -2,7 +2,7 @@
 import type { StorageSpace } from '@synod/core';
 import type { ReplicaState } from './replica.js';
 
-/** State of the replica that the explanation depends on, in addition to the engine's. */
+/** The replica state that the explanation uses, in addition to the engine's status. */
 export interface ReplicaSituation {
   readonly state: ReplicaState;
   readonly failure: Error | undefined;
@@ -10,7 +10,7 @@ export interface ReplicaSituation {
   readonly admissionGap: () => string;
   readonly space: StorageSpace | undefined;
   readonly isRestoring: boolean;
-  /** Reason why a snapshot that this node needs was refused here. */
+  /** Why this node refused a snapshot that it needs. */
   readonly tooLarge: string | undefined;
   /** Reason why a command is not skipped yet. */
   readonly skipWaitsFor: string | undefined;

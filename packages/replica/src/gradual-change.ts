@@ -1,7 +1,7 @@
 /**
  * Changes members in steps, so that the group never has to wait for a voter with an empty log: new nodes are learners
  * first and become voters once they have caught up (dissertation §4.2.1). No state is stored for this procedure. After
- * a failure it can be called again, on the same or the next leader, and continues from the current members.
+ * a failure, the procedure can be called again, on the same or the next leader, and continues from the current members.
  */
 import {
   type Clock,
@@ -27,19 +27,21 @@ export interface GradualChangeOptions extends CallOptions, Pick<ChangeOptions, '
   readonly timeoutMs?: number;
   /** Interval at which to check whether the learners have caught up, in milliseconds, 1 to 60 000. Default 50. */
   readonly retryMs?: number;
-  /** Clock. Default: that of the runtime. */
+  /** Clock. Default: the system clock. */
   readonly clock?: Clock;
 }
 
 /**
- * Changes the members without a gap in which commands wait for a new voter. It adds the new nodes as learners, waits
- * until the engine considers them caught up (`promotionLagEntriesMax` of `@synod/raft`), and then changes the members
- * to the target, by joint consensus if voters change. Nodes that are not in the target are removed in the last step.
+ * Changes the members without making commands wait for a new voter to catch up. It adds the new nodes as learners,
+ * waits until the engine considers them caught up (`promotionLagEntriesMax` of `@synod/raft`), and then changes the
+ * members to the target, by joint consensus if voters change. Nodes that are not in the target are removed in the last
+ * step.
  *
  * @param replica - Replica on the leader's node.
  * @param target - The new members, as for `Replica.changeMembership`.
  * @param options - Time limit and signal. If the signal is aborted, learners that were already added stay.
- * @returns Index of the entry that contains the target's members. If they are already in effect, nothing is changed.
+ * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
+ * changed.
  * @throws {@link GradualChangeError}, which contains the step at which the change stopped, the learners that were
  * added, and as its `cause` an error of `Replica.changeMembership`, {@link AbortedError} or {@link TimedOutError}. To
  * continue, call this function again with the same target on the current leader; completed steps are skipped.
@@ -83,7 +85,7 @@ class GradualChange {
   readonly #endMs: number;
   readonly #ifMembershipIndex: LogIndex | undefined;
   #hasAdded = false;
-  /** Reason that the engine gave when it last refused the change as not yet possible; empty if it never has. */
+  /** The reason from the engine's latest `NOT_READY` refusal; empty if there was none. */
   #tooEarly = '';
 
   constructor(replica: Replica<unknown>, target: Membership, options: GradualChangeOptions) {
@@ -125,7 +127,7 @@ class GradualChange {
   async #reachTarget(): Promise<void> {
     const { membership, commitIndex, membershipIndex = 0 } = this.#replica.status().engine;
     // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
-    // membership matches the target, and the engine then refuses it.
+    // membership matches the target, and the engine then refuses the change.
     const isKnown = this.#replica.isLeader && membershipIndex <= commitIndex;
     if (isKnown && membershipIndex === this.membershipIndex && matches(membership, this.#target)) return;
     await this.#change(this.#target);
@@ -141,7 +143,7 @@ class GradualChange {
     this.membershipIndex = index;
   }
 
-  /** Repeats an attempt until the engine no longer answers that it is too early. */
+  /** Repeats an attempt for as long as the engine refuses it with `NOT_READY`. */
   async #whenReady(attempt: () => Promise<void>): Promise<void> {
     for (;;) {
       try {

@@ -1,6 +1,6 @@
 /**
- * Identity of a group's log: the engine that wrote it, the lease duration and the settings of the state machine. It is
- * compared with the configuration at each start and recorded with the first save.
+ * Identity of a group's log: the engine that wrote it, the lease duration and the settings of the state machine. The
+ * identity is compared with the configuration at each start and recorded with the first save.
  */
 import type {
   ConsensusEngine,
@@ -100,7 +100,8 @@ const digestLengthMax = 100;
  * Returns a function that computes the state machine's digest as text. Errors and invalid results of later calls are
  * ignored, so that they cannot stop a replica.
  *
- * @throws InvalidArgumentError when the first call returns a value of a wrong type. If it throws, that is ignored.
+ * @throws InvalidArgumentError when the first call returns a value of a wrong type. An exception from that call is
+ * ignored.
  */
 export function digestOf(machine: StateMachine<unknown>): (() => string | undefined) | undefined {
   if (typeof machine.digest !== 'function') return undefined;

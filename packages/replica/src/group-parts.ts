@@ -62,7 +62,7 @@ export interface GroupParts<Message extends EngineMessage, Result> {
   readonly stopped: (what: 'storage' | 'replica', error: ReplicaFailedError) => void;
   /** Wakes the replica if it is quiescent or becoming quiescent. `causedBy` is the peer that caused the wake-up. */
   readonly wakeFor: (reason: string, causedBy?: NodeId) => void;
-  /** Sends a message about the state to the replica on another node. */
+  /** Sends a state comparison message to the replica on another node. */
   readonly sendState: (to: NodeId, message: StateMessage) => void;
   /** Called when the replica stops taking part. */
   readonly ended: () => void;

@@ -70,7 +70,7 @@ export interface CurrentMembership {
  */
 const overdueFactorMax = 10;
 
-/** Number of ticks between two attempts of a diverged leader to transfer its leadership. */
+/** Interval in ticks at which a diverged leader retries transferring its leadership. */
 const transferRetryTicks = 20;
 
 /** The replica of one group on one node. */
@@ -328,7 +328,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     return this.#currentMembership;
   }
 
-  /** Processes a message about the state of another node's replica. */
+  /** Processes a state comparison message from another node's replica. */
   receiveState(from: NodeId, message: StateMessage): void {
     if (this.#state === 'running') this.#check.receive(from, message);
   }
@@ -374,7 +374,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       : idlePositionOf(this.#parts.engine.status(), this.#applyLoop.index);
   }
 
-  /** Sets the quiescence state. A quiescent replica is woken before anything reaches it. */
+  /** Sets the quiescence state. A quiescent replica is woken before it handles any call or message. */
   setQuiescence(quiescence: QuiescenceState): void {
     this.#quiescence = quiescence;
     this.#idleTicks = 0;
@@ -398,7 +398,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   /** Processes a payload from a peer. The bytes are valid only during the call. */
   receive(from: NodeId, payload: Uint8Array): void {
     // While the leader waits for the members to agree to quiesce, responses to its earlier messages can still arrive.
-    // They must not wake the replica.
+    // These responses must not wake the replica.
     if (this.#quiescence === 'quiescent') this.#wakeFor(`${from} sent a message`, from);
     this.#intake.receive(from, payload);
   }
@@ -492,7 +492,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #applied(from: LogIndex, to: LogIndex): void {
     if (this.#parts.events.isHeard) this.#parts.events.emit(this.group, { type: 'applied', from, to });
     this.#driver.step({ type: 'applied', through: to });
-    // Use the index of the apply loop instead of `to`: a restored snapshot can be newer than the engine knows.
+    // Use the index of the apply loop instead of `to`: a restored snapshot can be newer than the one that the engine
+    // requested.
     this.#check.applied(this.#applyLoop.index);
     this.#snapshotIfDue();
   }

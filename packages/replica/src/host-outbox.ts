@@ -31,7 +31,7 @@ export class HostOutbox {
 
   /**
    * Sends all pending messages. Messages that the transport does not accept are lost; the heartbeats between hosts
-   * reveal this later.
+   * reveal the loss later.
    */
   flush(): void {
     for (const [peer, writer] of this.#writers.all()) {

@@ -16,7 +16,7 @@ import {
   unreachable,
 } from '@synod/core';
 
-/** Group number of messages between hosts. No group can have it. */
+/** Reserved group number that marks messages between hosts. No real group can use it. */
 export const hostGroup = 0xffff_ffff;
 
 /** Position at which a group is idle. */
@@ -69,7 +69,7 @@ export type HostMessage =
       readonly voters: readonly NodeId[];
       readonly index: LogIndex;
     }
-  /** Open groups that share these settings. */
+  /** Lists the sender's open groups that have the given settings. */
   | { readonly type: 'groups'; readonly settings: SharedSettings; readonly groups: readonly GroupId[] }
   /** Asks the peer to send its identity and groups again. */
   | { readonly type: 'ask' }
@@ -77,7 +77,7 @@ export type HostMessage =
    * Tells the peer that a second process is running with the peer's node id, on a copy of the peer's data directory.
    */
   | { readonly type: 'copied' }
-  /** Message of a replica about its state. */
+  /** A state comparison message from a replica. */
   | { readonly type: 'state'; readonly group: GroupId; readonly content: StateMessage }
   /**
    * Heartbeat between hosts. Carries a summary of the quiescent groups in which the sender is the leader and the

@@ -26,7 +26,7 @@ export interface HostOptions {
    * are then used, and a new node learns them from the first peer that it reaches.
    */
   readonly membershipIds?: readonly NodeId[];
-  /** Durable storage. The host closes it when it is closed. */
+  /** Durable storage. Closing the host also closes the storage. */
   readonly storage: NodeStorage;
   /** Transport to the peers, not started yet. The host starts and closes the transport. */
   readonly transport: Transport;
@@ -67,7 +67,7 @@ export interface AdmissionStatus {
    * ascending order.
    */
   readonly acceptedBy: readonly NodeId[];
-  /** Number of such peers that it needs before it takes part for the first time. */
+  /** Number of peers that must confirm this node's incarnation before the node takes part for the first time. */
   readonly acceptancesNeeded: number;
   /** Peers that refused this node at the last attempt, with their reasons. */
   readonly refusedBy: readonly { readonly peer: NodeId; readonly refusal: HelloRefusal }[];
@@ -85,7 +85,7 @@ export interface HostStatus {
   readonly admission: AdmissionStatus;
   /** The founding voters of the cluster; `undefined` while a node that joins has not learned them. */
   readonly founders: readonly NodeId[] | undefined;
-  /** Peers that have other founding members, or other values for settings that must be the same. */
+  /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
@@ -100,15 +100,18 @@ export interface ReplicaHost {
   /** This node. */
   readonly id: NodeId;
   /**
-   * Resolves to the founding voters of the cluster, immediately unless the node has to learn them first. Groups can be
-   * opened from then on.
+   * Resolves to the founding voters of the cluster. It resolves immediately, unless the node must first learn them from
+   * a peer. Groups can be opened once it has resolved.
    */
   readonly founders: Promise<readonly NodeId[]>;
-  /** Resolves when this node takes part; rejects when it never will, with the reason. */
+  /**
+   * Resolves when this node is admitted to take part in consensus. Rejects with the reason if the node can never be
+   * admitted.
+   */
   readonly admitted: Promise<void>;
   /**
-   * Never resolves. Rejects when the host or any of its groups stops because of an error, with the
-   * {@link IncarnationLostError} or {@link ReplicaFailedError}.
+   * Never resolves. Rejects with an {@link IncarnationLostError} or {@link ReplicaFailedError} when an error stops the
+   * host or any of its groups.
    */
   readonly failed: Promise<never>;
 
@@ -127,9 +130,9 @@ export interface ReplicaHost {
   /**
    * Durably records the incarnation of a peer even if that peer has never connected to this node. Before the voters
    * change, a majority of the new voters must have recorded the incarnation of every new voter. Otherwise nodes that
-   * have never met a voter could admit it after it has lost its disk.
+   * have never met a voter could readmit that voter after a disk loss.
    *
-   * @param peer - The peer and its incarnation, from a node that has recorded it.
+   * @param peer - The peer and its incarnation, as recorded by another node.
    * @returns `undefined` when it is recorded, or `INCARNATION_LOST` when another incarnation of the peer is known here.
    */
   recordPeer(peer: PeerHello): Promise<HelloRefusal | undefined>;

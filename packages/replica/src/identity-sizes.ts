@@ -2,7 +2,10 @@
 import { ByteWriter, InvalidArgumentError, type NodeId } from '@synod/core';
 import { type SharedSettings, writeHostMessage } from './host-payload.js';
 
-/** Maximum size of a group's settings in bytes, for any transport, because they are sent on every connection. */
+/**
+ * Maximum size of a group's settings in bytes. The limit applies to every transport, because the settings are sent on
+ * every connection.
+ */
 const settingsBytesMax = 64 * 1024;
 /** Bytes of a payload that are reserved for group numbers. */
 const groupsBytes = 128;

@@ -17,12 +17,12 @@ export interface IdlePosition {
  */
 export type QuiescenceState = 'active' | 'offering' | 'quiescent';
 
-/** Methods of a replica that quiescence needs. */
+/** Replica methods that the quiescence protocol calls. */
 export interface PausableReplica {
   readonly group: GroupId;
   /** Returns the position at which the replica is idle, or `undefined` when anything is pending. */
   idlePosition(): IdlePosition | undefined;
-  /** Sets the quiescence state. After waking, leases are not trusted until a read index has succeeded. */
+  /** Sets the quiescence state. After waking, leases are not trusted until a quorum has confirmed a read barrier. */
   setQuiescence(state: QuiescenceState): void;
 }
 

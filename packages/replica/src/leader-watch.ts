@@ -1,4 +1,4 @@
-/** Tracks the leader that this node knows, and the callers that wait for it to change. */
+/** Tracks the known leader, and the callers that are waiting for a leader change. */
 import type { NodeId, Refusal, SynodError } from '@synod/core';
 import { type CallEnd, CallTable } from './call-table.js';
 import { AbortedError, TimedOutError } from './errors.js';

@@ -1,7 +1,7 @@
 /**
- * Limits of a replica. They ensure that no caller or peer can exhaust its memory, and that everything it accepts can be
- * stored, sent and applied. When a group is opened, each limit is derived from the others or checked against them,
- * because an entry cannot be refused any more once the engine has accepted it.
+ * Limits of a replica. They ensure that no caller or peer can exhaust the replica's memory, and that everything the
+ * replica accepts can be stored, sent and applied. When a group is opened, each limit is derived from the others or
+ * checked against them, because an entry cannot be refused any more once the engine has accepted it.
  */
 import {
   ByteWriter,
@@ -35,7 +35,7 @@ export interface ReplicaLimits {
   readonly pendingReadsMax?: number;
   /** Timeout of calls that do not set one, in milliseconds. Default 5000. */
   readonly callTimeoutMs?: number;
-  /** Maximum number of saves in flight. While it is reached, the engine's effects wait. Default 16. */
+  /** Maximum number of saves in flight. At this limit, the engine's effects wait. Default 16. */
   readonly savesInFlightMax?: number;
   /**
    * Maximum number of payload bytes that are accepted from peers while the engine's effects are blocked by the disk.
@@ -94,7 +94,10 @@ const noExternalLimits: ExternalLimits = {
 const payloadHeadBytes = 128;
 /** Maximum overhead of a write in bytes: the engine's hard state and the fields of the record. */
 const writeHeadBytes = 2 * kibibyte;
-/** The transport must accept payloads of at least this size, because an engine needs them even without proposals. */
+/**
+ * The transport must accept payloads of at least this size, because an engine sends such payloads even without
+ * proposals.
+ */
 const payloadBytesMin = 768;
 
 /**
@@ -207,12 +210,12 @@ export function engineLimits(settings: ReplicaSettings, externalLimits: External
 
 /**
  * Checks that the existing entries of a group can be sent and stored under the current limits, which may have been
- * lowered since.
+ * lowered since the entries were written.
  *
  * @param limits - The limits.
  * @param recovered - Content of the storage.
  * @param founders - Members of a new group.
- * @returns Length of the longest data of an entry.
+ * @returns The largest data length among the entries.
  * @throws InvalidArgumentError when an entry or the list of members is too large.
  */
 export function checkRecoveredEntries(
@@ -247,7 +250,7 @@ export interface SnapshotInterval {
 }
 
 /**
- * Checks these numbers and fills in defaults.
+ * Checks the snapshot interval and fills in defaults.
  *
  * @param interval - Values from the caller.
  * @throws InvalidArgumentError that names the first value that is out of range.

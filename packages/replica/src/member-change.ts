@@ -1,7 +1,7 @@
 /**
  * Executes a planned membership change on the leader, after two checks. A majority of the new voters must be reachable,
  * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
- * Otherwise they could admit a member whose disk was lost (see `admission.ts`).
+ * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts`).
  */
 import {
   type Clock,
@@ -32,7 +32,7 @@ export interface MemberChangeOptions {
    *
    * @param to - The node.
    * @param peers - Its peers.
-   * @returns Whether it has done so. With `false`, it is tried again.
+   * @returns Whether the node has recorded them. If not, the call is retried.
    */
   record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean>;
   /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */

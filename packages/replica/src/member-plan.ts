@@ -1,4 +1,4 @@
-/** Computes the members after a request. Pure functions of the current members. */
+/** Computes the membership that results from a change request. Pure functions of the current members. */
 import {
   InvalidArgumentError,
   type Member,
@@ -9,7 +9,7 @@ import {
   SynodError,
 } from '@synod/core';
 
-/** Adds a member, changes its role or address, or replaces another member with it. */
+/** A request to add a member, to change a member's role or address, or to replace one member with another. */
 export interface MemberUpdate {
   /** The member. */
   readonly id: NodeId;

@@ -14,7 +14,7 @@ export const payloadKinds = {
   snapshotChunk: 3,
   /** Progress of the transfer: {@link SnapshotProgress}. */
   snapshotProgress: 4,
-  /** The receiver already has a part from an earlier transfer: {@link SnapshotResume}. */
+  /** The receiver already has part of the snapshot from an earlier transfer: {@link SnapshotResume}. */
   snapshotResume: 5,
   /**
    * The part that the receiver already has belongs to another snapshot, so the transfer must start from the beginning.
@@ -25,7 +25,10 @@ export const payloadKinds = {
   snapshotSeal: 7,
   /** Asks whether a command is skipped. Contains index, term, and whether a majority has already agreed. */
   skipQuestion: 8,
-  /** Answers a `skipQuestion`. Contains the index, and whether the sender skips the command too or has applied it. */
+  /**
+   * Answers a `skipQuestion`. Contains the index, and the sender's answer: either it skips the command too, or it has
+   * already applied the command.
+   */
   skipAnswer: 9,
 } as const;
 

@@ -89,7 +89,7 @@ export class PeerHost {
   }
 }
 
-/** Returns a hash of group and term: the finalizer of MurmurHash3 over both. */
+/** Hashes a group number and a term with the MurmurHash3 finalizer. */
 function digest(group: GroupId, term: Term): number {
   let mixed = Math.imul(group, 0x9e3779b1) ^ (term >>> 0) ^ Math.floor(term / 2 ** 32);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

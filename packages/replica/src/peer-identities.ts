@@ -1,10 +1,10 @@
 /**
  * Checks whether two hosts may work together. When they connect, each sends an introduction with the founding members
- * of its cluster and, for each open group, the settings that all replicas must share. Payloads of a group are dropped
- * until its settings on both sides are known to be equal. So nodes that were founded separately, run different engines
- * or measure leases differently never count each other's votes. Both sides make the same comparison, so neither needs
- * to send a refusal. The exception is two processes with the same node id: only their peers can detect this, so the
- * peers notify both processes.
+ * of its cluster and, for each open group, the settings that all replicas must share. A group's payloads are dropped
+ * until both hosts are known to have equal settings for that group. So nodes that were founded separately, run
+ * different engines or measure leases differently never count each other's votes. Both sides make the same comparison,
+ * so neither needs to send a refusal. The exception is two processes with the same node id: only their peers can detect
+ * this, so the peers notify both processes.
  *
  * An introduction can be lost like any other payload. A host therefore asks again for missing ones.
  */
@@ -49,7 +49,7 @@ export interface PeerIdentitiesParts {
   readonly introduced: (peer: NodeId, message: HostMessage & { readonly type: 'node' }) => void;
   /** Called when a connected peer belongs to the same cluster. */
   readonly matched: (peer: NodeId) => void;
-  /** Called when a peer does not match, once for each reason. */
+  /** Called when a peer does not match. Each reason is reported once. */
   readonly refused: (mismatch: PeerMismatch) => void;
 }
 
@@ -238,7 +238,7 @@ export class PeerIdentities {
 
   #foundersProblem(id: NodeId, theirs: readonly NodeId[]): string | undefined {
     const own = this.#parts.founders();
-    // A node that joins has no founding members yet: it adopts those of the first peer.
+    // A node that joins has no founding members yet: it adopts the list that the first peer sends.
     if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ${own.join(', ')}: they belong to ` +

@@ -13,7 +13,7 @@ import { payloadKinds } from './payload.js';
 
 /**
  * Buffers for the payloads to each peer. All groups of a node share them, because each group sends its payloads before
- * the next one writes.
+ * the next group uses the buffers.
  */
 export class PayloadWriters {
   readonly #writers = new Map<NodeId, ByteWriter>();
@@ -88,10 +88,7 @@ export class PeerOutbox<Message extends EngineMessage> {
     else this.#dropped(peer);
   }
 
-  /**
-   * Sends the messages before the last one as a separate payload, because the last one would make the payload too
-   * large.
-   */
+  /** Sends all buffered messages except the last, which would make the payload too large. */
   #flushBefore(peer: NodeId, writer: ByteWriter, start: number): void {
     const last = writer.view().slice(start);
     writer.truncate(start);

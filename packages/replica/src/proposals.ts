@@ -1,8 +1,8 @@
 /**
  * Proposals of a replica. A proposal is first queued. In the next turn of the event loop, all queued proposals are
  * passed to the engine as one input. A proposal is then pending until its entry is applied here or the engine refuses
- * it. A proposal that times out or is aborted while queued has no effect. If that happens while it is pending, its
- * outcome is unknown.
+ * it. A proposal that times out or is aborted while queued has no effect. If a pending proposal times out or is
+ * aborted, its outcome is unknown.
  */
 
 import {
@@ -74,9 +74,9 @@ export class Proposals<Result> {
   #bytes = 0;
   /** Number of proposals accepted so far. */
   #count = 0;
-  /** Number of inputs in which they were passed to the engine. */
+  /** Number of batches in which proposals were passed to the engine. */
   #batches = 0;
-  /** Numbers of proposals that were not accepted, and that were applied. */
+  /** Counters of refused and applied proposals. */
   #refused = 0;
   #applied = 0;
 
@@ -155,7 +155,7 @@ export class Proposals<Result> {
     }
   }
 
-  /** Resolves the proposal of an applied command, if it was made here. */
+  /** Resolves the proposal of an applied command, if this node proposed it. */
   commandApplied({ proposal, index, term }: Entry, result: Result): void {
     if (proposal === undefined) return;
     const call = this.#calls.take(proposal);
@@ -165,14 +165,14 @@ export class Proposals<Result> {
     call.resolve({ index, term, result });
   }
 
-  /** Rejects the proposal of a skipped command, if it was made here. */
+  /** Rejects the proposal of a skipped command, if this node proposed it. */
   commandSkipped({ proposal, index }: Entry): void {
     if (proposal === undefined) return;
     const message = `the command at index ${index} was skipped because of skipCommands: it never takes effect`;
     this.#calls.take(proposal)?.reject(new SynodError({ code: 'SKIPPED', message }));
   }
 
-  /** Resolves the proposal of an applied membership change, if it was made here. */
+  /** Resolves the proposal of an applied membership change, if this node proposed it. */
   changeApplied({ proposal, index, term }: Entry): void {
     if (proposal === undefined) return;
     const call = this.#calls.take(proposal);

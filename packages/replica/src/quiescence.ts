@@ -6,11 +6,11 @@
  * is committed, applied and acknowledged by all members. The leader's host then stops the ticks of its replica and
  * sends an offer to the hosts of the members. Each of them agrees, and makes its replica quiescent, if the replica is
  * idle at the same index under the same leader and term. When all have agreed, the leader's replica is quiescent too.
- * If one does not agree in time, the leader gets ticks again, and its heartbeats wake the others.
+ * If a member does not agree in time, the leader gets ticks again, and its heartbeats wake the others.
  *
  * Safety does not depend on any of this: an engine without ticks is a node whose clock stands still, which consensus
  * allows at any time. Only leader leases depend on clocks, so a replica that was woken does not use its lease until a
- * read index has succeeded (see `reads.ts`).
+ * quorum has confirmed a read barrier (see `reads.ts`).
  *
  * Liveness depends on two mechanisms. Everything that reaches a quiescent replica wakes it first: a call, a peer's
  * message, or the loss of the leader's host. And hosts regularly send each other a heartbeat (pulse) with a summary of
@@ -88,7 +88,9 @@ export class Quiescence {
     return this.#paused.size - this.#offering.size;
   }
 
-  /** Proposes a group for quiescence, because its leader is here and has been idle for long enough. */
+  /**
+   * Offers quiescence to a group's members. Called when this node leads the group and has been idle for long enough.
+   */
   offerQuiescence(replica: PausableReplica): void {
     this.#candidates.push(replica);
     this.#schedule();
@@ -244,8 +246,8 @@ export class Quiescence {
     const wasAlive = peer.isAlive;
     if (peer.pulse(led)) this.#sendRollCall(peer);
     if (wasAlive) return;
-    // The peer's replicas may have been woken by the loss of the connection, or restarted: they need heartbeats from
-    // their leader.
+    // The peer may have restarted, or the lost connection may have woken its replicas. In both cases, those replicas
+    // need heartbeats from their leader.
     for (const pause of this.#paused.values()) {
       if (pause.others.includes(peer.id)) this.#wake(pause, `the host of ${peer.id} is available again`);
     }
@@ -296,8 +298,8 @@ export class Quiescence {
   }
 
   /**
-   * Returns whether the leader can reach a quorum, as far as its host knows. Without one it must get ticks, to notice
-   * that it no longer leads.
+   * Returns whether the leader can reach a quorum, as far as its host knows. A leader without a quorum must get ticks,
+   * so that it steps down.
    */
   #hasQuorum({ membership }: IdlePosition): boolean {
     const isReachable = (id: NodeId) => id === this.#parts.id || this.#peer(id).isAlive;
@@ -332,7 +334,7 @@ export class Quiescence {
     this.#parts.setTicking(replica.group, true);
     if (awaited === undefined) this.#parts.events.emit(replica.group, { type: 'unquiesced', reason });
     // A leader wakes the other members by its heartbeats. A follower must wake its leader explicitly, because without
-    // heartbeats it would start an election.
+    // heartbeats the follower would start an election.
     if (idlePosition.leader === this.#parts.id || idlePosition.leader === causedBy) return;
     this.#outbox.add(idlePosition.leader, { type: 'wake', group: replica.group });
     this.#schedule();

@@ -2,11 +2,11 @@
  * Linearizable reads. All reads of one turn share one read barrier of the engine and then wait until the state machine
  * has applied all entries up to the barrier (Raft §8; dissertation §6.4).
  *
- * Each confirmed barrier also shows how fresh the local state is: it contains everything that was committed before the
- * barrier was requested. Reads with bounded staleness use this. The age of the state is measured on this node's clock,
- * from the time at which the barrier was requested rather than confirmed. So neither slow messages nor those of a
- * deposed leader can make an old state look fresh. Heartbeats are not used, because the receiver cannot tell how long
- * ago they were sent.
+ * Each confirmed barrier also shows how fresh the local state is: the state contains everything that was committed
+ * before the barrier was requested. Reads with bounded staleness use this. The age of the state is measured on this
+ * node's clock, from the time at which the barrier was requested rather than confirmed. So neither delayed messages nor
+ * messages from a deposed leader can make an old state look fresh. Heartbeats are not used, because the receiver cannot
+ * tell how long ago they were sent.
  */
 import {
   type Clock,
@@ -37,7 +37,7 @@ interface ReadCall {
 /** Reads that share a barrier. */
 interface Barrier {
   readonly reads: readonly number[];
-  /** Time at which the first of them was requested. */
+  /** Time at which the first of these reads was requested. */
   readonly askedMs: number;
   /** Index up to which entries must be applied first; `undefined` until the barrier is confirmed. */
   index: LogIndex | undefined;
@@ -158,10 +158,10 @@ export class Reads {
   /**
    * Makes reads of mode `lease` use the read index until such a read has succeeded.
    *
-   * A lease is measured in ticks, and this engine got no ticks while it was quiescent. By its own count, an old lease
-   * may still be valid although other nodes elected a new leader long ago. Once a new read index succeeds, a quorum has
-   * confirmed this leader and renewed its lease. The renewed lease is reliable, because no tick was missed since it
-   * began.
+   * A lease is measured in ticks, and this engine got no ticks while it was quiescent. By the engine's tick count, an
+   * old lease may still be valid although other nodes elected a new leader long ago. Once a new read barrier is
+   * confirmed, a quorum has confirmed this leader and renewed its lease. The renewed lease is reliable, because no tick
+   * was missed since it began.
    */
   distrustLease(): void {
     this.#distrustedSince = this.#lastContext;
@@ -228,8 +228,8 @@ export class Reads {
 }
 
 /**
- * Runs a query. It must be synchronous: code after an `await` could see a later state than the code before it, or a
- * state that no read barrier covers.
+ * Runs a query. The query must be synchronous. Otherwise the state could change during an `await`, and the query could
+ * see a state that no read barrier covers.
  */
 function answerOf<Value>(query: () => Value): Value {
   const value = query();

@@ -76,11 +76,11 @@ import { Ticker } from './ticker.js';
 import { sharedTurns } from './turn-queue.js';
 
 /**
- * Opens one node of a cluster and starts its transport. Next, open its groups.
+ * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
  *
  * @param options - Id, storage, transport and other options.
- * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with its error.
- * In both cases the caller must close storage and transport.
+ * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with the
+ * transport's error. In both cases the caller must close storage and transport.
  *
  * @example
  * ```ts
@@ -382,7 +382,8 @@ class Host implements ReplicaHost, TransportHandler {
 
   onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
     if (group === hostGroup) return this.#receiveHostPayload(from, payload);
-    // A node that is not admitted must not process messages of its groups, because it could answer them.
+    // A node that is not admitted must not process group messages, because it might answer with a vote or an
+    // acknowledgement.
     if (!this.#admission.admitted || !this.#identities.accepts(from, group)) return;
     this.#groups.get(group)?.receive(from, payload);
   }
@@ -429,8 +430,8 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   /**
-   * Records this node's identity in a storage whose older format lacks it. The first node that starts on such a storage
-   * becomes its owner.
+   * Adds this node's identity to a storage that was written in an older format without identities. The first node that
+   * starts on such a storage becomes its owner.
    */
   async #adoptStorage(): Promise<void> {
     const { incarnations } = this.#storage;
@@ -459,7 +460,7 @@ class Host implements ReplicaHost, TransportHandler {
     if (!this.#admission.admitted && voters.length > 0) this.#admission.votersAre(voters, index);
   }
 
-  /** Returns the current voters, from the group that changed them last. */
+  /** Returns the voters of the group with the latest membership change. */
   #voters(): { readonly ids: readonly NodeId[]; readonly index: LogIndex } {
     let latest = { ids: this.#founding?.identity.founders ?? [], index: 0 };
     for (const group of this.#groups.values()) {
@@ -568,7 +569,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#rejectAdmitted(new ClosedError(`host ${this.id}`));
     this.#rejectFounders(new ClosedError(`host ${this.id}`));
     const closed = Promise.all([...this.#groups.values()].map((replica) => replica.close()));
-    // Saves that wait for disk space would keep replicas open forever. The storage rejects them when it is closed.
+    // Saves that wait for disk space would keep replicas open forever. Closing the storage rejects these saves.
     await this.#diskSpaceWatch.doneOrFull(closed, this.#clock);
     try {
       await this.#transport.close();
@@ -595,7 +596,7 @@ function isStorageFull(cause: unknown): boolean {
  */
 function foundersOf({ id, membershipIds, storage, transport }: HostOptions): readonly NodeId[] | undefined {
   const recorded = storage.incarnations.identity;
-  // A string is iterable too, so it would be parsed as a list of nodes with ids of one letter.
+  // A string is iterable too, so it would be parsed as a list of one-letter node ids.
   const given =
     membershipIds === undefined ? undefined : [...parseArray(membershipIds, 'membershipIds')].sort();
   if (given !== undefined) createMembership(given);

@@ -47,8 +47,8 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
   readonly limits?: ReplicaLimits;
   /**
    * Commands that are not passed to the state machine because its `apply` throws on them. Use the index and term from
-   * the error. Give the same list to all nodes, and only if all of them stopped at the command: a node that has applied
-   * it has a different state than one that skips it. Keep each command in the list until the stored snapshots of all
+   * the error. Give the same list to all nodes, and only if all of them stopped at the command: if one node applies a
+   * command and another skips it, their states diverge. Keep each command in the list until the stored snapshots of all
    * nodes cover its index. If the log has a different entry at this index, the replica stops before that entry.
    */
   readonly skipCommands?: readonly LogPosition[];
@@ -81,7 +81,7 @@ export interface ReadOptions extends CallOptions {
 export interface BoundedReadOptions extends ReadOptions {
   /**
    * Maximum staleness of the answer in milliseconds, 0 or more. With `Infinity` any state is accepted: the read waits
-   * for other nodes only while a snapshot is being restored, and its answer says how stale it may be.
+   * for other nodes only while a snapshot is being restored, and the answer reports its maximum staleness.
    */
   readonly maxStalenessMs: number;
 }
@@ -102,8 +102,8 @@ export interface BoundedAnswer<Value> {
 /** Options of {@link Replica.changeMembership}. */
 export interface ChangeOptions extends CallOptions {
   /**
-   * Whether a node may become a voter before its log has caught up. Commands may then have to wait for it. Default
-   * `false`: such a change is refused, and the node should be added as a learner first.
+   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until that node has
+   * caught up. Default `false`: such a change is refused, and the node should be added as a learner first.
    */
   readonly admitLagging?: boolean;
   /**
@@ -146,8 +146,8 @@ export interface ReplicaStatus {
   /** Index of the last entry that the state machine has applied. */
   readonly appliedIndex: LogIndex;
   /**
-   * Metadata that a snapshot of the state machine would have if it were taken now. A backup uses it when it copies the
-   * state inside the query function of a read. Absent while a snapshot is being restored.
+   * Metadata that a snapshot of the state machine would have if it were taken now. A backup needs this metadata when
+   * copying the state inside the query function of a read. Absent while a snapshot is being restored.
    */
   readonly applied: SnapshotMeta | undefined;
   /**
@@ -181,7 +181,8 @@ export interface ReplicaMetrics {
   /** Proposals that exceeded a limit, met a full disk, or were accepted and then ended with an error. */
   readonly proposalsFailed: number;
   /**
-   * Inputs in which proposals were passed to the engine. The average batch has `proposals / proposalBatches` proposals.
+   * Batches in which proposals were passed to the engine. The average batch has `proposals / proposalBatches`
+   * proposals.
    */
   readonly proposalBatches: number;
   /** Accepted calls of `read`. */
@@ -200,7 +201,7 @@ export interface ReplicaMetrics {
   readonly messagesSent: number;
   /** Engine messages received. */
   readonly messagesReceived: number;
-  /** Payloads of peers that were dropped. */
+  /** Payloads from peers that were dropped. */
   readonly payloadsDropped: number;
   /** Entries processed, including those without a command. */
   readonly entriesApplied: number;
@@ -263,9 +264,9 @@ export interface Replica<Result> {
    * before this call.
    *
    * @param query - Reads from the state machine, synchronously. It runs when the barrier is confirmed and this node has
-   * applied all entries up to it.
+   * applied all entries up to the barrier.
    * @param options - Kind of barrier, time limit and signal.
-   * @returns Result of `query`; rejects with its exception.
+   * @returns Result of `query`. If `query` throws, the promise rejects with that error.
    * @throws {@link NotLeaderError}, {@link OverloadedError}, {@link TimedOutError}, {@link AbortedError},
    * {@link NotAdmittedError}, {@link ClosedError} or {@link ReplicaFailedError}; a read has no effect.
    *
@@ -279,12 +280,12 @@ export interface Replica<Result> {
   /**
    * Makes a read with bounded staleness, on any node. If the local state is known to be fresh enough, the answer is
    * immediate and needs no message to other nodes. Otherwise the read is linearizable, like {@link Replica.read}, and
-   * also confirms the state for later reads. These reads are not linearizable in general: two of them on two nodes can
-   * return the newer state first and the older one afterwards.
+   * also confirms the state for later reads. These reads are not linearizable in general: a later read on one node can
+   * return an older state than an earlier read on another node.
    *
    * @param query - Reads from the state machine, synchronously.
    * @param options - Maximum staleness; kind of barrier, time limit and signal for when the local state is too old.
-   * @returns Result of `query` and its maximum staleness; rejects with its exception.
+   * @returns Result of `query` and its maximum staleness. If `query` throws, the promise rejects with that error.
    * @throws InvalidArgumentError for a negative bound. If the local state is too old, also the errors of
    * {@link Replica.read}.
    *
@@ -308,7 +309,7 @@ export interface Replica<Result> {
   waitForLeader(options?: CallOptions): Promise<NodeId>;
 
   /**
-   * Transfers the leadership, and resolves when this node knows that another one leads.
+   * Transfers the leadership, and resolves when this node knows that another node is the leader.
    *
    * @param to - The new leader. Default: the engine chooses one.
    * @param options - Time limit and signal.
@@ -324,7 +325,7 @@ export interface Replica<Result> {
    * @param target - The new members.
    * @param options - Time limit and signal, and the conditions of the change.
    * @throws the same errors as {@link Replica.propose}; {@link NotReadyError} while another change is in progress or a
-   * new voter has not caught up; {@link ConflictError} when the current members are not in the entry at
+   * new voter has not caught up; {@link ConflictError} when the current membership's log index differs from
    * `ifMembershipIndex`; InvalidArgumentError for an invalid target; {@link UnsupportedError}.
    */
   changeMembership(target: Membership, options?: ChangeOptions): Promise<Applied<undefined>>;
@@ -333,19 +334,19 @@ export interface Replica<Result> {
   campaign(): void;
 
   /**
-   * Makes this node forget its leader before it notices the missing heartbeats, so that it can vote for a candidate
-   * immediately. The term does not change. Intended for operators and failure detectors that know that the leader has
-   * failed. Call it on a quorum of nodes. It has no effect on a leader, nor in a group with leases. If the leader is
-   * still alive, this node follows it again after the next heartbeat.
+   * Makes this node forget its leader without waiting for the election timeout, so that the node can vote for a
+   * candidate immediately. The term does not change. Intended for operators and failure detectors that know that the
+   * leader has failed. Call it on a quorum of nodes. It has no effect on a leader, nor in a group with leases. If the
+   * leader is still alive, this node follows it again after the next heartbeat.
    */
   forgetLeader(): void;
 
   /**
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. For a node whose
    * state is damaged, for example because its hash differs from that of the other nodes. Until the snapshot arrives,
-   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. It has no
-   * effect on a leader: transfer the leadership first. The request ends when this node becomes leader or the replica is
-   * closed.
+   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
+   * has no effect on a leader: transfer the leadership first. The request ends when this node becomes leader or the
+   * replica is closed.
    */
   requestSnapshot(): void;
 

@@ -1,6 +1,6 @@
 /**
  * Limits the rate at which a node sends snapshots: a token bucket that all transfers of its groups share. A chunk may
- * be sent whenever the bucket is not empty, regardless of its size. A large chunk leaves a negative balance.
+ * be sent whenever the bucket is not empty, however large the chunk is. A large chunk leaves a negative balance.
  */
 
 /** The token bucket. */
@@ -20,7 +20,7 @@ export class SendRate {
    * Requests permission to send a chunk.
    *
    * @param bytes - Size of the chunk.
-   * @param later - If the chunk must wait, called once at the tick at which to try again.
+   * @param later - If the chunk must wait, this function is called once, when it is time to try again.
    * @returns Whether the chunk may be sent now.
    */
   take(bytes: number, later: () => void): boolean {

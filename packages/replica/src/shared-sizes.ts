@@ -1,7 +1,7 @@
 /**
- * Size limits that the replicas of a group compare with each other. They may differ, so that limits can be raised on
- * one node after the other. But no node may send more than another one accepts: an entry that the leader has accepted
- * and a follower cannot store would block the group permanently or stop the follower.
+ * Size limits that the replicas of a group compare with each other. The limits may differ, so that they can be raised
+ * one node at a time. But no node may send more than another one accepts: an entry that the leader has accepted and a
+ * follower cannot store would block the group permanently or stop the follower.
  */
 import { type EngineLimits, entryBytes, type NodeId } from '@synod/core';
 import type { SharedSettings } from './host-payload.js';

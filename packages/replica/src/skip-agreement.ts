@@ -8,7 +8,7 @@
  * - Other nodes do not answer yet.
  *
  * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered.
- * If one of them has applied the command in the meantime, it stops, because its state differs from that of the
+ * If one of them has applied the command in the meantime, that node stops, because its state differs from that of the
  * majority.
  */
 import {

@@ -4,8 +4,8 @@
  *
  * When a transfer ends early, the received part is kept for a while. If the same snapshot is offered again, by the same
  * node or another, this node sends the checksum of its part. If the checksum matches the sender's bytes, the sender
- * skips this part. A snapshot that was received in several transfers is stored only if the checksum of the whole is
- * correct, too.
+ * skips this part. A snapshot that was received in several transfers is stored only if the checksum of the complete
+ * snapshot also matches.
  */
 import {
   ByteWriter,
@@ -31,7 +31,10 @@ import {
 } from './payload.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-/** Maximum number of bytes that wait to be written. Chunks beyond it are dropped, and the sender sends them again. */
+/**
+ * Maximum number of bytes that wait to be written. Chunks beyond this limit are dropped, and the sender sends them
+ * again.
+ */
 const unwrittenBytesMax = 8 * 1024 * 1024;
 
 /** Time after which a transfer without messages is abandoned, as a multiple of the sender's retry interval. */
@@ -47,10 +50,13 @@ const keptRetriesMax = 100;
  */
 const resumeOffersMax = 3;
 
-/** Functions of the replica that a receiver calls. */
+/** Callbacks from the snapshot receiver into the replica. */
 export interface ReceiverHooks<Message extends EngineMessage> {
   readonly emit: (event: RuntimeEvent) => void;
-  /** Called when the offered snapshot or a newer one is durable here. The engine message can then be stepped. */
+  /**
+   * Called when the offered snapshot or a newer one is durable here. The engine message can then be passed to the
+   * engine.
+   */
   readonly durable: (message: Message) => void;
   /** Called when the storage has failed. */
   readonly failed: (cause: unknown) => void;
@@ -73,8 +79,8 @@ interface Incoming<Message extends EngineMessage> {
   /** CRC-32C of the whole snapshot, from the sender. */
   seal: number | undefined;
   /**
-   * Whether a part came from an earlier transfer. The snapshot can then be stored only if the checksum of the whole is
-   * known.
+   * Whether a part came from an earlier transfer. The snapshot can then be stored only if the checksum of the complete
+   * snapshot is known.
    */
   needsSeal: boolean;
   /**

@@ -31,7 +31,7 @@ import {
 import type { SendRate } from './send-rate.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-/** Functions of the replica that a sender calls. */
+/** Callbacks from the snapshot sender into the replica. */
 export interface SenderHooks {
   readonly emit: (event: RuntimeEvent) => void;
   /** Called when a transfer has ended. */
@@ -57,7 +57,7 @@ interface Transfer<Message extends EngineMessage> {
   ticksWithoutProgress: number;
   retries: number;
   isPumping: boolean;
-  /** Whether the part that the peer already has is being compared. */
+  /** Whether the peer's partial snapshot is being compared with the local snapshot. */
   isComparing: boolean;
   /** Number of ticks for which the next chunk has waited for the rate limit. */
   heldTicks: number;
@@ -74,7 +74,7 @@ export class SnapshotSender<Message extends EngineMessage> {
   readonly #rate: SendRate;
   readonly #hooks: SenderHooks;
   readonly #transfers = new Map<NodeId, Transfer<Message>>();
-  /** The latest offer to each peer. If an earlier offer is still being opened, it is abandoned. */
+  /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<Message>>();
   #lastNumber = 0;
   /** Number of snapshots that became durable at a peer. */
@@ -143,7 +143,10 @@ export class SnapshotSender<Message extends EngineMessage> {
     this.#pump(transfer);
   }
 
-  /** Processes the report of a receiver that it already has the first part of this or another snapshot. */
+  /**
+   * Processes a receiver's request to resume. The part that the receiver has may belong to this snapshot or to another
+   * one.
+   */
   resume(peer: NodeId, held: SnapshotResume): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined || transfer.number !== held.transfer) return;
@@ -224,7 +227,7 @@ export class SnapshotSender<Message extends EngineMessage> {
       return;
     }
     transfer.sent = transfer.acknowledged;
-    // The repeated offer also makes a receiver that already has the whole snapshot confirm this again.
+    // If the receiver already has the whole snapshot, it answers the repeated offer with another confirmation.
     this.#begin(transfer);
     if (transfer.read === transfer.reader.bytesTotal) this.#seal(transfer);
     if (transfer.isWanted) this.#pump(transfer);
@@ -262,7 +265,7 @@ export class SnapshotSender<Message extends EngineMessage> {
       writeSnapshotChunk(writer, { transfer: number, offset, bytes });
       if (!isMeant || !this.#sendPiece(transfer, offset + bytes.length, writer)) {
         this.#rate.giveBack(allowed);
-        // If the transport does not accept a chunk, it is sent at the next tick or acknowledgement.
+        // If the transport does not accept a chunk, the chunk is sent again at the next tick or acknowledgement.
         if (isMeant) return;
       } else transfer.sent += bytes.length;
     }

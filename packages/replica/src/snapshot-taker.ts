@@ -1,4 +1,7 @@
-/** Takes snapshots of the local state machine, so that the log can be shortened: one at a time, and in slices. */
+/**
+ * Takes snapshots of the local state machine, so that the log can be shortened. Only one snapshot is taken at a time,
+ * and it is written in slices.
+ */
 import {
   ByteWriter,
   type CheckedStateMachine,
@@ -30,7 +33,7 @@ const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAI
 const sliceBytes = 64 * 1024;
 const sliceBytesMax = 1024 * 1024;
 
-/** Functions of the replica that a taker calls. */
+/** Callbacks from the snapshot taker into the replica. */
 export interface TakerHooks {
   readonly emit: (event: RuntimeEvent) => void;
   /** Called when a snapshot of the current state was started. */

@@ -2,7 +2,8 @@
  * Compares the states of a group's replicas while they run. The leader periodically announces its last log index. Each
  * member computes the digest of its state at this index and sends it to all others. A replica that differs from the
  * majority, or from the leader if there is no majority, must stop serving requests. A bug, damaged memory or a
- * nondeterministic state machine has changed its state, so neither its reads nor its snapshots can be trusted.
+ * nondeterministic state machine has changed that replica's state, so neither its reads nor its snapshots can be
+ * trusted.
  */
 import type { LogIndex, NodeId } from '@synod/core';
 import type { StateMessage } from './host-payload.js';
@@ -15,7 +16,7 @@ const answerTicksMax = 20;
 
 /**
  * Number of log entries in a window. The digest of the commands is reset at the start of each window, so that a replica
- * that was restored from a snapshot can compute it again from the next window on.
+ * that was restored from a snapshot can compute the digest again, starting with the next window.
  */
 const windowEntries = 4_096;
 
@@ -138,7 +139,7 @@ export class StateCheck {
   }
 
   #begin(index: LogIndex): void {
-    // If the state has already advanced beyond this index, its digest can no longer be computed.
+    // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
     if (index < this.#applied || this.#round?.index === index) return;
     this.#round = { index, digests: new Map(), isTaken: false, ticks: 0, isJudged: false };
     if (index === this.#applied) this.#take(this.#round);

@@ -11,8 +11,8 @@ export const systemClock: Clock = {
 };
 
 /**
- * Calls a function after the input and output that is ready now has been processed. Uses `setImmediate` if available,
- * otherwise a timer of 0 ms, which browsers extend to a few milliseconds.
+ * Calls a function after pending I/O has been processed. Uses `setImmediate` if available, otherwise a timer of 0 ms,
+ * which browsers extend to a few milliseconds.
  *
  * @param callback - The function.
  */
