@@ -1,6 +1,6 @@
 /**
  * The file `wal/closed`. It exists between a clean close and the next open, and records exactly where the log ends.
- * While it exists, a short or damaged end of the log cannot be a torn write, so it is reported as corruption. It is
+ * While the file exists, a short or damaged log tail cannot be a torn write and is reported as corruption. The file is
  * durably deleted before anything is appended. Format: one sealed (checksummed) header with "synod-closed", u8 version
  * 1, then varints for the last segment, its length in bytes and the number of the next batch.
  */
@@ -58,7 +58,7 @@ export function decodeClosedMark(bytes: Uint8Array): ClosedMark {
 }
 
 /**
- * Checks that the log still ends where it was closed.
+ * Checks that the log still ends at the position recorded at the last close.
  *
  * @param mark - End of the log according to the file.
  * @param found - Actual end of the last valid batch, and length of the file.

@@ -1,7 +1,7 @@
 /**
- * Ensures that only one process uses a directory. Node.js has no flock, so a file `lock` names the owner. It is created
- * exclusively and deleted at the close. After a crash the file remains; the next process takes the lock over if the
- * owner has certainly ended.
+ * Ensures that only one process uses a directory. Node.js has no flock, so a file `lock` names the owner. The file is
+ * created exclusively, and deleted when the storage is closed. After a crash the file remains; the next process takes
+ * the lock over if the owner has certainly ended.
  *
  * Limitation: the lock cannot check an owner that runs on another host, or in another process
  * namespace with the same host name (two containers that share a directory). In the first case the lock is refused. In
@@ -185,22 +185,22 @@ function isAlive(pid: number): boolean {
 }
 
 /**
- * Returns whether a process has ended but was not reaped by its parent. It still accepts signals, and in a container
- * without an init process it remains forever. If it still has other threads, for example one that waits for the disk,
- * it can still write and does not count as ended.
+ * Returns whether a process has ended but was not reaped by its parent. Such a zombie still accepts signals, and in a
+ * container without an init process it remains forever. If it still has other threads, for example one that waits for
+ * the disk, it can still write and does not count as ended.
  */
 function isZombie(pid: number): boolean {
   if (statOf(pid)[0] !== 'Z') return false;
   try {
     return readdirSync(`/proc/${pid}/task`).length <= 1;
   } catch {
-    // It was reaped in the meantime.
+    // The process was reaped in the meantime.
     return true;
   }
 }
 
 /**
- * Returns the start time of a process (on Linux, in ticks since boot), which distinguishes it from a later process with
+ * Returns the start time of a process (on Linux, in ticks since boot), which tells apart two processes that have had
  * the same id.
  */
 function startOf(pid: number): string {

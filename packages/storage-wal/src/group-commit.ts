@@ -27,9 +27,9 @@ import type { WalLimits } from './wal-options.js';
 export interface WalStats {
   /** Number of durable batches, without the storage's internal ones. */
   readonly batches: number;
-  /** Number of writes in them. */
+  /** Number of writes in these batches. */
   readonly writes: number;
-  /** Number of entries in them. */
+  /** Number of entries in these batches. */
   readonly entries: number;
   /** Size of these batches on disk in bytes. */
   readonly bytes: number;
@@ -55,7 +55,7 @@ interface WaitingBatch {
   entries: number;
 }
 
-/** Writers larger than the batch limit times this factor are not kept for reuse. */
+/** A write buffer is not kept for reuse if its size exceeds this multiple of the batch limit. */
 const spareFactorMax = 2;
 const sparesMax = 2;
 /**
@@ -123,7 +123,7 @@ export class GroupCommit {
   /**
    * Releases a part of the reserved space.
    *
-   * @param bytes - Number of bytes needed; `snapshot` releases all that snapshots may use.
+   * @param bytes - Number of bytes needed; `snapshot` releases the whole share that is available to snapshots.
    * @returns Whether any space was released.
    */
   async releaseReserve(bytes: number | 'snapshot'): Promise<boolean> {

@@ -71,7 +71,7 @@ export class GroupLog {
     while (position < entries.length) position = this.#putRun(change, position, segment);
   }
 
-  /** Returns hard state, identity and discard position as a change that restores them. */
+  /** Returns a change that, when applied, restores the group's hard state, identity and discard position. */
   state(): LogChange {
     return {
       entries: [],
@@ -102,7 +102,7 @@ export class GroupLog {
   }
 }
 
-/** Copies the caller's bytes, into the previous buffer if it has the same length. */
+/** Copies the caller's bytes. Reuses the previous buffer if the length is the same. */
 function keep(before: Uint8Array | undefined, bytes: Uint8Array): Uint8Array {
   if (before === undefined || before.length !== bytes.length) return new Uint8Array(bytes);
   before.set(bytes);

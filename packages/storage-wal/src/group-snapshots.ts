@@ -39,7 +39,7 @@ export class GroupSnapshots {
    * @param group - The group.
    * @param limits - Limits and event listener.
    * @param newest - The newest stored snapshot, if any.
-   * @param releaseSpace - Releases reserved space when the disk is full; resolves with whether there was any.
+   * @param releaseSpace - Releases reserved space when the disk is full; resolves to `true` if any space was released.
    */
   constructor(
     fileSystem: FileSystem,
@@ -162,8 +162,8 @@ export class GroupSnapshots {
   }
 
   /**
-   * Deletes a snapshot unless it is the newest or has open readers. If this fails, the next open of the storage deletes
-   * it.
+   * Deletes a snapshot unless it is the newest or has open readers. If this fails, the snapshot is deleted when the
+   * storage is next opened.
    */
   async #removeUnread(file: string): Promise<void> {
     if (this.#readers.has(file)) return;

@@ -1,6 +1,6 @@
 /**
  * Durable storage for a consensus node: one write-ahead log for all groups of the node, snapshots, and the incarnation
- * register, which records the random ids of this node's storage and those of its peers. Every byte is covered by a
+ * register, which records the random ids of this node's storage and of its peers' storages. Every byte is covered by a
  * checksum, and all pending writes share one sync of the disk. When it opens, the storage distinguishes torn writes
  * from corruption. A torn write is the result of a crash and is truncated. Corruption is reported as an error.
  *

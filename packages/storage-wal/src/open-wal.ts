@@ -173,8 +173,8 @@ async function resyncLastBatch(
   const { lastBatch, fileBytes, unpublishedSegment } = log;
   const file = await fileSystem.open(segmentPath(lastBatch?.sequence ?? lastSegment), 'existing');
   try {
-    // If the next segment already exists, this one must end with its last batch. The length is set even if it
-    // looks right, because a failed sync may have lost an earlier truncation.
+    // If the next segment already exists, this segment's file must end right after its last batch. The file length is
+    // set even if it looks right, because a failed sync may have lost an earlier truncation.
     const end = unpublishedSegment === undefined ? fileBytes : lastBatch?.end;
     if (end !== undefined) await file.truncate(end);
     if (lastBatch !== undefined) {

@@ -1,5 +1,6 @@
 /**
- * Content of a batch: a sequence of records up to its end. Integers are varints (LEB128) unless stated otherwise.
+ * Content of a batch: a sequence of records that fills the rest of the frame. Integers are varints (LEB128) unless
+ * stated otherwise.
  *
  * ```text
  * write        u8 1 | group | u8 parts | [discard index, discard term] | [truncate from] | [hard state: bytes]
@@ -55,7 +56,7 @@ const allParts = discardPart | truncatePart | hardStatePart | identityPart | set
 const engineNumbers: Readonly<Record<EngineKind, number>> = { raft: 1, paxos: 2 };
 
 const groupMax = 0xffff_ffff;
-/** Maximum number of bytes of a record's fixed fields, and of one entry's fields besides its data. */
+/** Maximum encoded sizes in bytes, first for a record's fixed fields and then for an entry without its data. */
 const fixedBytesMax = 64;
 const entryFieldBytesMax = 25;
 

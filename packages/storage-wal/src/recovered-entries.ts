@@ -1,6 +1,7 @@
 /**
- * The entries of one group during recovery. After the last batch it contains what the engine recovers. Data is copied
- * out of the read buffer, and small data is packed into shared blocks, so that no entry keeps a large buffer in memory.
+ * The entries of one group during recovery. Once the last batch has been read, these are the entries that the engine
+ * recovers. Data is copied out of the read buffer, and small data is packed into shared blocks, so that no entry keeps
+ * a large buffer in memory.
  */
 import {
   type Entry,
@@ -26,7 +27,7 @@ export class RecoveredEntries {
   #blockUsed = 0;
 
   /**
-   * Applies a change; its fields take effect in their order.
+   * Applies a change; its fields take effect in the order that `DurableWrite` specifies.
    *
    * @param change - The change. Its bytes are copied.
    */

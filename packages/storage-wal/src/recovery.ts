@@ -79,7 +79,7 @@ export interface RecoveredLog {
   readonly batches: number;
   /** Location of the last batch; `undefined` when the last segment that was read contains none. */
   readonly lastBatch: BatchPosition | undefined;
-  /** Length of the last segment's file without a torn write: batches and preallocated zeros. */
+  /** Length of the last segment's file, including preallocated zeros but excluding any torn write. */
   readonly fileBytes: number;
   /** Whether the log was closed cleanly. */
   readonly closed: boolean;
@@ -131,7 +131,7 @@ export async function recoverLog(
 
 /**
  * The segments that form the log: a gapless sequence that ends with the last one. `beforeGap` lists any older segments
- * that a gap separates from this sequence. They must precede the recorded start of the log.
+ * that a gap separates from this sequence. Those older segments must precede the recorded start of the log.
  */
 interface SegmentRun {
   readonly sequences: readonly number[];
@@ -201,8 +201,8 @@ class LogReader {
   }
 
   /**
-   * If the last segment has an end record, its successor must exist. After a crash it may still have its temporary
-   * name.
+   * If the last segment has an end record, its successor must exist. After a crash the successor may still have its
+   * temporary name.
    */
   async checkEnd(names: ReadonlySet<string>): Promise<number | undefined> {
     const next = this.#successor;
@@ -284,8 +284,8 @@ class LogReader {
   }
 
   /**
-   * Decides whether an invalid frame at the end of the last segment is a torn write. It is one only if no valid frame
-   * follows and part of it is missing.
+   * Decides whether an invalid frame at the end of the last segment is a torn write. That requires two things: part of
+   * the frame is missing, and no valid frame follows it.
    */
   async #checkBrokenEnd(file: string, reader: SegmentReader, broken: BrokenFrame): Promise<void> {
     const { offset, found } = broken;

@@ -1,8 +1,8 @@
 /**
  * The file `reserve`. It contains only zeros and reserves disk space that is released when the disk is full. Disks are
- * often filled by other programs, and votes, pending saves and the snapshot that allows the log to shrink must still be
- * stored then. The space is released in steps, so that other programs cannot take all of it at once, and reserved again
- * as soon as there is space. Once the whole file exists again, the disk no longer counts as full.
+ * often filled by other programs. Even then, the node must store votes, pending saves, and the snapshot that allows the
+ * log to shrink. The space is released in steps, so that other programs cannot take all of it at once, and reserved
+ * again as soon as there is space. Once the file has its full size again, the disk no longer counts as full.
  */
 import type { FileHandle, FileSystem } from '@synod/core';
 import { isOutOfSpace } from './errors.js';
@@ -48,7 +48,7 @@ export class Reserve {
    * @returns Whether the whole reserve exists.
    */
   async restore(): Promise<boolean> {
-    // Remove the file of an earlier process that ran with other settings.
+    // Remove any reserve file left by an earlier process that ran with different settings.
     if (this.#bytes === 0) await this.#fileSystem.remove(reservePath);
     if (this.isComplete) return true;
     try {

@@ -167,8 +167,7 @@ export class SegmentChain {
   }
 
   /**
-   * Removes a write that failed because the disk is full. Otherwise parts of the refused batch could be recovered after
-   * a crash.
+   * Undoes a write that ran out of disk space. Otherwise parts of the refused batch could be recovered after a crash.
    */
   async #undoAppend(): Promise<void> {
     const { lengthBytes } = this.#last;
@@ -210,7 +209,7 @@ export class SegmentChain {
     const next = this.#last.sequence + 1;
     if (next > segmentSequenceMax)
       throw new StorageFailedError('creating a segment', `its number ${next} does not fit into 32 bits`);
-    // The end record is a batch too, so the first batch of the new segment has the number after it.
+    // The end record is a batch too, so the first batch of the new segment has the next higher number.
     const firstBatch = this.#nextBatch + 1;
     await prepareSegment(this.#fileSystem, { incarnation: this.#incarnation, sequence: next, firstBatch });
     beginBatch(this.#endWriter);
@@ -226,7 +225,7 @@ export class SegmentChain {
   }
 
   /**
-   * Deletes the oldest segments. The caller must already have made a `logBegins` record for the new start durable.
+   * Deletes the oldest segments. Before the call, the log's new start must be durably stored in a `logBegins` record.
    *
    * @param begin - First segment to keep.
    * @returns Numbers of the deleted segments.

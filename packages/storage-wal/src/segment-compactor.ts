@@ -1,9 +1,9 @@
 /**
  * Creates new segments and deletes old ones. An old segment is still needed if it contains live entries, or the newest
  * hard state, identity or discard position of some group. These three records are small and are simply written again.
- * Entries are moved to the end of the log only when the log has several segments and at least half of it is obsolete.
- * Moving them ensures that an idle group cannot prevent the deletion of old segments forever (like the cleaner of a
- * log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
+ * Entries are moved to the end of the log only when the log has several segments and at least half of the log is
+ * obsolete. Moving entries ensures that an idle group cannot prevent the deletion of old segments forever (like the
+ * cleaner of a log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
  */
 import { ByteWriter, type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
 import { beginBatch, decodeBatch } from './batch.js';
@@ -16,7 +16,7 @@ import type { SegmentChain } from './segment-chain.js';
 import { SegmentReader } from './segment-reader.js';
 import type { WalLimits } from './wal-options.js';
 
-/** Maximum share of a segment that moved entries may take, so that most of it remains free for new ones. */
+/** Maximum share of a segment that moved entries may take, so that most of the segment remains free for new entries. */
 const movedShareMax = 1 / 4;
 /** Share of the log that must be dead before moving entries is worth its cost. */
 const obsoleteShareMin = 1 / 2;
@@ -137,7 +137,7 @@ export class SegmentCompactor {
 
   /**
    * Copies hard states, identities and discard positions out of old segments that contain no live entries, records the
-   * new start of the log, and deletes the segments before it.
+   * new start of the log, and deletes the segments before that start.
    */
   async #removeOldSegments(): Promise<void> {
     const chain = this.#chain;

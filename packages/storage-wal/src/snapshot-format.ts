@@ -9,9 +9,9 @@
  * trailer   one frame: u8 2, number of bytes in all chunks, u32 low and u32 high
  * ```
  *
- * The checksum of each chunk uses a salt derived from the header and the chunk's number, and that of the trailer uses a
- * salt derived from the header. So a chunk of another snapshot or at another position is detected. All chunks except
- * the last have the same length, so any offset can be read directly.
+ * The checksum of each chunk uses a salt derived from the header and the chunk's number, and the trailer's checksum
+ * uses a salt derived from the header. So a chunk of another snapshot or at another position is detected. All chunks
+ * except the last have the same length, so any offset can be read directly.
  */
 import {
   ByteReader,
@@ -38,7 +38,7 @@ const trailerMark = 2;
 /** The trailer uses the salt of this chunk number, which no real chunk can have. */
 const trailerNumber = 0xffff_ffff;
 
-/** Length of a chunk's frame in addition to its data, in bytes. */
+/** Overhead of a chunk's frame, in bytes. */
 export const chunkOverheadBytes = frameOverheadBytes + 1;
 
 /** Length of the trailer's frame in bytes. */

@@ -1,6 +1,6 @@
 /**
- * Reads one snapshot: header and trailer when the storage is opened, any range later. Each chunk is verified by its
- * checksum.
+ * Reads one snapshot. The header and trailer are read when the storage is opened, and the data is read on demand. Each
+ * chunk is verified by its checksum.
  */
 import { type FileHandle, InvalidArgumentError, type SnapshotMeta, type SnapshotReader } from '@synod/core';
 import { openFrame } from '@synod/integrity';

@@ -31,7 +31,7 @@ export interface SnapshotFileWriterInit {
   readonly path: string;
   /** Content of the header. */
   readonly header: SnapshotHeader;
-  /** Releases reserved space when the disk is full; resolves with whether there was any. */
+  /** Releases reserved space when the disk is full; resolves to `true` if any space was released. */
   readonly releaseSpace: () => Promise<boolean>;
   /** Serializes the final steps of all snapshots of one group, so that an older snapshot never replaces a newer one. */
   readonly runInOrder: (publish: () => Promise<void>) => Promise<void>;
@@ -39,7 +39,7 @@ export interface SnapshotFileWriterInit {
   readonly isNewest: () => boolean;
   /** Called when the snapshot is durable under its final name. */
   readonly onStored: (fileBytes: number) => Promise<void>;
-  /** Called when the file was closed, in any case. */
+  /** Called when the file was closed, whether or not the snapshot was stored. */
   readonly onClosed: () => void;
 }
 
@@ -107,7 +107,7 @@ export class SnapshotFileWriter implements SnapshotWriter {
     const { fileSystem, file, temporaryPath, onClosed } = this.#init;
     onClosed();
     await ignoreErrors(file.close());
-    // If deleting the file fails, the next open of the storage deletes it.
+    // If deleting the file fails, it is deleted when the storage is next opened.
     await ignoreErrors(fileSystem.remove(temporaryPath));
   }
 

@@ -23,8 +23,8 @@ export interface WalSettings {
   /** Maximum length of one write in bytes, as stored: 1 KiB to 1 GiB. Default 64 MiB. Longer writes are refused. */
   readonly recordBytesMax?: number;
   /**
-   * Number of segments at which live entries of idle groups are moved out of the oldest one: 1 to 1000. Default 4.
-   * Moving adds at most a quarter to the bytes written.
+   * Once the log has this many segments, the live entries of idle groups are moved out of the oldest segment. Range: 1
+   * to 1000. Default 4. Moving adds at most a quarter to the bytes written.
    */
   readonly segmentsBeforeMove?: number;
   /**
@@ -38,7 +38,7 @@ export interface WalSettings {
    */
   readonly reserveBytes?: number;
   /**
-   * Number of bytes that the disk writes atomically during a power loss: 1 to 4096. Default 512, the sector size of
+   * Number of bytes that the disk writes atomically, even if power fails: 1 to 4096. Default 512, the sector size of
    * disks. Used to distinguish a damaged last batch from a torn write. With 1, no atomicity is assumed, and almost any
    * damage to the last batch counts as a torn write.
    */
@@ -70,7 +70,7 @@ export type WalEvent =
   | { readonly type: 'segmentRemoved'; readonly file: string }
   /** Live entries of idle groups were copied to the end of the log, so that an old segment can be deleted. */
   | { readonly type: 'entriesMoved'; readonly file: string; readonly entries: number; readonly bytes: number }
-  /** A torn write at the end of the log was cut off. None of its writes had been acknowledged. */
+  /** A torn write at the end of the log was cut off. Nothing in it had been acknowledged. */
   | { readonly type: 'tornTailCut'; readonly file: string; readonly offset: number; readonly bytes: number }
   /** A snapshot became durable. */
   | { readonly type: 'snapshotSaved'; readonly group: GroupId; readonly file: string; readonly bytes: number }

@@ -31,7 +31,7 @@ import type { WalLimits } from './wal-options.js';
 
 /** State of a storage when it was opened. */
 export interface RecoveryReport {
-  /** Whether the storage had been closed cleanly. The end of the log could then be verified too. */
+  /** Whether the storage had been closed cleanly. If so, the end of the log was verified too. */
   readonly closedCleanly: boolean;
   /** Torn write that was cut off, if any. */
   readonly tornTail: TornTail | undefined;
@@ -51,7 +51,7 @@ export interface WalStorage extends NodeStorage {
   readonly space: StorageSpace;
   /** Maximum length of one write in bytes. */
   readonly writeBytesMax: number;
-  /** Returns the counters since it was opened. */
+  /** Returns the counters since the storage was opened. */
   stats(): WalStats;
 }
 

@@ -77,7 +77,7 @@ export function leftoverFinding(file: string, found = 'an incomplete or replaced
 /**
  * Describes the marker file of a retired storage, from which a repair has deleted acknowledged data.
  *
- * @param reason - Reason in the mark.
+ * @param reason - The reason recorded in the marker file.
  */
 export function retiredFinding(reason: string): WalFinding {
   return {

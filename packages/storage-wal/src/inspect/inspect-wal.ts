@@ -1,6 +1,6 @@
 /**
- * Inspects a closed storage. It applies the same checks as opening it, but continues after the first damage, and also
- * reads the chunks of all snapshots. Changes nothing.
+ * Inspects a closed storage. The inspection runs the same checks as opening the storage, but continues after the first
+ * damage, and also reads the chunks of all snapshots. Changes nothing.
  */
 import { type FileSystem, type GroupId, type Incarnation, InvalidArgumentError } from '@synod/core';
 import { closedMarkPath } from '../closed-mark.js';
@@ -27,7 +27,7 @@ import { listIfExists } from './list-if-exists.js';
 import { incarnationOfSegment, type SectionVisitor, walkSegment } from './segment-walk.js';
 import { type WalkedSnapshot, walkSnapshots } from './snapshot-walk.js';
 
-/** Incarnation used when no segment header is valid: no frame matches its salt. */
+/** Placeholder incarnation for when no segment header is valid. The salt derived from it matches no frame. */
 const noIncarnation = '0'.repeat(32);
 
 /**
@@ -127,7 +127,7 @@ class Inspector {
   }
 
   /**
-   * Reads all segments. Takes the groups from the recovered log or, if it is damaged, from the batches before the
+   * Reads all segments. Takes the groups from the recovered log or, if the log is damaged, from the batches before the
    * damage.
    */
   async #walkLog(
@@ -187,7 +187,7 @@ class Inspector {
     this.#findings.push(leftoverFinding(file));
   }
 
-  /** Adds damage that recovery did not reach, because it stopped at earlier damage. */
+  /** Reports further damage. Recovery stops at the first damage, so it has not seen the rest. */
   #addBroken(sequence: number, section: InspectedSection & { readonly type: 'broken' }): void {
     const { file, offset, bytes, found } = section;
     if (this.#isKnown(file, offset)) return;
@@ -206,7 +206,9 @@ class Inspector {
     return this.#findings.some((finding) => finding.file === file && finding.offset === offset);
   }
 
-  /** Runs a check that opening the storage also makes. Corruption becomes a finding instead of an error. */
+  /**
+   * Runs one of the checks that are made when the storage is opened. Corruption becomes a finding instead of an error.
+   */
   async #recordCorruption<Value>(work: () => Promise<Value>): Promise<Value | undefined> {
     try {
       return await work();

@@ -38,9 +38,9 @@ export interface WalFinding {
   readonly file: string;
   /** Offset of the first byte in the file. */
   readonly offset: number;
-  /** Length in bytes, if it concerns a range of a file. */
+  /** Length of the affected range in bytes, if the finding concerns part of a file. */
   readonly bytes?: number;
-  /** Expected content; for corruption. */
+  /** Expected content. Set only for corruption. */
   readonly expected?: string;
   /** Actual content. */
   readonly found: string;
@@ -72,7 +72,7 @@ export type InspectedSection =
       readonly number: number;
       readonly records: readonly InspectedRecord[];
     }
-  /** Bytes with a wrong checksum, or with a valid checksum but without a valid batch. */
+  /** Bytes that have a wrong checksum or cannot be decoded as a batch. */
   | {
       readonly type: 'broken';
       readonly file: string;
@@ -96,7 +96,7 @@ export interface InspectedSegment {
   readonly batches: number;
   /** Numbers of the first and the last batch; absent when there is none. */
   readonly batchNumbers?: { readonly first: number; readonly last: number };
-  /** Number of entries in them, including overwritten and discarded ones. */
+  /** Number of entries in these batches, including overwritten and discarded ones. */
   readonly entries: number;
   /** Number of invalid bytes. */
   readonly brokenBytes: number;
@@ -150,7 +150,7 @@ export interface WalInspection {
   readonly verdict: WalVerdict;
   /** Differences from the state after a clean close, the most severe first. */
   readonly findings: readonly WalFinding[];
-  /** Whether the file `wal/closed` exists, which is written at a clean close. */
+  /** Whether the file `wal/closed` exists. A clean close writes this file. */
   readonly closedMark: boolean;
   /** Content of the identity file; absent when it is missing or damaged. */
   readonly identity?: InspectedIdentity;

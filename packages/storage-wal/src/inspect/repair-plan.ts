@@ -49,9 +49,9 @@ export interface RepairPlan {
   readonly unrepaired: readonly WalFinding[];
   /** Whether the steps delete acknowledged data. */
   readonly discardsAcknowledged: boolean;
-  /** Readable data of the log that would be deleted, by group. */
+  /** The readable log data that the repair would delete, by group. */
   readonly lost: readonly GroupContent[];
-  /** Number of damaged bytes of the log that would be deleted. Their content is unknown. */
+  /** Number of damaged log bytes that the repair would delete. Their content is unknown. */
   readonly lostBytesUnreadable: number;
 }
 
@@ -144,7 +144,7 @@ class Planner {
   }
 
   /**
-   * A damaged snapshot can be removed if the log still contains all entries from the first on: the state is then
+   * A damaged snapshot can be removed if the log still contains every entry, starting at index 1: the state is then
    * rebuilt from the log.
    */
   #planSnapshot(finding: WalFinding): void {
@@ -190,15 +190,15 @@ class Planner {
 
   /**
    * Returns the position at which to truncate the log. This is normally the start of the damage. If a whole segment is
-   * lost, it is just before the previous segment's end record, which refers to the lost segment.
+   * lost, the position is just before the previous segment's end record, which refers to the lost segment.
    */
   #cutPosition(): SegmentPosition | undefined {
     const damage = firstDamage(this.#inspection.findings);
     if (damage === undefined) return undefined;
     const exists = this.#inspection.segments.some(({ sequence }) => sequence === damage.sequence);
     if (damage.offset >= segmentHeaderBytes && exists) return damage;
-    // The whole segment is removed or missing, so the end record in the previous segment that refers to it must be
-    // removed too.
+    // The whole segment is removed or missing. The previous segment's end record refers to this segment, so that record
+    // must be removed too.
     return this.#sections.find(
       ({ position, endsSegment }) => endsSegment && position.sequence === damage.sequence - 1,
     )?.position;
@@ -226,7 +226,7 @@ class Planner {
 
   /** Adds the step that retires the storage. It comes first, so that no node can start on a half-repaired storage. */
   #retire(): void {
-    // An interrupted repair continues: keep the existing mark and its reason.
+    // This run resumes an interrupted repair, so keep the existing marker file and its reason.
     if (this.#inspection.findings.some(({ kind }) => kind === 'retired')) return;
     const places = this.#inspection.findings
       .filter(({ kind }) => kind === 'corruption')

@@ -1,6 +1,6 @@
 /**
- * Executes a planned repair. All bytes that a step removes are first copied durably to `set-aside/`, except files that
- * are no longer needed. So a repair can be undone by hand.
+ * Executes a planned repair. All bytes that a step removes are first copied durably to `set-aside/`, so a repair can be
+ * undone by hand. Files that are no longer needed are deleted without a copy.
  */
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
 import { encodeIdentity, identityPath } from '../identity-file.js';
@@ -99,7 +99,7 @@ async function setAside(fileSystem: FileSystem, file: string): Promise<string> {
 
 /**
  * Durably copies the part of a file that starts at an offset. If a crash interrupted an earlier copy, that copy stays
- * and this one gets another number.
+ * and the new copy gets a different number in its file name.
  */
 async function copyAside(
   fileSystem: FileSystem,
