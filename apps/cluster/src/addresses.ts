@@ -33,7 +33,7 @@ export interface NodeAddress {
  *
  * @param text - Text from the command line.
  * @param option - Name of the option, for error messages.
- * @throws {@link InvalidArgumentError} when it has another format.
+ * @throws {@link InvalidArgumentError} when `text` has none of these formats.
  */
 export function parseHostPort(text: string, option: string): HostPort {
   const match = /^(?:\[([0-9A-Fa-f:.]+)\]:|([^:[\]\s]+):)?(\d{1,5})$/.exec(text);
@@ -97,7 +97,7 @@ export function parseNodeAddresses(
  * @param option - Name of the option, for error messages.
  * @param schemes - Allowed URL schemes.
  * @returns The URL without a trailing slash.
- * @throws {@link InvalidArgumentError} when it is not a URL with an allowed scheme.
+ * @throws {@link InvalidArgumentError} when `text` is not a URL with an allowed scheme.
  */
 export function parseUrl(text: string, option: string, ...schemes: readonly Scheme[]): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;

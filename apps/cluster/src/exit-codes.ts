@@ -33,7 +33,7 @@ export const exitCodes: Readonly<Record<string, number>> = {
 };
 
 /**
- * Returns the exit code for an error: the code of the first error in its chain of causes that has one.
+ * Returns the exit code for an error. Follows the chain of causes to the first error that has a specific exit code.
  *
  * @param error - The caught error.
  */
@@ -46,7 +46,7 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /**
- * Formats an error for people: its code and message, and those of its causes that add information.
+ * Formats an error for people: its code and message, followed by each cause that adds information.
  *
  * @param error - The caught error.
  */

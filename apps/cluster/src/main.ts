@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. They
- * share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
+ * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. Both
+ * programs share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
  */
 import { isSynodError } from '@synod/core';
 import { finishOutput, isReaderGone, watchOutput } from './commands/console-output.js';
@@ -17,7 +17,7 @@ process.exit(await finishOutput(await run()));
 /** `synod etcd` has its own flag syntax, and starts without loading the other commands. */
 async function run(): Promise<number> {
   const [, program = '', ...args] = process.argv;
-  // The launchers of pnpm and Windows hide the name `synod-etcd`, so also check for a leading etcd flag.
+  // With pnpm and on Windows, a wrapper script hides the name `synod-etcd`, so also check for a leading etcd flag.
   const isEtcd = program.endsWith('etcd') || isFlagOfEtcd(args[0] ?? '');
   try {
     await startTracing(isEtcd ? 'etcd' : args[0]);

@@ -41,7 +41,8 @@ export async function writeBackupFile(file: string, bytes: Chunks): Promise<Back
 }
 
 /**
- * Creates a file that only its owner can read, because a store contains password hashes. A failure leaves no file.
+ * Creates a file that only its owner can read, because the store's data includes password hashes. If writing fails, the
+ * file is removed.
  *
  * @param file - Path of the file.
  * @param bytes - The content.
@@ -83,7 +84,7 @@ export interface VerifiedBackup extends BackupSummary {
  *
  * @param file - The file.
  * @throws {@link BackupDamagedError} when it is damaged.
- * @throws LimitsDifferError when it was created by a store with other limits.
+ * @throws LimitsDifferError when the backup comes from a store with different limits.
  */
 export async function verifyBackupFile(file: string): Promise<VerifiedBackup> {
   const { machine, ...summary } = await loadBackup(readBackupFile(file));

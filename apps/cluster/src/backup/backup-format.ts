@@ -144,7 +144,7 @@ export function decodeBackupHeader(payload: Uint8Array): BackupHeader {
 }
 
 /**
- * Returns the salt of a chunk's or the trailer's frame.
+ * Returns the salt for a chunk frame or for the trailer frame.
  *
  * @param header - The complete frame of the header.
  * @param number - Number of the frame after the header, from 0. For the trailer this is the number of chunks.

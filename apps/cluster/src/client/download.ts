@@ -19,7 +19,7 @@ const errorBytesMax = 65_536;
  * @param security - TLS and token settings.
  * @returns The body. The stream may end early, so the caller must check that the content is complete.
  * @throws {@link RestError} when the request is refused.
- * @throws {@link NodeUnreachableError} when there is no response or it stops.
+ * @throws {@link NodeUnreachableError} when there is no response, or the server stops sending.
  */
 export async function* download(
   endpoint: string,
@@ -47,7 +47,8 @@ export async function* download(
  * @param client - Client of the node or gateway.
  * @param target - Raw path and query.
  * @param timeoutMs - Maximum time until the response begins.
- * @throws {@link NodeUnreachableError} when it does not begin. The request changes nothing, so the effect is `none`.
+ * @throws {@link NodeUnreachableError} when the response does not begin in time. The request changes nothing, so the
+ * effect is `none`.
  * @throws {@link RestError} when the request is refused.
  */
 export async function openDownload(

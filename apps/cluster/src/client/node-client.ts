@@ -213,8 +213,8 @@ export class NodeClient {
 }
 
 /**
- * Whether the server refused the client's certificate. It does so in the handshake, before it reads a request (RFC 8446
- * §6.2).
+ * Whether the server refused the client's certificate. A server refuses certificates during the handshake, before it
+ * reads a request (RFC 8446 §6.2).
  */
 function isCertificateAlert(error: Error): boolean {
   return 'code' in error && /^ERR_SSL_.*ALERT.*(CERTIFICATE|_CA$|ACCESS_DENIED)/.test(String(error.code));

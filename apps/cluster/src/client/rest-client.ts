@@ -162,7 +162,7 @@ export class RestClient {
     throw this.#unexpectedResponse(200);
   }
 
-  /** Returns the log level of the connected node, after changing it if a level is given. */
+  /** Returns the log level of the connected node. If a level is given, sets that level first. */
   async logLevel(level: string | undefined): Promise<string> {
     const body = level === undefined ? undefined : Buffer.from(JSON.stringify({ level }));
     const response = await this.#send(body === undefined ? 'GET' : 'PUT', '/v1/log-level', body);

@@ -1,4 +1,6 @@
-/** `synod backup` and `synod restore`: write the state of a cluster to a file, and create a new cluster from it. */
+/**
+ * `synod backup` and `synod restore`: write the state of a cluster to a file, and create a new cluster from that file.
+ */
 import { InvalidArgumentError, parseInteger, parseNodeId } from '@synod/core';
 import type { Command } from 'commander';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
@@ -16,7 +18,7 @@ interface BackupFlags extends EndpointFlags {
   readonly data?: string;
 }
 
-/** The options of {@link addNewClusterFlags}. */
+/** The options that {@link addNewClusterFlags} adds. */
 export interface NewClusterFlags {
   readonly data: string;
   readonly nodes: string;

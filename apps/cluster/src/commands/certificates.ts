@@ -89,7 +89,7 @@ async function openAuthority(directory: string): Promise<CertificateAuthority> {
   return authority;
 }
 
-/** Written to a temporary file and renamed, so that a program that watches the file never reads a partial one. */
+/** Writes a temporary file and renames it, so that a program that watches the path never reads a partial file. */
 function write(file: string, text: string, mode: number): void {
   fs.writeFileSync(`${file}.tmp`, text, { mode });
   fs.renameSync(`${file}.tmp`, file);

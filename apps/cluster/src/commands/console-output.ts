@@ -1,6 +1,6 @@
 /**
  * Ensures that standard output is not truncated. Node.js writes to pipes asynchronously, so a process that exits early
- * loses what the reader has not read yet. It writes to files with a single call, which a full disk may cut short
+ * loses what the reader has not read yet. Node.js writes to files with a single call, which a full disk may cut short
  * without an error.
  */
 import * as fs from 'node:fs';
@@ -32,7 +32,7 @@ export function watchOutput(): void {
   process.stderr.on('error', () => {});
 }
 
-/** Lets the process continue when its output is no longer read. For nodes and gateways. */
+/** Lets the process continue when its output is no longer read. Used by nodes and gateways. */
 export function ignoreOutputErrors(): void {
   reportsErrors = false;
 }
@@ -61,7 +61,8 @@ export function writeOutput(text: string | Uint8Array): void {
 /**
  * Resolves when standard output can accept more data. Limits memory use for output of any length.
  *
- * @throws SynodError `OUTPUT_FAILED` when the reader has closed the pipe, so that no more output is produced.
+ * @throws SynodError `OUTPUT_FAILED` when the reader has closed the pipe. The error stops the caller from producing
+ * more output.
  */
 export async function outputDrained(): Promise<void> {
   const { stdout } = process;

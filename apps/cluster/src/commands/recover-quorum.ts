@@ -14,7 +14,7 @@ interface RecoverFlags {
   readonly yes?: boolean;
 }
 
-/** The only group of this program's nodes. */
+/** Each node of this program runs exactly one group, which has this number. */
 const group = 0;
 
 /**
@@ -118,7 +118,7 @@ function uncertain(entries: number): string {
   return `${subject} committed, even if not acknowledged`;
 }
 
-/** Opening a storage creates it when it does not exist, which would hide a mistyped path here. */
+/** Detects a mistyped path. Without this check, opening the storage would silently create a new one. */
 async function checkDirectory(directory: string): Promise<void> {
   const names = await fs.readdir(directory).catch((): string[] => []);
   if (names.includes('wal')) return;

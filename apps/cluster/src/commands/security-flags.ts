@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 
 /**
- * Adds the TLS and token options of a port for clients.
+ * Adds the TLS and token options for serving a client port.
  *
  * @param command - The command to extend.
  * @returns The same command.
@@ -36,7 +36,7 @@ export function addPeerSecurityFlags(command: Command): Command {
 }
 
 /**
- * Adds the TLS and token options of commands that connect to a port for clients.
+ * Adds the TLS and token options of commands that connect to a client port.
  *
  * @param command - The command to extend.
  * @returns The same command.

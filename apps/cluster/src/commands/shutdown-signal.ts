@@ -6,15 +6,15 @@ import { ignoreOutputErrors } from './console-output.js';
 /** Exit code after Ctrl-C, by shell convention: 128 plus the signal number. */
 const exitInterrupted = 130;
 /**
- * Maximum time for closing a node, in milliseconds. After it the process exits anyway; acknowledged data is already
- * durable.
+ * Maximum time for closing a node, in milliseconds. After this time, the process exits anyway; acknowledged data is
+ * already durable.
  */
 const closeTimeoutMs = 4_000;
 
 /**
  * Resolves when the process is asked to shut down. A second Ctrl-C ends the process immediately.
  *
- * @remarks A terminal sends Ctrl-C to the whole process group. A child process ignores it, because its parent sends
+ * @remarks A terminal sends Ctrl-C to the whole process group. A child process ignores Ctrl-C, because its parent sends
  *   each child one shutdown request. If the parent is killed, the IPC channel closes and the child shuts down.
  */
 export async function shutdownRequested(): Promise<void> {
@@ -41,7 +41,7 @@ export async function shutdownRequested(): Promise<void> {
  * Waits for a shutdown request, then drains and closes the node.
  *
  * @param node - The node.
- * @param requested - Resolves when it must stop.
+ * @param requested - Resolves when the node must stop.
  * @throws The error with which the node failed.
  */
 export async function runUntil(node: RunningNode, requested: Promise<void>): Promise<void> {

@@ -176,7 +176,7 @@ export async function waitForLeader(cluster: LocalCluster): Promise<string> {
   }
 }
 
-/** Returns an error with the exit reason of a stopped node, because it tells the user what to fix. */
+/** Returns an error with the exit reason of a stopped node, because that reason tells the user what to fix. */
 function tooFewNodes(exits: readonly (number | undefined)[]): Error {
   const code = Object.keys(exitCodes).find(
     (name) => exitCodes[name] !== undefined && exits.includes(exitCodes[name]),

@@ -16,7 +16,10 @@ import { createMemberRecord, type MemberRecord, readMemberRecord } from './membe
 /** What a member needs to start. */
 interface EtcdStart {
   readonly options: NodeOptions;
-  /** Set only at the first start. Store it once the node runs, so that a failed start does not record wrong flags. */
+  /**
+   * Set only at the first start. Store the record only once the node runs, so that a failed start does not record wrong
+   * flags.
+   */
   readonly newRecord: MemberRecord | undefined;
 }
 
@@ -65,7 +68,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
     timing,
     version,
     ...ports,
-    // Empty, because addresses given here would override those set by "etcdctl member update".
+    // Left empty, because addresses given here would override those set by "etcdctl member update".
     peers: [],
     founders: index === 0 ? members.map((member) => member.id) : undefined,
     addressesAtJoin: { index, urls: new Map(urls) },
@@ -128,7 +131,7 @@ async function readPorts(flags: EtcdFlags, data: string): Promise<Ports> {
   };
 }
 
-/** Combines URLs that differ only in their scheme. Like Go, it binds `localhost` to the IPv4 address. */
+/** Combines URLs that differ only in their scheme. As in Go, `localhost` stands for the IPv4 loopback address. */
 function listenAddresses(urls: readonly EtcdUrl[]): readonly ListenAddress[] {
   const addresses = new Map<string, ListenAddress>();
   for (const { isSecure, ...address } of urls) {

@@ -6,11 +6,11 @@ import { type NodeTiming, timingDefaults } from '../node/node-options.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';
 
-/** Largest value of `--max-request-bytes`. A record of the log can have twice this size. */
+/** Largest value of `--max-request-bytes`. The size limit for a log record is twice this value. */
 const requestBytesLimit = 32 * 1024 * 1024;
 /** Default election timeout in milliseconds. It can be shorter than etcd's because elections use pre-vote. */
 const electionMsDefault = 400;
-/** etcd's default election timeout, from which it derives request timeouts and the shortest lease. */
+/** etcd's default election timeout, from which etcd derives request timeouts and the shortest lease. */
 const etcdElectionMs = 1_000;
 const hourMs = 3_600_000;
 

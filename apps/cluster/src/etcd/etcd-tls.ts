@@ -30,7 +30,7 @@ const restrictions = {
  * Returns the TLS settings for clients or peers.
  *
  * @param flags - The flags.
- * @param side - Whose connections they are for.
+ * @param side - Selects client connections or peer connections.
  * @param urls - The URLs to listen on.
  * @param data - Data directory, for generated certificates.
  * @throws InvalidArgumentError when a file is missing or unusable, or a restriction could not be enforced.
@@ -132,7 +132,10 @@ async function readPolicy(flags: EtcdFlags, side: Side): Promise<TlsPolicy> {
   };
 }
 
-/** Converts IANA names of cipher suites to an OpenSSL cipher list. Those of TLS 1.3 have the same name in both. */
+/**
+ * Converts IANA names of cipher suites to an OpenSSL cipher list. TLS 1.3 suites need no conversion, because OpenSSL
+ * uses their IANA names.
+ */
 function cipherList(flags: EtcdFlags): string {
   const known = getCiphers();
   const names = flags.list('cipher-suites').flatMap((suite) => {

@@ -81,8 +81,8 @@ export const flagAliases: ReadonlyMap<string, FlagName> = new Map([
 interface UnsupportedFlags {
   readonly reason: string;
   /**
-   * Whether the node refuses to start with these flags, because ignoring them would be unsafe or would create another
-   * cluster.
+   * Whether the node refuses to start with these flags, because ignoring them would be unsafe or would create a
+   * different cluster than intended.
    */
   readonly areRefused?: true;
   /** A value that is not refused. */
@@ -92,7 +92,7 @@ interface UnsupportedFlags {
   readonly booleans?: readonly string[];
 }
 
-/** All other flags of etcd, by the reason why they have no effect. */
+/** All other flags of etcd, grouped by the reason why they have no effect. */
 export const unsupportedFlags: readonly UnsupportedFlags[] = [
   {
     reason: 'Synod has its own storage, which is entirely in --data-dir and always durable',

@@ -13,7 +13,10 @@ import {
 import { parseJson } from '../rest/rest-errors.js';
 import type { PeerSecurity } from '../security/security-options.js';
 
-/** How long to keep asking the members, in milliseconds. They may be starting, or may not know of the addition yet. */
+/**
+ * How long to keep asking the members, in milliseconds. They may be starting, or may not know yet that this member was
+ * added.
+ */
 const joinTimeoutMs = 10_000;
 const requestTimeoutMs = 2_000;
 const retryMs = 250;
@@ -24,8 +27,8 @@ const descriptionBytesMax = 1024 * 1024;
  *
  * @param ownUrls - Peer URLs of this member.
  * @param otherUrls - Peer URLs of the other members.
- * @param security - TLS settings for connections to them.
- * @throws SynodError `NODE_NOT_FOUND` when no member answers or none knows this one.
+ * @param security - TLS settings for connections to the other members.
+ * @throws SynodError `NODE_NOT_FOUND` when no member answers or none lists this member.
  */
 export async function findAddedMember(
   ownUrls: readonly string[],

@@ -1,5 +1,5 @@
 /**
- * Determines the member identity and the cluster of this process. At the first start this follows from the
+ * Determines the member identity and the cluster of this process. At the first start, both come from the
  * `--initial-*` flags, a restored snapshot or the running cluster. The result is stored in the data directory, and
  * later starts ignore these flags, as etcd does.
  */

@@ -55,7 +55,10 @@ export function answersOf(
   };
 }
 
-/** Estimates the time of a commit: round trip and sync of the slowest node in the fastest majority. */
+/**
+ * Estimates the time of a commit. Each node needs a round trip and a sync, and the commit waits until a majority has
+ * finished.
+ */
 function writePath({ leader, leading, reports, links, voters, quorum }: ClusterView): string {
   if (leading === undefined) return `${leader} leads, but its status is not available.`;
   const timesMs = reports.flatMap(({ id, signals: { disk }, storage }) => {

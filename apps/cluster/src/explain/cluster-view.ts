@@ -39,20 +39,20 @@ export type Report = NodeStatusDocument & { readonly signals: SignalsDocument };
 export interface ClusterView extends Observation {
   readonly reports: readonly Report[];
   readonly links: readonly Link[];
-  /** Traffic of the nodes and the gateway. */
+  /** Recent traffic on the client ports of the nodes and the gateway. */
   readonly ports: readonly { readonly id: NodeId; readonly traffic: TrafficSignals }[];
   readonly voters: readonly NodeId[];
   /** Size of a majority of the voters. */
   readonly quorum: number;
   readonly leader: NodeId | undefined;
-  /** The engine of the leader, if it answered. */
+  /** The leader's engine status, if the leader answered. */
   readonly leading: EngineStatus | undefined;
 }
 
 /** A finding whose start is given as an age in milliseconds. */
 export type Symptom = Omit<Finding, 'sinceMs'> & { readonly ageMs?: number | undefined };
 
-/** Arranges an observation. */
+/** Derives a {@link ClusterView} from an observation. */
 export function viewOf(observation: Observation): ClusterView {
   const { nodes, gatewayTraffic } = observation;
   const ids = nodes.map(({ id }) => id);

@@ -1,4 +1,4 @@
-/** Rules for the links between nodes, and for the clock offsets that are measured on them. */
+/** Rules for the links between nodes, and for the clock offsets that are measured over these links. */
 import type { NodeId } from '@synod/core';
 import { limits } from '../signals/limits.js';
 import { describeStep, formatDuration, median } from '../signals/quantities.js';
@@ -56,8 +56,8 @@ export function clockFaults({ reports, links }: ClusterView): readonly Symptom[]
 }
 
 /**
- * Reports a slow or lossy link. Both ends must have measured the problem, because a pause of one process also makes its
- * own pings look slow.
+ * Reports a slow or lossy link. Both ends must have measured the problem, because a process that was paused measures
+ * slow pings even on a healthy link.
  */
 function slow({ from, peer }: Link, ends: readonly Link[]): readonly Symptom[] {
   const isLossy = ends.every(({ loss }) => loss >= limits.loss);

@@ -1,4 +1,7 @@
-/** Rules for why a node does not take part at all: its process, its identity, its certificate or its options. */
+/**
+ * Rules that explain why a node does not take part at all. The cause can be its process, its identity, its certificate
+ * or its options.
+ */
 import { exitCodes } from '../exit-codes.js';
 import { limits } from '../signals/limits.js';
 import {
@@ -12,7 +15,7 @@ import {
 import { linkFacts } from './link-facts.js';
 import { adviceFor } from './wording.js';
 
-/** A node with the links from and to it. */
+/** A node with its outgoing and incoming links. */
 interface Member extends ObservedNode {
   readonly incoming: readonly Link[];
   readonly links: readonly Link[];

@@ -1,6 +1,6 @@
 /**
  * Rules that detect symptoms: there is no leader, nothing commits, or a node lags or reports no status. The other rules
- * look for their causes.
+ * look for the causes of these symptoms.
  */
 import { limits } from '../signals/limits.js';
 import { type ClusterView, lagOf, type ObservedNode, type Symptom, works } from './cluster-view.js';

@@ -103,7 +103,7 @@ function diskFilling({ id, signals }: Report): Symptom | undefined {
   };
 }
 
-/** Passes on the problems in the status that no other rule covers. */
+/** Reports each problem that the status lists, unless another rule covers that problem. */
 function otherProblems({ id, problems = [] }: Report, view: ClusterView): readonly Symptom[] {
   return problems
     .filter(({ code }) => code !== 'STORAGE_FULL' && code !== 'STATE_DIVERGED')

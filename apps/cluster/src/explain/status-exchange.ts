@@ -1,4 +1,4 @@
-/** Collects the statuses of all nodes over the connections between them. It needs neither a leader nor a gateway. */
+/** Collects the statuses of all nodes over the peer connections. This needs neither a leader nor a gateway. */
 import type { NodeId } from '@synod/core';
 import type { WebSocketTransport } from '@synod/transport-ws';
 import { describeError } from '../exit-codes.js';
@@ -9,7 +9,7 @@ import type { Observation, ObservedNode } from './cluster-view.js';
 const method = 'status';
 const timeoutMs = 1_000;
 
-/** Answers requests for the status of this node, and forwards those for another node to that node. */
+/** Answers requests for the status of this node. A request for another node's status is forwarded to that node. */
 export function answerStatusCalls(
   transport: WebSocketTransport,
   id: NodeId,

@@ -6,7 +6,7 @@ import type { Observation } from './cluster-view.js';
 /** Phrases for the next step of a finding. */
 export interface Advice {
   readonly electionFlag: string;
-  /** What to correct, by the code of a refused hello. */
+  /** The flags to correct after a refused handshake, by refusal code. */
   readonly flagsByRefusal: Readonly<Record<string, string>>;
   /** What to correct after any other refusal. */
   readonly memberFlags: string;
@@ -46,8 +46,8 @@ export function adviceFor({ etcd }: Observation): Advice {
 }
 
 /**
- * Replaces the hexadecimal ids of etcd members by their names, also in quoted messages of engine and transport. A member
- * without a unique name keeps its id.
+ * Replaces the hexadecimal ids of etcd members by their names, including ids in messages quoted from the engine or the
+ * transport. A member without a unique name keeps its id.
  */
 export function withMemberNames({ etcd, nodes }: Observation, document: ExplainDocument): ExplainDocument {
   if (etcd === undefined) return document;

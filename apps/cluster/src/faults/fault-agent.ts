@@ -1,7 +1,7 @@
 /**
- * Applies faults inside a node's process. `synod up --allow-faults` preloads this file with `node --import` and sends it
- * the faults over the IPC channel. It wraps the sockets, files and clock of Node.js, so the node has no code for injected
- * faults and no route that causes them.
+ * Applies faults inside a node's process. `synod up --allow-faults` preloads this file with `node --import` and sends
+ * the faults over the IPC channel. This file wraps the sockets, files and clock of Node.js, so the node itself needs no
+ * code and no route for fault injection.
  */
 import { wrapDisk } from './faulty-disk.js';
 import { wrapSockets } from './faulty-sockets.js';

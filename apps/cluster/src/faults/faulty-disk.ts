@@ -1,5 +1,5 @@
 /**
- * Applies the faults of a disk to `node:fs/promises`. A full disk behaves like a copy-on-write file system that another
+ * Applies disk faults to `node:fs/promises`. A full disk behaves like a copy-on-write file system that another
  * program has filled: every write needs space, and the only free space is what the write-ahead log releases by
  * shrinking its file `reserve`.
  */

@@ -1,6 +1,6 @@
 /**
  * One direction of a TCP connection over a faulty network. TCP never omits or reorders bytes: it sends a lost packet
- * again after a timeout that doubles each time (RFC 6298 §5), and later bytes wait for it.
+ * again after a timeout that doubles each time (RFC 6298 §5), and later bytes wait for that packet.
  */
 import type { PathFaults } from './node-faults.js';
 
@@ -24,8 +24,8 @@ export class FaultyPath {
   #timer: NodeJS.Timeout | undefined;
   #timeoutMs = retransmitMs;
   /**
-   * Time of the last successful transmission. Packets that were due by then count as part of it, so they cannot be lost
-   * separately.
+   * Time of the last successful transmission. Packets that were due by then count as part of that transmission, so they
+   * cannot be lost separately.
    */
   #arrivedMs = Number.NEGATIVE_INFINITY;
 
@@ -49,7 +49,10 @@ export class FaultyPath {
     return this.#bytes >= windowBytes;
   }
 
-  /** Sends a packet. `deliver` is called when it arrives; the next packet waits until it has called `done`. */
+  /**
+   * Sends a packet. `deliver` is called when the packet arrives. The next packet waits until `deliver` has called
+   * `done`.
+   */
   send(bytes: number, deliver: Packet['deliver']): void {
     const { delayMs } = this.#faults();
     this.#bytes += bytes;

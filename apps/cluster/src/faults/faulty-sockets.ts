@@ -1,6 +1,6 @@
 /**
- * Applies the faults of links to sockets, with and without TLS. The side that opens a connection applies them to both
- * directions, because only it knows the peer before the handshake.
+ * Applies link faults to sockets, with and without TLS. The side that opens a connection applies the faults in both
+ * directions, because only that side knows the peer before the handshake.
  */
 import { Socket } from 'node:net';
 import { FaultyPath, retransmitMs } from './faulty-path.js';
@@ -9,7 +9,7 @@ import type { LinkFaults } from './node-faults.js';
 /**
  * Wraps all connections that this process opens from now on.
  *
- * @param linkTo - Returns the current faults of the link to a port; `undefined` if it is not the port of a peer.
+ * @param linkTo - Returns the current faults of the link to a port; `undefined` if no peer listens on that port.
  */
 export function wrapSockets(linkTo: (port: number) => LinkFaults | undefined): void {
   const { connect } = Socket.prototype;

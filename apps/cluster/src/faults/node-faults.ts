@@ -1,10 +1,10 @@
-/** The faults of one node's process, which `synod up` sends to the agent in that process. */
+/** The faults to inject into one node's process. `synod up` sends them to the fault agent in that process. */
 import type { NodeId } from '@synod/core';
 import type { Fault, FaultType } from '../rest/fault-documents.js';
 
 /** All current faults of a process. */
 export interface NodeFaults {
-  /** Its data directory. */
+  /** The node's data directory. */
   readonly data: string;
   /** The links to all peers, including those without faults. */
   readonly links: readonly LinkFaults[];
@@ -29,9 +29,9 @@ export interface PathFaults {
 }
 
 /**
- * Returns the faults of a cluster that affect one node.
+ * Selects, from all active faults, those that affect one node.
  *
- * @param peerPorts - The port for peers of each node.
+ * @param peerPorts - Each node's peer port.
  */
 export function faultsOfNode(
   node: NodeId,

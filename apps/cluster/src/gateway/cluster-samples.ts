@@ -20,7 +20,7 @@ export class ClusterSamples {
   #failed = 0;
   #sampledAtMs = performance.now();
   #commitIndex: number | undefined;
-  /** Describes the latest write, since the previous sample, that was delayed by a leader change. */
+  /** Describes the latest write that a leader change has delayed. Cleared at each sample. */
   #slowWrite: string | undefined;
 
   /**
@@ -108,8 +108,8 @@ export class ClusterSamples {
 
   /**
    * Returns how many committed entries a node lacks. Uses the greater of the node's own commit index and the leader's
-   * match index for it, because either can be too low: the node's status can be outdated, and a new leader starts with
-   * a match index of 0.
+   * match index for the node, because either can be too low: the node's status can be outdated, and a new leader starts
+   * with a match index of 0.
    */
   #lagOf({ id, status }: KnownNode): number | undefined {
     const leader = this.#directory.leader()?.status?.engine;

@@ -11,14 +11,14 @@ import type { NodeDirectory } from './node-directory.js';
 /**
  * Streams the recordings. The header `synod-missing-nodes` lists the nodes that did not send one.
  *
- * @throws {@link RestError} of a node, or `NO_HEALTHY_NODE`, when no node sends a recording.
+ * @throws {@link RestError} when no node sends a recording. It is a node's own error, or `NO_HEALTHY_NODE`.
  */
 export async function forwardRecordings(
   directory: NodeDirectory,
   request: HttpRequest,
   outgoing: ServerResponse,
 ): Promise<HttpReply> {
-  // Half of the time, so that the client still gets a response if one node hangs.
+  // Allow the nodes only half of the client's timeout, so that the client still gets a response if one node hangs.
   const timeoutMs = readTimeoutMs(request) / 2;
   const nodes = directory.nodes();
   const results = await Promise.allSettled(

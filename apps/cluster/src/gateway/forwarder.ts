@@ -1,8 +1,8 @@
 /**
- * Forwards requests from the gateway to nodes. A read goes to any healthy node and is retried on another one if it
- * fails, because reads have no side effects. A write goes to the leader. It is retried only when the failed attempt
- * definitely had no effect, or when the client's session makes a repeat harmless; otherwise the client gets the error
- * `OUTCOME_UNKNOWN`.
+ * Forwards requests from the gateway to nodes. A read goes to any healthy node and is retried on another node after a
+ * failure. This is safe because reads have no side effects. A write goes to the leader. The write is retried only when
+ * the failed attempt definitely had no effect, or when the client's session makes a repeat harmless; otherwise the
+ * client gets the error `OUTCOME_UNKNOWN`.
  */
 import { RetryBudget } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
@@ -245,7 +245,7 @@ function noHealthyNode(last: Error | undefined): RestError {
 }
 
 function noLeader(last: Error | undefined): RestError {
-  // There is a leader, but its disk is full. Return its error, which tells the user what to do.
+  // There is a leader, but its disk is full. Return the leader's error, which tells the user what to do.
   if (last instanceof RestError && last.code === 'STORAGE_FULL') return last;
   const because = last === undefined ? 'a majority of the nodes may be down' : last.message;
   const message = `no leader accepted this write in time, so it had no effect (${because}): try again`;

@@ -39,7 +39,7 @@ export interface GatewayOptions {
   readonly faults?: FaultControl;
   /** Returns the state of a node's process, if the process runs on this machine under the gateway's control. */
   readonly processOf?: (id: NodeId) => ProcessDocument | undefined;
-  /** TLS and token settings of the port for clients. Default: no authentication, no TLS. */
+  /** TLS and token settings of the client port. Default: no authentication, no TLS. */
   readonly security?: ClientPortSecurity;
   /** TLS and token settings for connections to nodes. */
   readonly nodeSecurity?: ClientSecurity;

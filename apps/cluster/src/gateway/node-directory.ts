@@ -1,7 +1,7 @@
 /**
  * State of the nodes as seen by the gateway: their health, their last status, and the leader. The gateway polls each
- * node. A response makes a node healthy. It becomes unhealthy after a poll timeout, a failed request, or a silence that
- * is unusually long for this node (phi-accrual failure detector), until the next response.
+ * node. A response makes a node healthy. A node becomes unhealthy after a poll timeout, a failed request, or a silence
+ * that is unusually long for this node (phi-accrual failure detector). It stays unhealthy until its next response.
  */
 
 import type { NodeId } from '@synod/core';
@@ -248,7 +248,9 @@ export class NodeDirectory {
     return false;
   }
 
-  /** A node that hangs keeps its connections open, so no error occurs and only the failure detector notices it. */
+  /**
+   * A node that hangs keeps its connections open, so no error occurs and only the failure detector notices the hang.
+   */
   #checkDetector(): void {
     for (const event of this.#detector.verdicts(performance.now())) {
       const node = this.#nodes.get(event.peer);
@@ -302,7 +304,9 @@ export class NodeDirectory {
     this.#options.onMembers?.(members.map(({ id }) => id));
   }
 
-  /** Adds the nodes of the newest membership that a follower reports, because the leader may be one of them. */
+  /**
+   * Finds the newest membership that any follower reports, and adds its nodes, because the leader may be among them.
+   */
   #findMembers(): void {
     const [newest] = this.nodes()
       .flatMap(({ reachable, status }) => (reachable ? (status?.engine ?? []) : []))

@@ -1,14 +1,16 @@
 /**
- * Checks that the addresses of a gateway lead to the expected nodes of one cluster. Otherwise a mistyped or reassigned
- * address would make the gateway read from one cluster and write to another.
+ * Checks that the node addresses given to a gateway lead to the expected nodes of one cluster. Otherwise a mistyped or
+ * reassigned address would make the gateway read from one cluster and write to another.
  */
 import type { NodeId } from '@synod/core';
 import type { NodeStatusDocument } from '../rest/rest-documents.js';
 
-/** Tracks the cluster of each configured node. The gateway serves the cluster to which most of them belong. */
+/** Tracks the cluster of each configured node. The gateway serves the cluster to which most of these nodes belong. */
 export class NodeIdentities {
   readonly #configured: ReadonlySet<NodeId>;
-  /** Last known cluster of each configured node that was polled; `undefined` if it has not named one. */
+  /**
+   * Last known cluster of each configured node that was polled; `undefined` if the node has not reported its cluster.
+   */
   readonly #clusters = new Map<NodeId, string | undefined>();
   #served: string | undefined;
 
@@ -40,7 +42,7 @@ export class NodeIdentities {
   }
 
   /**
-   * Returns why a node must not be used; `undefined` if it may.
+   * Returns why a node must not be used; `undefined` if the node may be used.
    *
    * @param id - The expected node.
    * @param status - The last response from its address.

@@ -17,8 +17,8 @@ export interface ReadPick {
 /** Time until a returning node gets its full share, in milliseconds. */
 const slowStartMs = 5_000;
 /**
- * Ejection times in milliseconds. The first ejection is short: a killed node has failed several reads but is often back
- * after a second or two, and should not be excluded longer.
+ * Ejection times in milliseconds. The first ejection is short: a killed node causes several reads to fail, but is often
+ * back after a second or two, and should then be used again.
  */
 const ejectionMs = 2_000;
 const ejectionMostMs = 60_000;
@@ -117,7 +117,8 @@ export class ReadBalancer {
     const health = new EndpointHealth({
       slowStart: { windowMs: slowStartMs },
       ejection: { ejectionMs, intervalMs: checkIntervalMs, ejectionMostMs },
-      // Disables the panic mode, which also uses unhealthy nodes: here, unhealthy nodes are known to be unreachable.
+      // Disables panic mode. That mode would send reads to unhealthy nodes, but here these nodes are known to be
+      // unreachable.
       panicShare: 0,
       onEvent: this.#onEvent,
     });

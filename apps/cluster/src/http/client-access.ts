@@ -47,7 +47,7 @@ export class ClientAccess {
   }
 
   /**
-   * Compares digests in constant time. They all have the same length, so the duration reveals nothing about a token.
+   * Compares digests in constant time. All digests have the same length, so the duration reveals nothing about a token.
    */
   #accepts(token: string): boolean {
     const presented = digest(token);

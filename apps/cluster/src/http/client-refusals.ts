@@ -1,4 +1,4 @@
-/** Counts refused connections and requests on a port for clients, by reason. */
+/** Counts refused connections and requests on a client port, by reason. */
 import type { RecentTraffic } from './recent-traffic.js';
 
 /** Counted reasons. Other errors are normal responses to valid requests. */

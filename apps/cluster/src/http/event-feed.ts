@@ -27,7 +27,7 @@ export class EventFeed {
   /**
    * @param startedAtMs - Start time of the process in milliseconds since 1970. Event ids begin at this time in
    * microseconds, so the ids of a restarted process are greater than all earlier ones and readers can resume. If the
-   * clock was set back in between, they are smaller; see {@link EventFeed.since}.
+   * clock was set back between the two starts, the new ids can be smaller; see {@link EventFeed.since}.
    * @param eventsMax - Maximum number of events in the history. Default 1000.
    */
   constructor(startedAtMs: number, eventsMax = 1000) {

@@ -22,8 +22,7 @@ const descriptorsPerPeer = 3;
 /** Minimum number of client connections. With fewer, the process refuses to start. */
 const clientsMin = 16;
 /**
- * Maximum number of connections on the peer port that are not authenticated yet, and their maximum share of the
- * remaining descriptors.
+ * Limits for unauthenticated connections on the peer port: a count, and a share of the unreserved descriptors.
  */
 const unauthenticatedMax = 64;
 const unauthenticatedShare = 1 / 8;

@@ -1,7 +1,7 @@
 /**
  * Limits the connections of an HTTP server. When there are too many, the oldest connection that never made a request is
- * closed. If all have made requests, the one that has been idle longest is closed. So clients that open connections
- * without using them cannot block others for long, and do not affect clients with requests in flight.
+ * closed. If every connection has made a request, the one that has been idle longest is closed. So clients that open
+ * connections without using them cannot block others for long, and do not affect clients with requests in flight.
  */
 import type { Socket } from 'node:net';
 
@@ -17,7 +17,8 @@ export class HttpConnections {
   readonly #onRefused: (reason: 'CONNECTION_CROWDED_OUT' | 'CONNECTIONS_EXHAUSTED') => void;
   /**
    * Connections are keyed by remote address and port instead of by socket, because a TLS connection has two socket
-   * objects. `#unused` has those without a request so far, oldest first; `#used` has the others, longest idle first.
+   * objects. `#unused` has the connections that have made no request yet, oldest first; `#used` has the others, longest
+   * idle first.
    */
   readonly #unused = new Map<string | Socket, OpenConnection>();
   readonly #used = new Map<string | Socket, OpenConnection>();

@@ -32,7 +32,9 @@ export class HttpRequest {
   readonly headers: IncomingHttpHeaders;
   /** The part of the path that matched `*` in the route. */
   readonly rest: string;
-  /** Milliseconds for which the request waited before its handler ran. They count towards its timeout. */
+  /**
+   * Milliseconds for which the request waited before its handler ran. This time counts towards the request's timeout.
+   */
   waitedMs = 0;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;

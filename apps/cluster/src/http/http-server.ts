@@ -67,7 +67,7 @@ export interface HttpSecurity {
   readonly hosts?: readonly string[];
 }
 
-/** Time between checks whether all clients have disconnected while draining, in milliseconds. */
+/** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
 const drainPollMs = 10;
 
 /** An HTTP server with a list of routes. */
@@ -126,13 +126,14 @@ export class HttpServer {
     }
   }
 
-  /** Returns the servers of Node.js, so that further protocols can be added to them. */
+  /** Returns the underlying Node.js servers, so that further protocols can be added to them. */
   get servers(): readonly http.Server[] {
     return this.#secure === undefined ? [this.#plain] : [this.#plain, this.#secure];
   }
 
   /**
-   * Marks a connection of another protocol, such as gRPC, as busy, so that it is not closed in favour of a new one.
+   * Marks a connection as busy, so that it is not closed in favour of a new one. Used by other protocols on this port,
+   * such as gRPC.
    *
    * @param socket - The connection.
    * @returns A function to call when it is idle again.
@@ -207,9 +208,9 @@ export class HttpServer {
   /**
    * Lets clients disconnect before the server is closed. Requests are still answered, and each response asks the client
    * to close the connection (`Connection: close`). The server does not close idle connections itself: a request could
-   * already be on its way, and its client would not know whether it took effect (RFC 9112 §9.6).
+   * already be on its way, and the client would not know whether that request took effect (RFC 9112 §9.6).
    *
-   * @param lingerMs - Maximum time for clients to close their connections. After it, the server stops listening.
+   * @param lingerMs - Maximum time for clients to close their connections. After this time, the server stops listening.
    * @param graceMs - Maximum time after that to complete the requests in flight.
    */
   async drain(lingerMs = 1_000, graceMs = 1_000): Promise<void> {
@@ -237,7 +238,7 @@ export class HttpServer {
     this.#closed ??= Promise.all(
       this.#listeners.map((listener) => new Promise((resolve) => listener.close(resolve))),
     );
-    // This also closes their idle connections.
+    // Closing a server also closes its idle connections.
     for (const server of this.servers) server.close();
     return this.#closed;
   }
@@ -266,8 +267,8 @@ export class HttpServer {
       rejectUnauthorized: ca !== undefined,
     });
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      // A connection reset usually means that the client disconnected. It also occurs when the client's certificate was
-      // refused, and only this case is counted.
+      // A connection reset usually means that the client disconnected. A reset also occurs when the client's
+      // certificate was refused, and only this case is counted.
       if (error.code !== 'ECONNRESET' || socket.authorizationError) this.#refusals.count('TLS_FAILED');
       socket.destroy();
     });

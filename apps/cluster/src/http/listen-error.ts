@@ -21,7 +21,7 @@ export class ListenError extends SynodError {
 }
 
 /**
- * Adds the name of the command line option to an error of the transport, which does not know this option.
+ * Adds the name of the command line option to a transport error. The transport itself does not know that name.
  *
  * @param error - The caught error.
  * @param option - Option of the command line that sets the address.

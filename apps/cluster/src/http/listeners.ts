@@ -1,4 +1,4 @@
-/** Listens on TCP ports and Unix domain sockets, and tells connections with and without TLS apart. */
+/** Listens on TCP ports and Unix domain sockets, and detects whether a connection uses TLS. */
 import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import { connect, Server, type Socket } from 'node:net';
@@ -12,7 +12,7 @@ const tlsHandshakeType = 22;
  * Starts listening.
  *
  * @param address - The address.
- * @param option - Option of the command line that sets it, for errors.
+ * @param option - Option of the command line that sets the address, for errors.
  * @param accept - Called with each connection.
  * @throws {@link ListenError} when the address cannot be bound.
  */

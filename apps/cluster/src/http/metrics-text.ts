@@ -10,7 +10,7 @@ export async function metricsAnswer(values: MetricValues, options?: FormatOption
   return { status: 200, headers, body: await formatMetrics(values, options) };
 }
 
-/** Returns the metrics of a process that has a port for clients. */
+/** Returns the metrics of a process that has a client port. */
 export function serverMetrics(
   refusals: Readonly<Record<string, number>>,
   certificates: readonly CertificateDocument[],

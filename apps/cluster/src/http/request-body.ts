@@ -93,7 +93,7 @@ export async function readBody(
 }
 
 function contentLengthOf(incoming: IncomingMessage): number {
-  // The HTTP parser of Node.js has validated the header. Without it, the body is empty or chunked.
+  // The HTTP parser of Node.js has validated the header. Without the header, the body is empty or chunked.
   return Number(incoming.headers['content-length'] ?? 0);
 }
 

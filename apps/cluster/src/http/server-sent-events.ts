@@ -13,9 +13,9 @@ import type { HttpRequest } from './http-request.js';
 export interface EventStreamLimits {
   /** Maximum number of concurrent readers. */
   readonly readersMax: number;
-  /** Maximum number of buffered bytes per reader. A reader that exceeds it is disconnected. */
+  /** Maximum number of buffered bytes per reader. A reader that exceeds this limit is disconnected. */
   readonly bufferedBytesMax: number;
-  /** Time between comments that are sent to detect dead connections, in milliseconds. */
+  /** Interval in milliseconds at which a comment line is sent on the stream to detect dead connections. */
   readonly heartbeatMs: number;
 }
 
@@ -31,7 +31,7 @@ export const eventStreamLimits: EventStreamLimits = {
  *
  * @param feed - The feed.
  * @param request - The request. Its `Last-Event-ID` header or `since` parameter is the last event that the client has.
- * Without it, the whole history is sent.
+ * If both are absent, the whole history is sent.
  * @param outgoing - The response to write to.
  * @param limits - Limits.
  * @throws {@link RestError} `TOO_MANY_STREAMS` when there are too many readers.

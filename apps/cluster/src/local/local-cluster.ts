@@ -44,7 +44,7 @@ export interface LocalClusterOptions {
   readonly host: string;
   /** Port of the gateway; 0 for any. */
   readonly port: number;
-  /** Whether no other port may be used instead. */
+  /** Whether to fail instead of choosing another port if `port` is in use. */
   readonly exactPort: boolean;
   /** Whether faults can be injected through the gateway. */
   readonly allowFaults: boolean;

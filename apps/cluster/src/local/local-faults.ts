@@ -1,4 +1,6 @@
-/** Injects faults into the processes of a local cluster: by signals, and through the agent that each one preloads. */
+/**
+ * Injects faults into the processes of a local cluster: by signals, and through the agent that each process preloads.
+ */
 import * as path from 'node:path';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { faultsOfNode } from '../faults/node-faults.js';
@@ -7,7 +9,7 @@ import type { ActiveFault } from '../rest/fault-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeProcess } from './node-process.js';
 
-/** Arguments for `node` that preload the agent. The build puts it beside the program. */
+/** Arguments for `node` that preload the agent. The build puts the agent beside the program. */
 export const agentArguments: readonly string[] = [
   '--import',
   new URL('./fault-agent.js', import.meta.url).href,
@@ -21,8 +23,8 @@ export class LocalFaults implements FaultControl {
   #active: readonly ActiveFault[] = [];
 
   /**
-   * @param processes - The processes, with {@link agentArguments}.
-   * @param peerPorts - Their ports for peers, in the same order.
+   * @param processes - The node processes. Their arguments must include {@link agentArguments}.
+   * @param peerPorts - Their peer ports, in the same order.
    * @param data - Directory of the cluster.
    */
   constructor(processes: ReadonlyMap<NodeId, NodeProcess>, peerPorts: readonly number[], data: string) {

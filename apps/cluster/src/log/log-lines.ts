@@ -51,7 +51,7 @@ const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
   clientsRefused: ['warn', '{message}'],
 };
 
-/** Returns level and sentence of an event. Events without a sentence have the level `debug`. */
+/** Returns the log level and the sentence for an event. Events without a sentence have the level `debug`. */
 export function logLineOf(event: Event): LogLine {
   const { level, message } = describe(event);
   return {
@@ -60,7 +60,7 @@ export function logLineOf(event: Event): LogLine {
   };
 }
 
-/** Formats a line for people. Control characters, which texts from peers could contain, are replaced. */
+/** Formats a line for people. Replaces control characters, because text from a peer could contain them. */
 export function formatText({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
   const time = new Date(timeMs).toISOString().slice(11);
   return `${time} ${level.toUpperCase().padEnd(5)} ${node} ${event.type}  ${message.replaceAll(/\p{Cc}+/gu, ' ')}`;

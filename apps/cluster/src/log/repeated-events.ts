@@ -1,6 +1,6 @@
 /**
- * Coalesces events that repeat while a fault lasts. Otherwise they would crowd the event that shows the cause out of
- * the event history and the log.
+ * Coalesces events that repeat while a fault lasts. Otherwise the repeats would flood the event history and the log,
+ * and hide the event that shows the cause.
  */
 import type { EventDocument } from '../rest/rest-documents.js';
 
@@ -49,7 +49,10 @@ export class RepeatedEvents {
     this.#publish = publish;
   }
 
-  /** Publishes or counts an event. Counts are not flushed by a timer, which could report a fault after it has ended. */
+  /**
+   * Publishes or counts an event. Counts are not flushed by a timer, because a timer could report a fault that has
+   * already ended.
+   */
   add(event: Event, nowMs = performance.now()): void {
     if (repeating.has(event.type)) this.#count(event, nowMs);
     else this.#publish(event);

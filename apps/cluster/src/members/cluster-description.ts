@@ -1,5 +1,5 @@
 /**
- * The cluster description that a member of `synod etcd` needs in order to start. Running members serve it on their peer
+ * The cluster description that a `synod etcd` member needs in order to start. Running members serve it on their peer
  * URLs, where joining members fetch it.
  */
 import { type EngineKind, isNodeId, type LogIndex } from '@synod/core';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { type HostPort, urlOf } from '../addresses.js';
 
-/** A URL as etcd's flags and member calls take it. */
+/** A URL in the form that etcd's flags and membership API accept. */
 export interface EtcdUrl extends HostPort {
   readonly isSecure: boolean;
   /** Path of the socket, for the schemes `unix` and `unixs`. */
@@ -15,7 +15,7 @@ export interface EtcdUrl extends HostPort {
  *
  * @param text - The URL.
  * @param subject - Name of the value, for the error.
- * @throws InvalidArgumentError when it has another format.
+ * @throws InvalidArgumentError when `text` has neither format.
  */
 export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
   const [, scheme, secure, rest = ''] = /^(http|unix)(s?):\/\/(\S{1,300})$/.exec(text) ?? [];
@@ -29,10 +29,10 @@ export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
 }
 
 /**
- * Returns the address for the transport of a member: its first peer URL.
+ * Returns a member's transport address, which is derived from its first peer URL.
  *
  * @param peerURLs - Peer URLs of the member.
- * @param isSecure - Whether this node uses TLS between nodes. A URL cannot turn it off.
+ * @param isSecure - Whether this node uses TLS between nodes. An `http` URL does not turn TLS off.
  * @throws InvalidArgumentError when there is no URL, or one is malformed.
  */
 export function transportAddressOf(peerURLs: readonly string[], isSecure: boolean): string {
@@ -63,7 +63,8 @@ export function deriveClusterName(founders: readonly NodeId[]): string {
 /**
  * Returns the 64-bit id that etcd's clients see.
  *
- * @param name - Id of a node or name of a cluster. 16 hexadecimal digits are the id itself; other names are hashed.
+ * @param name - Id of a node or name of a cluster. A name that consists of 16 hexadecimal digits is read as the id;
+ * other names are hashed.
  */
 export function numericIdOf(name: string): bigint {
   return BigInt(`0x${/^[0-9a-f]{16}$/.test(name) ? name : shortHash(name)}`);

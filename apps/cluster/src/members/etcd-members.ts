@@ -1,7 +1,7 @@
 /**
  * Implements etcd's membership API on top of the member service. Roles and transport addresses are in the log's
- * membership; names and URLs are in the store's metadata. A new voter is a learner until it has caught up, and the
- * leader then promotes it, so adding a member that never starts cannot cause a loss of quorum.
+ * membership; names and URLs are in the store's metadata. A member that is added as a voter starts as a learner. The
+ * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +21,7 @@ export interface NamedMember {
   readonly peerURLs: readonly string[];
 }
 
-/** The components that the member calls use. */
+/** The components that the membership API uses. */
 export interface ClusterMembersParts {
   readonly cluster: string;
   readonly replica: Replica<unknown>;
@@ -90,7 +90,7 @@ export class ClusterMembers implements EtcdMembers {
       throw etcdError('memberNotEnoughStarted');
     await this.#change({ type: 'remove', id });
     if (id === this.#parts.replica.id) return;
-    // The removal is complete even if its metadata remains.
+    // The removal is complete even if the member's metadata remains.
     this.#write(id, Object.fromEntries(fields.map((field) => [field, undefined]))).catch(() => {});
   }
 
@@ -98,7 +98,7 @@ export class ClusterMembers implements EtcdMembers {
     const ifIndex = this.#index;
     const { id } = this.#find(memberId);
     const peer = this.#addressFor(id, peerURLs);
-    // Write the metadata before changing the address, because the change may disconnect this node.
+    // Write the metadata before changing the address, because the address change may disconnect this node.
     await this.#write(id, { peerURLs: peerURLs.join(' ') });
     await this.#change({ type: 'set', id, urls: { peer }, ifIndex });
   }
@@ -129,7 +129,7 @@ export class ClusterMembers implements EtcdMembers {
     return this.#read(id, 'awaitsVote') !== undefined;
   }
 
-  /** Stores the name and client URLs of this node for the other members, if they have changed. */
+  /** If this node's name or client URLs have changed, stores them where the other members can read them. */
   async publish(name: string, urls: readonly string[]): Promise<void> {
     const { id } = this.#parts.replica;
     const clientURLs = urls.join(' ');
@@ -137,7 +137,7 @@ export class ClusterMembers implements EtcdMembers {
       await this.#write(id, { name, clientURLs });
   }
 
-  /** On the leader, promotes the new voters that are connected. Rejects if one has not caught up yet. */
+  /** On the leader, promotes the new voters that are connected. Rejects if one of them has not caught up yet. */
   async promoteNewVoters(): Promise<void> {
     if (!this.#parts.replica.isLeader) return;
     for (const { id, role } of this.#members) {
@@ -191,7 +191,7 @@ export class ClusterMembers implements EtcdMembers {
       });
     const isPromotion = request.type === 'set' && request.role === 'voter';
     if (waitsFor !== undefined) throw etcdError(isPromotion ? 'learnerNotReady' : 'timeout');
-    // Wait until this node has the change, because the response lists the members from its local state.
+    // Wait until this node has the change, because the response lists the members from this node's local state.
     const endMs = performance.now() + catchUpMs;
     while (this.#index < index && performance.now() < endMs) await sleep(pollMs);
   }

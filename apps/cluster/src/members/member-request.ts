@@ -4,13 +4,13 @@ import { parseUrl } from '../addresses.js';
 import { fieldOf } from '../rest/rest-errors.js';
 import type { NodeUrls } from './node-addresses.js';
 
-/** Adds a member, changes its role or addresses, or replaces another member with it. */
+/** Adds a member, changes its role or addresses, or makes it replace another member. */
 export interface MemberSetting {
   /** The member. */
   readonly id: NodeId;
   /** Its role. Default: the role of the replaced member, or its current role, or `learner`. */
   readonly role?: Member['role'];
-  /** Addresses to change. Required for a new member: the address for peers. */
+  /** Addresses to change. The peer address is required for a new member. */
   readonly urls: NodeUrls;
   /** Member that is removed in the same step. */
   readonly replaces?: NodeId;
@@ -18,7 +18,9 @@ export interface MemberSetting {
 
 /** Condition of a change. */
 interface Conditional {
-  /** The `index` of the members as the caller last saw them. If they have changed since, the request is refused. */
+  /**
+   * Log index of the membership that the caller last saw. If the members have changed since, the request is refused.
+   */
   readonly ifIndex?: number;
 }
 

@@ -52,7 +52,7 @@ const electionCodes: ReadonlySet<string> = new Set(['NOT_CONNECTED', 'DRAINING',
 export class MemberService {
   readonly #parts: MemberServiceParts;
 
-  /** @param parts - The components. Registers the handlers for calls from other nodes. */
+  /** Creates the service, and registers its handlers for calls from other nodes. */
   constructor(parts: MemberServiceParts) {
     this.#parts = parts;
     const { transport, host, own } = parts;

@@ -52,8 +52,8 @@ export class NodeAddresses {
   #index = 0;
 
   /**
-   * @param scheme - Scheme of addresses for peers. Addresses with the other scheme, from before TLS was enabled or disabled, are
-   * ignored.
+   * @param scheme - URL scheme of peer addresses. Addresses with the other scheme, from before TLS was enabled or
+   * disabled, are ignored.
    * @param configured - Addresses from the command line. They have precedence.
    * @param addressesAtJoin - Addresses received at the join. Used while they are newer than the local log.
    */

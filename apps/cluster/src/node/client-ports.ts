@@ -1,4 +1,4 @@
-/** The ports of a node for clients. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
+/** The client ports of a node. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
@@ -16,7 +16,7 @@ import type { NodeOptions } from './node-options.js';
 const publicPaths: readonly string[] = ['/metrics', '/v1/health', '/v1/status'];
 /** REST paths that show no data, and must also work on a node that has had no leader since its start. */
 const diagnosticPaths: readonly string[] = ['/v1/explain', '/v1/log-level'];
-/** Paths that the ports for metrics serve. */
+/** Paths that are served on the metrics ports. */
 const monitoringPaths: readonly string[] = ['/metrics', '/health'];
 const monitoringConnectionsMax = 8;
 
@@ -149,7 +149,7 @@ export class ClientPorts {
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
     // Routes that use only local state must work without a leader. So they do not catch up before checking
-    // authorization, and instead check it a second time before responding.
+    // authorization, and instead check authorization a second time before responding.
     const isLocal = route.method === 'GET' ? route.path !== '/v1/backup' : route.path === '/v1/resync';
     // Only these routes wait for a leader. The others fail immediately, so that the client can try another node.
     const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);

@@ -28,8 +28,8 @@ export class WrongDirectoryError extends SynodError {
 /**
  * Compares the owner of a data directory with the command line.
  *
- * @param recorded - Identity stored in the directory; `undefined` when it is new, or was created before identities were
- * stored.
+ * @param recorded - Identity stored in the directory; `undefined` when the directory is new, or was created before
+ * identities were stored.
  * @param options - Options from the command line.
  * @returns The founding members, or `undefined` when the node joins a cluster and does not know them yet.
  * @throws WrongDirectoryError when the directory belongs to another node or cluster.
@@ -83,8 +83,8 @@ export async function checkJoiningDirectory(
 }
 
 /**
- * Compares `--peers` with the members in the log. The option only provides addresses, but a list that differs suggests
- * that the operator wants to change the members with it, which it cannot do.
+ * Compares `--peers` with the members in the log. The option only provides addresses and cannot change the members. A
+ * differing list is refused, because the operator probably meant it as a membership change.
  *
  * @param founders - The founding members.
  * @param membership - Current members according to the local log.
@@ -130,7 +130,7 @@ export function wrongEngine(recorded: string, engine: EngineKind, data: string):
 const unusableCodes: readonly unknown[] = ['EEXIST', 'ENOTDIR', 'ENOENT', 'EACCES', 'EPERM', 'EROFS'];
 
 /**
- * Adds the option `--data` to a system error about its path.
+ * Rewrites a system error about the data directory so that the message names the option `--data`.
  *
  * @param error - The error that was caught when the directory was opened.
  * @param data - The directory.

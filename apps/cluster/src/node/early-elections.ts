@@ -8,7 +8,7 @@ import type { HostEvent, Replica } from '@synod/replica';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;
-/** Delay between the campaigns of successive voters, in milliseconds. They campaign in turn to avoid a split vote. */
+/** Delay between the campaigns of successive voters, in milliseconds. Voters campaign in turn to avoid a split vote. */
 const turnMs = 60;
 
 /**
@@ -24,7 +24,7 @@ export function leadIfAlone(replica: Replica<unknown>): void {
  * Schedules a campaign if an event reports the loss of the connection to the leader.
  *
  * @param replica - The replica.
- * @param event - Any event of its host.
+ * @param event - Any event from the replica's host.
  */
 export function campaignIfLeaderLost(replica: Replica<unknown>, event: HostEvent['event']): void {
   if (event.type !== 'peerDown' || event.peer !== replica.leader) return;

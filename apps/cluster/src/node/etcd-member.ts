@@ -35,7 +35,7 @@ interface OpenMember {
 const plainSettings = { keepsHistory: false, corruptAlarm: false };
 /** Time between checks for new voters and for the removal of this member, in milliseconds. */
 const maintenanceMs = 250;
-/** Time between attempts to publish this member, in milliseconds. */
+/** Time between attempts to publish this member's name and client URLs, in milliseconds. */
 const retryMs = 20;
 
 /** The etcd side of a node. */
@@ -45,7 +45,7 @@ export class EtcdMember {
   readonly #machine: KvStateMachine;
   #open: OpenMember | undefined;
   #hasReadSinceLeaderChange = false;
-  /** Last index in the recovered snapshot and log that may enable authentication. */
+  /** Highest index at which the recovered snapshot or log may enable authentication. */
   #authIndex = 0;
   #wasReady = false;
   #isClosed = false;
@@ -67,7 +67,7 @@ export class EtcdMember {
 
   /**
    * Whether this node must catch up before it serves its local state. Like etcd, `synod etcd` must do so after every
-   * start. `synod node` must only until it has applied everything on its disk that may enable authentication.
+   * start. `synod node` must catch up only while its disk holds unapplied data that may enable authentication.
    */
   get isStarting(): boolean {
     if (this.#options.etcd === undefined && this.#open !== undefined)
@@ -153,11 +153,14 @@ export class EtcdMember {
     await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
   }
 
-  /** Authorizes a stream again whenever users or roles may have changed, and disconnects it if that fails. */
+  /**
+   * Authorizes a stream again whenever users or roles may have changed, and disconnects the stream if authorization
+   * fails.
+   */
   keepAuthorized(credentials: string | undefined, stream: ServerResponse): void {
     if (stream.writableEnded || stream.destroyed) return;
     const authorize = (): void => {
-      // Nothing is sent until the decision, which may need a read barrier.
+      // Hold back all output until the authorization check ends. The check may have to wait for a read barrier.
       stream.cork();
       // Deferred, because the store reports a change while the replica is still applying it.
       Promise.resolve()
@@ -170,12 +173,15 @@ export class EtcdMember {
     stream.once('close', this.#machine.subscribe({ onMetadata: authorize, onRestore: authorize }));
   }
 
-  /** Sends a REST write to the leader. Its credentials must pass {@link EtcdMember.authorizeRoot}. */
+  /** Sends a REST write to the leader. The client's credentials must pass {@link EtcdMember.authorizeRoot}. */
   forward(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
     return this.opened().server.proposeAsRoot(options.credentials, command, options).catch(throwAsRestError);
   }
 
-  /** Publishes this member. Resolves when it serves clients and has the role with which it was added. */
+  /**
+   * Publishes this member's name and client URLs. Resolves when the member serves clients and has the role with which
+   * it was added.
+   */
   async publish(name: string, clientURLs: readonly string[]): Promise<void> {
     await this.#repeatUntil(async () => {
       if (this.#open === undefined) return false;
@@ -210,7 +216,7 @@ export class EtcdMember {
     return this.#open?.members.describe(id).name;
   }
 
-  /** Answers a joining member on the port for peers. */
+  /** Answers a joining member on the peer port. */
   readonly describeCluster: HttpHandler = (request, response, certificateNames) => {
     const answer = (code: number, body: string): void =>
       void response.writeHead(code, { connection: 'close' }).end(body);
@@ -241,7 +247,8 @@ export class EtcdMember {
   /** Repeats a step until it returns `true`. Never resolves if the member is closed first. */
   async #repeatUntil(step: () => boolean | Promise<boolean>, pauseMs: number): Promise<void> {
     while (!this.#isClosed) {
-      // A step fails while there is no leader, which the node reports separately.
+      // A step fails while there is no leader. The error is ignored, because the node already reports the missing
+      // leader.
       if (await Promise.resolve(step()).catch(() => false)) return;
       await sleep(pauseMs, undefined, { ref: false });
     }

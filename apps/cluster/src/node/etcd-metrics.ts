@@ -1,4 +1,4 @@
-/** Metrics of the store and of calls of the etcd API. */
+/** Metrics for the store and for etcd API calls. */
 import {
   type CallInterceptor,
   type ClientProtocols,

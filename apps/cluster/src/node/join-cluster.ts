@@ -149,7 +149,10 @@ function voterWithoutDisk(flags: JoinFlags): InvalidArgumentError {
   );
 }
 
-/** Returns the URL under which other nodes reach this one. Refuses wildcard addresses and port 0, which they cannot use. */
+/**
+ * Returns the URL under which other nodes reach this one. Refuses wildcard addresses and port 0, because other nodes
+ * cannot connect to those.
+ */
 function addressOf(
   scheme: 'ws' | 'wss' | 'http' | 'https',
   { host, port }: { readonly host: string; readonly port: number },

@@ -13,7 +13,10 @@ import type { ReplicatedStore } from './replicated-store.js';
 
 /** Limits of the backups that one node streams. */
 export interface LiveBackupLimits {
-  /** Maximum number of concurrent backups. Each keeps the old values of all keys that change meanwhile in memory. */
+  /**
+   * Maximum number of concurrent backups. Each backup uses memory for the old values of the keys that change while it
+   * runs.
+   */
   readonly backupsMax: number;
   /** Time without progress after which the client is disconnected, in milliseconds. */
   readonly stallMs: number;

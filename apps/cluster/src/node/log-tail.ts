@@ -11,7 +11,7 @@ interface StoredEntry {
   readonly term: Term;
   readonly kind: LogEntryDocument['kind'];
   readonly timeMs: number;
-  /** The command, or a summary when it is too long to keep. */
+  /** The command, or a summary when the command is too long to keep. */
   readonly command: Uint8Array | string;
 }
 

@@ -42,8 +42,9 @@ export function lostDiskError(node: LostNode, cause?: unknown): SynodError {
 export function describeReplacement(node: LostNode): string {
   const [, base = node.id, replacements = '0'] = /^(.*)-r(\d+)$/.exec(node.id) ?? [];
   const id = `${base}-r${Number(replacements) + 1}`;
-  // The replacement needs a new directory, because the failed start has already written to the old one. Use a
-  // subdirectory, since the parent may not be writable, unless the old directory is named after the node.
+  // The replacement needs a new directory, because the failed start has already written to the old one. If the old
+  // directory is named after the node, use a sibling directory. Otherwise use a subdirectory, since the parent may not
+  // be writable.
   const data = path.join(path.basename(node.data) === node.id ? path.dirname(node.data) : node.data, id);
   const { join = 'URL' } = node;
   const sentences = [

@@ -61,7 +61,7 @@ export interface NodeParts {
   metrics(): MetricValues;
   /** Whether metrics also have etcd's names by default. */
   readonly etcdNames: boolean;
-  /** Requests a snapshot from the leader that replaces the local state. */
+  /** Asks the leader for a snapshot to replace the local state. */
   resync(): ResyncDocument;
   /** The newest committed entries. */
   readonly log: LogTail;
@@ -340,7 +340,10 @@ function readExpectation(document: object): Expectation {
   return { expectedModRevision: absent === true ? 0 : parseInteger(modRevision, 'expectedModRevision', 0) };
 }
 
-/** Reads a field that contains bytes: text under its name, or base64 under its name with the suffix `Base64`. */
+/**
+ * Reads a field that contains bytes. The bytes are given as text in the field `NAME`, or as base64 in the field
+ * `NAMEBase64`.
+ */
 function bytesField(document: object, name: string): Uint8Array | undefined {
   const text = fieldOf(document, name);
   const base64 = fieldOf(document, `${name}Base64`);

@@ -80,7 +80,8 @@ export interface RunningNode {
  *
  * @param options - Options.
  * @param logThreshold - The log level, which the REST interface can change.
- * @throws SynodError when an address cannot be bound or the storage cannot be used. All resources are released then.
+ * @throws SynodError when an address cannot be bound or the storage cannot be used. In that case, all resources are
+ * released.
  */
 export async function startNode(
   options: NodeOptions,

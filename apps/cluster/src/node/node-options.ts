@@ -45,7 +45,7 @@ export interface NodeTiming {
 export interface SnapshotPolicy {
   /** Number of applied entries between snapshots. */
   readonly snapshotEntries: number;
-  /** Number of entries kept before a snapshot for followers that are slightly behind. */
+  /** Number of entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
   readonly retainedEntries: number;
 }
 
@@ -75,9 +75,12 @@ export interface NodeOptions {
   readonly id: NodeId;
   /** Name of the cluster. Nodes of other clusters are refused. */
   readonly cluster: string;
-  /** Nodes with their addresses for peers, from the command line. They have precedence over those in the log. */
+  /** Peer addresses from the command line. They have precedence over the addresses in the log. */
   readonly peers: readonly NodeAddress[];
-  /** Founding members for a new data directory; `undefined` when the node joins a cluster and learns them from it. */
+  /**
+   * Founding members for a new data directory; `undefined` when the node joins a running cluster, which then supplies
+   * the list.
+   */
   readonly founders: readonly NodeId[] | undefined;
   /** Addresses that the node received from the cluster when it joined. */
   readonly addressesAtJoin?: AddressesAtJoin;
@@ -105,7 +108,7 @@ export interface NodeOptions {
   readonly recording?: RecordingPolicy;
   /** TLS and token settings for connections between nodes. */
   readonly peerSecurity: PeerSecurity;
-  /** TLS and token settings of the port for clients. */
+  /** TLS and token settings of the client port. */
   readonly clientSecurity: ClientPortSecurity;
   /** Version of the program. */
   readonly version: string;

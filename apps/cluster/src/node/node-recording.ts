@@ -32,7 +32,7 @@ export class NodeRecording<Message extends EngineMessage> {
   /** Resolves when all queued blocks are written. */
   #written = Promise.resolve();
   #queuedBytes = 0;
-  /** Size of the current file's checkpoint and of its records. */
+  /** Bytes in the current file, counted separately for the checkpoint and for the records after it. */
   #checkpointBytes = 0;
   #recordBytes = 0;
   #nextCheckpointMs = 0;
@@ -67,7 +67,7 @@ export class NodeRecording<Message extends EngineMessage> {
     return new NodeRecording(files, policy, onEvent);
   }
 
-  /** Starts recording an engine, and returns the wrapper to use instead of it. */
+  /** Starts recording an engine, and returns a wrapper to use in place of the engine. */
   watch(
     engine: ConsensusEngine<Message>,
     options: Pick<RecorderOptions<Message>, 'codec' | 'stateHash'>,
@@ -96,7 +96,7 @@ export class NodeRecording<Message extends EngineMessage> {
     return this.#files.newest(bytes, sinceMs);
   }
 
-  /** Ends the recording with the engine's fingerprint, and waits until it is written. */
+  /** Ends the recording with the engine's fingerprint, and waits until the recording is written. */
   async close(reason: string): Promise<void> {
     clearInterval(this.#timer);
     this.#recorder?.end(reason);
@@ -106,7 +106,8 @@ export class NodeRecording<Message extends EngineMessage> {
 
   #flushAndRotate(): void {
     this.#recorder?.flush();
-    // Records must also exceed the checkpoint's size, so that checkpoints take at most half of the ring under load.
+    // A file is full only once its records are at least as large as its checkpoint. So checkpoints take at most half of
+    // the ring under load.
     const isFull = this.#recordBytes >= Math.max(this.#policy.bytesMax / filesPerRing, this.#checkpointBytes);
     const isDue = performance.now() >= this.#nextCheckpointMs;
     if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#recorder?.checkpoint();
@@ -143,7 +144,7 @@ export class NodeRecording<Message extends EngineMessage> {
 
   #pause(reason: string): void {
     this.#isPaused = true;
-    // Each retry encodes a checkpoint, so the pause lasts one more second per megabyte.
+    // Each retry encodes a checkpoint, so extend the pause by one second per megabyte of checkpoint.
     this.#nextCheckpointMs = performance.now() + retryMsMin + this.#checkpointBytes / 1_000;
     this.#report({ type: 'recordingPaused', reason });
   }

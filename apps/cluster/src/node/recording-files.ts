@@ -17,9 +17,9 @@ export interface RecordingPolicy {
 /** A file of the ring. */
 export interface RecordingFile {
   readonly path: string;
-  /** Number of the node's start. */
+  /** Sequence number of the run. Each start of the node begins a new run. */
   readonly run: number;
-  /** Number of the file within this start. */
+  /** Number of the file within its run. */
   readonly part: number;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
@@ -31,7 +31,7 @@ export const recordingExtension = '.synodrec';
 
 /** The files of one node. Calls of `append` and `close` must not overlap. */
 export class RecordingFiles {
-  /** Number of this start: one more than the highest in the directory. */
+  /** Number of the current run: one more than the highest run number in the directory. */
   readonly run: number;
   readonly #node: NodeId;
   readonly #policy: RecordingPolicy;
@@ -84,7 +84,10 @@ export class RecordingFiles {
     file.writtenMs = Date.now();
   }
 
-  /** Returns the newest files, oldest first: enough to reach a size, but none that was last written before a time. */
+  /**
+   * Returns the newest files, oldest first. Takes just enough files to reach the given size, and omits files that were
+   * last written before the given time.
+   */
   newest(bytes: number, sinceMs: number): readonly RecordingFile[] {
     const selected: RecordingFile[] = [];
     let total = 0;

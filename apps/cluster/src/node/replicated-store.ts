@@ -36,8 +36,8 @@ import type {
 import { RestError } from '../rest/rest-errors.js';
 
 /**
- * Consistency of a read: `linearizable` reflects every write that was acknowledged before it, `stale` reflects what
- * this node has applied.
+ * Consistency of a read: `linearizable` reflects every write that was acknowledged before the read began; `stale`
+ * reflects what this node has applied.
  */
 export type Consistency = 'linearizable' | 'stale';
 
@@ -132,8 +132,8 @@ export class ReplicatedStore {
   }
 
   /**
-   * Deletes a key. On a full disk it also discards the history, which still contains the value, unless the store is
-   * configured to keep its whole history.
+   * Deletes a key. On a full disk, also discards the history, because the history still contains the value. A store
+   * that is configured to keep its whole history skips this step.
    *
    * @param key - The key.
    * @param options - Timeout and session.
@@ -259,7 +259,7 @@ export class ReplicatedStore {
   ): Promise<Value> {
     const query = () => run(this.#machine);
     if (consistency === 'linearizable') return await this.#replica.read(query, options);
-    // Stale reads go through the replica too, because it refuses to read a state that has diverged.
+    // Stale reads go through the replica too, because the replica refuses to read a state that has diverged.
     const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY, ...options };
     return (await this.#replica.readBounded(query, anyAge)).value;
   }

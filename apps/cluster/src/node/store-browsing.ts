@@ -1,4 +1,7 @@
-/** Queries of the REST interface for history, changes, leases and locks. Each limits its work and its response. */
+/**
+ * Queries of the REST interface for history, changes, leases and locks. Each query limits its work and the size of its
+ * response.
+ */
 import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
 import type {
   ChangeDocument,
@@ -12,7 +15,7 @@ import { keyName, keyValueDocument, rangeBytesMax } from './replicated-store.js'
 export interface ChangesQuery {
   /** Prefix of the keys; empty for all keys. */
   readonly prefix: Uint8Array;
-  /** The first revision; 0 for the next one. */
+  /** First revision to include; 0 to start after the current revision. */
   readonly since: number;
   /** Maximum number of changes. */
   readonly limit: number;
@@ -22,7 +25,7 @@ export interface ChangesQuery {
 const scannedMax = 20_000;
 const keysPerLeaseMax = 10;
 
-/** Returns the most recent versions and deletions of a key that have not been compacted. */
+/** Returns the most recent versions and deletions of a key, back to the last compaction at most. */
 export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: number): HistoryDocument {
   const { revision, compactRevision } = machine;
   const page = new ChangePage(limit);
@@ -123,7 +126,9 @@ class ChangePage {
     this.#limit = limit;
   }
 
-  /** Adds a new version or a deleted key. Returns `false` if it does not fit; the first one always fits. */
+  /**
+   * Adds a new version or a deleted key. Returns `false` if it does not fit; the first change on a page always fits.
+   */
   add(change: KeyValue | Uint8Array, modRevision: number): boolean {
     const isDeletion = change instanceof Uint8Array;
     this.#bytes += isDeletion ? change.length : change.key.length + change.value.length;

@@ -15,14 +15,17 @@ export const storeHelp = 'where values and history are kept: memory, or lmdb for
  * Parses the option.
  *
  * @param text - Its value.
- * @throws {@link InvalidArgumentError} for an unknown one.
+ * @throws {@link InvalidArgumentError} for an unknown value.
  */
 export function parseStoreKind(text = 'memory'): StoreKind {
   if (text === 'memory' || text === 'lmdb') return text;
   throw new InvalidArgumentError(`--store is ${JSON.stringify(text)}: it must be memory or lmdb`);
 }
 
-/** The LMDB file of a node. It is opened only once the data directory is locked, after the state machine is created. */
+/**
+ * The LMDB file of a node. The state machine is created first, and the file is opened later, once the data directory is
+ * locked.
+ */
 export class StoreFile implements BlockStore {
   #blocks: LmdbBlocks | undefined;
 

@@ -47,7 +47,10 @@ export class PeerProblems {
     return this.#problems.get(peer);
   }
 
-  /** Returns why the last incoming connection failed before its sender was known; `undefined` once one succeeded. */
+  /**
+   * Returns why the last connection from an unidentified sender failed; `undefined` once an incoming connection has
+   * succeeded.
+   */
   get incoming(): string | undefined {
     return this.#incoming;
   }

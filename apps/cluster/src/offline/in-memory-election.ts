@@ -1,8 +1,7 @@
 /**
  * Determines the committed log of a stopped cluster from its disks. The consensus engines are started in memory from
- * the contents of the disks. They exchange messages and elect a leader, which then answers a linearizable read. So
- * there is no second implementation of the protocols that decides what was acknowledged, and nothing is written to the
- * disks.
+ * the contents of the disks. They exchange messages and elect a leader, which then answers a linearizable read. This
+ * avoids a second implementation of the commit rules. Nothing is written to the disks.
  */
 import {
   type ConsensusEngine,
@@ -47,8 +46,8 @@ export class InMemoryElection<Message extends EngineMessage> {
   run(): CommittedLog {
     const nodes = [...this.#nodes.values()];
     for (let ticks = 0; ticks < ticksMax; ticks++) {
-      // The log may come from any node that has applied the index of the read barrier and whose snapshot is on a local
-      // disk.
+      // The log may come from any node that has applied all entries up to the read barrier, provided that its snapshot
+      // is on its own disk.
       const barrier = nodes.find((node) => node.barrier !== undefined)?.barrier ?? Number.POSITIVE_INFINITY;
       const witness = nodes.find((node) => !node.isForeign && node.appliedIndex >= barrier);
       if (witness !== undefined) return witness.committed(true);
@@ -94,12 +93,12 @@ class Participant<Message extends EngineMessage> {
   readonly #sent: Message[] = [];
   #snapshot: SnapshotMeta | undefined;
   #entries: Entry[] = [];
-  /** Whether a snapshot was received from another node. Its contents are not on a local disk of this node. */
+  /** Whether a snapshot was received from another node. The contents of such a snapshot are not on this node's disk. */
   isForeign = false;
   #started = false;
   #applied = 0;
   #isAsking = false;
-  /** Index that a read requested on this node must reflect: it covers everything that was acknowledged before. */
+  /** Read barrier for the read on this node. This index covers every write that was acknowledged earlier. */
   barrier: LogIndex | undefined;
 
   constructor(engine: ConsensusEngine<Message>) {

@@ -94,7 +94,8 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       const message = `no disk could be read: ${[...unreadable.values()].join('; ')}`;
       throw new SynodError({ code: 'STORAGE_CORRUPT', message });
     }
-    // Older data directories do not record their node's identity. For those, it is taken from cluster.json.
+    // Older data directories do not record their node's identity. In that case, the identity is taken from
+    // cluster.json.
     const owner = disks.map(({ contents }) => contents.identity.node).find(Boolean);
     const founders = createMembership(
       [...(identityFile?.nodes ?? ownerOf(owner, disk.directory).founders)].sort(),

@@ -62,7 +62,7 @@ export function loadRecordings(paths: readonly string[]): ReadonlyMap<string, Ui
 /**
  * Replays the recordings of one cluster.
  *
- * @throws DecodeError when they cannot be decoded or are of different engines.
+ * @throws DecodeError when the recordings cannot be decoded or come from different engines.
  */
 export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSelection): ReplayReport {
   const skipped: SkippedBytes[] = [];

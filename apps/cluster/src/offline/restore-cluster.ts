@@ -1,8 +1,8 @@
 /**
- * Creates a new cluster from a backup. Its nodes start with the backup as their snapshot, at its original log index, so
- * revisions and sessions continue from there. The cluster gets a new name and each node a new incarnation (storage
- * directory id), so no node of the old cluster can join by mistake. Each directory already records the incarnations of
- * all other nodes, so the first start needs only a majority of the nodes.
+ * Creates a new cluster from a backup. Its nodes start with the backup as their snapshot. The snapshot keeps its
+ * original log index, so revisions and sessions continue from there. The cluster gets a new name and each node a new
+ * incarnation (storage directory id), so no node of the old cluster can join by mistake. Each directory already records
+ * the incarnations of all other nodes, so the first start needs only a majority of the nodes.
  */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
@@ -58,7 +58,8 @@ const group = 0;
 const unfinishedSuffix = '.restoring';
 
 /**
- * A Paxos ballot is its round times this value, plus the ordinal (a small unique number) of the member that created it.
+ * A Paxos ballot is its round times this value, plus the ordinal (a small unique number) of the member that created the
+ * ballot.
  */
 const ordinalsPerRound = 1_024;
 
@@ -77,7 +78,7 @@ export function restoreCluster(options: NewCluster & { readonly file: string }):
  * durable.
  *
  * @param options - Target directory and identity.
- * @param load - Called for the state once the options have been checked.
+ * @param load - Returns the initial state. Called after the options have been checked.
  * @throws InvalidArgumentError when the target directory exists and is not empty.
  */
 export async function createCluster(
@@ -155,7 +156,7 @@ async function createNodes(
   }
 }
 
-/** Stores a state as the snapshot of an empty log, which then continues after it. */
+/** Stores a state as the snapshot of an empty log. The log then continues at the index after the snapshot. */
 async function storeState(
   log: GroupStorage,
   founders: readonly NodeId[],

@@ -21,7 +21,7 @@ export interface SignalsDocument {
   readonly halfOpenPorts: readonly number[];
 }
 
-/** A condition that a node can be in. The node measures how long it lasts. */
+/** A condition that a node can be in. The node measures how long the condition lasts. */
 export type Condition =
   | 'noLeader'
   | 'diskFull'
@@ -34,7 +34,7 @@ export type Condition =
 /** The link to one peer. Each node pings each peer once a second. */
 export interface PeerSignals {
   readonly peer: NodeId;
-  /** Its URL for peers. */
+  /** The URL of the peer's transport. */
   readonly address: string;
   readonly connected: boolean;
   /** Time since the peer last answered a ping or connected. */
@@ -45,7 +45,7 @@ export interface PeerSignals {
   readonly roundTripMs?: number | undefined;
   /** Share of the last ten pings without an answer within a second, from 0 to 1. */
   readonly loss: number;
-  /** How far the peer's wall clock is ahead of this node's. Counts only the part beyond the measurement error. */
+  /** How far the peer's wall clock is ahead of this node's. The possible measurement error is subtracted. */
   readonly clockOffsetMs?: number | undefined;
   /** Why the last connection or attempt ended; absent while connected. */
   readonly failure?: string | undefined;
@@ -53,7 +53,7 @@ export interface PeerSignals {
   readonly refusal?:
     | { readonly by: 'us' | 'peer'; readonly code: string; readonly reason: string; readonly ageMs: number }
     | undefined;
-  /** The last test of its port; present only while the peer is silent. */
+  /** The last test of the peer's port; present only while the peer is silent. */
   readonly probe?: PortProbe | undefined;
 }
 
@@ -66,7 +66,7 @@ export interface PortProbe {
   readonly result: 'closed' | 'unreachable' | 'silent' | 'responds';
   /** Code of the system's error, such as `ENOTFOUND`. */
   readonly error?: string | undefined;
-  /** Source ports of the last attempts, if they timed out. */
+  /** Source ports of the last attempts, if these attempts timed out. */
   readonly sourcePorts?: readonly number[] | undefined;
   /** Expiry time of the certificate on that port, in milliseconds since 1970. */
   readonly certificateExpiresAtMs?: number | undefined;
@@ -82,11 +82,11 @@ export interface DiskSignals {
   readonly totalBytes?: number | undefined;
 }
 
-/** Requests on a port for clients. */
+/** Requests on a client port. */
 export interface TrafficSignals {
   /** Number of requests in the last 5 to 10 seconds. */
   readonly requests: number;
-  /** The three addresses that sent most of them. */
+  /** The three addresses that sent the most requests. */
   readonly clients: readonly { readonly address: string; readonly requests: number }[];
   /**
    * Refusals by code, with the age of the latest refusal. A code is dropped when it has not occurred for five minutes.
@@ -100,7 +100,7 @@ export interface ExplainDocument {
   readonly timeMs: number;
   /** `unavailable`: writes cannot commit. `degraded`: there are findings, but writes commit. */
   readonly verdict: 'healthy' | 'degraded' | 'unavailable';
-  /** Whether writes commit, and the first cause. */
+  /** Text that says whether writes commit and names the cause of the first finding. */
   readonly summary: string;
   /** Causes first, then their consequences. Empty for a healthy cluster. */
   readonly findings: readonly Finding[];
@@ -109,7 +109,7 @@ export interface ExplainDocument {
   readonly nodes: readonly NodeSummary[];
 }
 
-/** The main figures of a node. Unknown ones are absent. */
+/** The main figures of a node. A figure is absent if it is unknown. */
 export interface NodeSummary {
   readonly id: NodeId;
   /** Its role, or its state while it is not running; absent when it did not answer. */
@@ -130,18 +130,21 @@ export type Question = 'leader' | 'writes' | 'behind' | 'refused';
 
 /** One thing that is wrong. */
 export interface Finding {
-  /** Stable code for programs, such as `DISK_FULL`. The troubleshooting guide lists all. */
+  /** Stable code for programs, such as `DISK_FULL`. The troubleshooting guide lists all codes. */
   readonly code: string;
   readonly severity: 'critical' | 'warning';
-  /** The nodes that it is about, which need not be those that reported it. For a link: sender, then receiver. */
+  /**
+   * The nodes that the finding is about. They may differ from the nodes that reported the problem. For a link: sender,
+   * then receiver.
+   */
   readonly nodes: readonly NodeId[];
   /** Start in milliseconds since 1970, by the clock of `timeMs`; absent when unknown. */
   readonly sinceMs?: number | undefined;
   /** What is wrong, in one sentence. */
   readonly cause: string;
-  /** What follows from it, in one sentence. */
+  /** The consequence of the problem, in one sentence. */
   readonly effect: string;
-  /** The measurements that support the finding, each with the node that made it. */
+  /** The measurements that support the finding, each with the node that measured it. */
   readonly evidence: readonly { readonly node: NodeId; readonly fact: string }[];
   /** What to do or run next. */
   readonly next: string;

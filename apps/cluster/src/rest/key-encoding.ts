@@ -1,6 +1,6 @@
 /**
- * Encodes keys in URLs and values in JSON. Both are bytes, not text: percent-decoding (RFC 3986 §2.1) yields bytes, so
- * `%FF` is a valid key, and JSON documents contain base64 in addition to text.
+ * Encodes keys in URLs and values in JSON. Keys and values are bytes, not text: percent-decoding (RFC 3986 §2.1) yields
+ * bytes, so `%FF` is a valid key, and JSON documents contain base64 in addition to text.
  */
 import { RestError } from './rest-errors.js';
 

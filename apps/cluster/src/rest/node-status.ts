@@ -2,7 +2,10 @@
 import type { NodeStatusDocument } from './rest-documents.js';
 import { fieldOf, parseJson } from './rest-errors.js';
 
-/** Returns the status in a JSON text, if it is one. Validates only the identity, state and role of the node. */
+/**
+ * Parses JSON text as a node status; returns `undefined` for any other text. Validates only the identity, state and
+ * role of the node.
+ */
 export function readNodeStatus(text: string): NodeStatusDocument | undefined {
   const document = parseJson(text);
   return isNodeStatus(document) ? document : undefined;

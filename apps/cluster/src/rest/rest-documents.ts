@@ -63,11 +63,11 @@ export type ChangeDocument =
 export interface HistoryDocument {
   /** The changes of the key, newest first. */
   readonly changes: readonly ChangeDocument[];
-  /** Whether the limit excluded older ones. */
+  /** Whether the limit excluded older changes. */
   readonly more: boolean;
   /** Revision of the store when it was read. */
   readonly revision: number;
-  /** Revision before which the history was discarded; 0 if it is complete. */
+  /** Revision before which the history was discarded; 0 if the history is complete. */
   readonly compactRevision: number;
 }
 
@@ -209,7 +209,7 @@ export interface NodeStatusDocument {
   readonly storage?: Readonly<Record<string, unknown>>;
   /** Counters of the transport, and the peers that are connected. */
   readonly transport?: Readonly<Record<string, unknown>>;
-  /** The port for clients: open connections, and refused connections and requests by reason. */
+  /** The client port: open connections, and refused connections and requests by reason. */
   readonly clients: { readonly connections: number; readonly refusals: Readonly<Record<string, number>> };
   /** Recent measurements of links, disk, clock and clients; absent in older releases. */
   readonly signals?: SignalsDocument | undefined;
@@ -347,11 +347,11 @@ export interface NodeViewDocument {
 }
 
 /**
- * One sample, covering one second, in the response to `GET /v1/cluster/samples`. Reads, failures and latencies are
- * those of this gateway's clients.
+ * One sample, covering one second, in the response to `GET /v1/cluster/samples`. Reads, failures and latencies cover
+ * only requests through this gateway.
  */
 export interface SampleDocument {
-  /** End of the second in milliseconds since 1970. It does not jump with the wall clock. */
+  /** End of the sampled interval, in milliseconds since 1970. Jumps of the wall clock do not affect it. */
   readonly timeMs: number;
   readonly commitsPerSecond: number;
   readonly readsPerSecond: number;
@@ -380,7 +380,9 @@ export interface ClusterDocument {
   readonly leader?: NodeId;
   /** The highest known term. */
   readonly term: number;
-  /** The members whose addresses are known; until a leader has reported them, the configured nodes. */
+  /**
+   * The members whose addresses are known. Until a leader has reported the members, this lists the configured nodes.
+   */
   readonly nodes: readonly NodeViewDocument[];
   /** The gateway itself. */
   readonly gateway: {

@@ -145,7 +145,7 @@ export function errorDocument(error: RestError): ErrorDocument {
 }
 
 /**
- * Parses an {@link ErrorDocument} that was received. Returns `undefined` when the text is not one.
+ * Parses an {@link ErrorDocument} that was received. Returns `undefined` when the text is not such a document.
  *
  * @param status - HTTP status of the response.
  * @param text - Body of the response.

@@ -55,7 +55,7 @@ export class CertificateExpiry {
   follow(use: string, { cert, ca }: CertificatesInUse): void {
     const own = certificatesIn(cert);
     // All certificates in this process's own chain must be valid, so the earliest expiry counts. A file of authorities
-    // may still contain expired ones, so the latest expiry counts.
+    // may still contain expired authorities, so for that file the latest expiry counts.
     this.#set(use, own, Math.min);
     this.#set(`authority of the ${use}`, certificatesIn(ca), Math.max);
     this.#look();

@@ -47,7 +47,7 @@ export class CertificatesInUse {
   }
 
   /**
-   * Monitors the certificates of a client: its own and the authorities that it trusts.
+   * Monitors the certificates of a client: its own certificate and the authorities that it trusts.
    *
    * @param use - Purpose of the certificates.
    * @param security - TLS and token settings at the start.

@@ -1,4 +1,4 @@
-/** TLS settings of the transport, for certificates that name node ids and for those that name hosts, as etcd's do. */
+/** TLS settings of the transport. A certificate can name either a node id or, as in etcd, a host. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';

@@ -1,6 +1,6 @@
 /**
  * Certificate revocation lists (RFC 5280 §5) as etcd uses them: only the serial numbers count. OpenSSL's own check
- * would refuse all certificates once the list is past its next update.
+ * would refuse all certificates once the list's `nextUpdate` time has passed.
  */
 import type { X509Certificate } from 'node:crypto';
 import { AsnConvert } from '@peculiar/asn1-schema';
@@ -10,11 +10,11 @@ import { describeError } from '../exit-codes.js';
 import { readSecurityFile } from './security-files.js';
 
 /**
- * Returns a function that tells why a certificate is refused, if it is. The file is read for each certificate, and all
- * are refused while it is unusable.
+ * Returns a function that checks a certificate and gives the reason for any refusal. The file is read again for each
+ * check. While the file is unusable, all certificates are refused.
  *
  * @param file - Path of the list, in PEM or DER.
- * @param option - Option that names it, for error messages.
+ * @param option - Option that names the file, for error messages.
  * @throws InvalidArgumentError when the file is unusable now.
  */
 export function followRevocationList(

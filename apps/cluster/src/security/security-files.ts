@@ -57,8 +57,8 @@ export function readTlsFiles(files: TlsFiles, prefix: string): TlsMaterial {
 }
 
 /**
- * Reads a file with one token per line. The first token is used for outgoing connections; all are accepted on incoming
- * ones. Empty lines are ignored.
+ * Reads a file with one token per line. The first token is used for outgoing connections; incoming connections may use
+ * any of the tokens. Empty lines are ignored.
  *
  * @param file - Path of the file.
  * @param option - Option that names it, for error messages.

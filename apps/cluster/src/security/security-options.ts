@@ -21,7 +21,7 @@ export interface PeerSecurityFlags {
   readonly peerTokenFile?: string;
 }
 
-/** Options of a port for clients, as parsed from the command line. */
+/** Options for a client port, as parsed from the command line. */
 export interface ClientPortFlags {
   /** `--cert`. */
   readonly cert?: string;
@@ -33,7 +33,7 @@ export interface ClientPortFlags {
   readonly tokenFile?: string;
 }
 
-/** Options of commands that connect to a port for clients, as parsed from the command line. */
+/** Options of commands that connect to a client port, as parsed from the command line. */
 export interface ClientSecurityFlags {
   /** `--cacert`. */
   readonly cacert?: string;
@@ -67,7 +67,7 @@ export interface PeerSecurity {
   readonly tokens?: readonly string[];
 }
 
-/** TLS and token settings of a port for clients. */
+/** TLS and token settings of a client port. */
 export interface ClientPortSecurity {
   /** Contents of the TLS files, and their paths for reloading. With `ca`, clients must present a certificate. */
   readonly tls?: { readonly files: TlsFiles; readonly material: TlsMaterial };
@@ -89,7 +89,7 @@ export interface ClientSecurity {
   readonly key?: Buffer;
   /** Token of the client. */
   readonly token?: string;
-  /** Files that the settings were read from, to reload them when they change; absent when there are none. */
+  /** Files that the settings were read from, if any. The settings are reloaded when these files change. */
   readonly source?: { readonly files: readonly string[]; readonly read: () => ClientSecurity };
 }
 
@@ -111,7 +111,7 @@ export function readPeerSecurity(flags: PeerSecurityFlags): PeerSecurity {
 }
 
 /**
- * Validates the options of a port for clients and reads their files.
+ * Validates the options for a client port, and reads the files that they name.
  *
  * @param flags - Options from the command line.
  * @throws {@link InvalidArgumentError} naming the first invalid option.

@@ -1,4 +1,4 @@
-/** Thresholds at which a signal counts as a fault. The log and the findings use the same ones. */
+/** Thresholds at which a signal counts as a fault. The log and the findings use the same thresholds. */
 import type { DiskSignals, TrafficSignals } from '../rest/explain-documents.js';
 
 /** The limits. Times are in milliseconds. */
@@ -7,7 +7,7 @@ export const limits = {
   silentMs: 2_500,
   /** Sync time above which a disk counts as slow: a fifth of the default election timeout. */
   syncMs: 100,
-  /** Time without progress of a disk or of the commit index. */
+  /** Time without progress after which a disk or the commit index counts as blocked. */
   blockedMs: 2_000,
   roundTripMs: 150,
   loss: 0.3,

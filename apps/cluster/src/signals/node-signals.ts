@@ -1,4 +1,4 @@
-/** Collects the signals of a node, and publishes an event when one of them passes its limit. */
+/** Collects the signals of a node, and publishes an event when a signal crosses its threshold. */
 import type { NodeId, PeerAddress } from '@synod/core';
 import type { ReplicaStatus } from '@synod/replica';
 import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';

@@ -1,4 +1,4 @@
-/** The OpenTelemetry SDK of a process, and the spans of its requests. They contain no keys and no values. */
+/** The OpenTelemetry SDK of a process, and the spans of its requests. Spans contain no keys and no values. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** Turns tracing on if the standard `OTEL_*` variables ask for it. Otherwise no tracing code is loaded. */
+/** Turns tracing on if the standard `OTEL_*` variables request tracing. Otherwise no tracing code is loaded. */
 import type { OtlpTracing } from './otlp-tracing.js';
 
 /** Default service names by command. All other commands are clients. */
@@ -12,7 +12,10 @@ const serviceNames = new Map([
 
 let current: OtlpTracing | undefined;
 
-/** Returns the tracing of this process; `undefined` when it is off. Like OpenTelemetry's own state, it is global. */
+/**
+ * Returns the tracing of this process; `undefined` when it is off. The instance is global, like OpenTelemetry's own
+ * state.
+ */
 export function tracing(): OtlpTracing | undefined {
   return current;
 }
