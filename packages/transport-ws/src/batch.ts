@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes batches. A batch is the sequence of payloads in one frame, each preceded by its group.
+ * Encodes and decodes batches. A batch is the sequence of payloads in one frame, each preceded by its group id.
  * `handshake-frames.ts` documents the layout.
  */
 import { ByteReader, type ByteWriter, DecodeError, type GroupId, groupIdMax } from '@synod/core';

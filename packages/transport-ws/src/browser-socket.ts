@@ -92,7 +92,7 @@ export class BrowserSocket implements PeerSocket {
     queueMicrotask(() => this.#emitClose(abnormalCloseCode, ''));
   }
 
-  /** Lets the sender check the buffered bytes, and repeats that until there are none. */
+  /** Repeatedly prompts the sender to check `bufferedAmount`, until the socket's buffer is empty. */
   #checkBuffered(): void {
     this.#isCheckScheduled = false;
     this.#onAccepted();

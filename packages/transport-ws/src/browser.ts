@@ -41,7 +41,7 @@ export type { CloseOptions, ListenAddress, WebSocketTransport } from './transpor
 export type { PeerStats, TransportStats } from './transport-stats.js';
 export type { Pem, TransportTls } from './transport-tls.js';
 
-/** Options of {@link createBrowserTransport}: those of a node, without the ones that only apply to listening nodes. */
+/** Options of {@link createBrowserTransport}: the same as for a node, except for the options that concern listening. */
 export interface BrowserTransportOptions
   extends Omit<WebSocketTransportOptions, 'listen' | 'clients' | 'token' | 'tls' | 'onRequest'> {}
 

@@ -7,7 +7,10 @@ import { type CallbackFailure, CallbackGuard, parseFunction } from '@synod/core'
 import type { TransportEvent } from './events.js';
 import { printable } from './handshake-frames.js';
 
-/** Minimum time between two reports about the same callback, which may fail for every payload. */
+/**
+ * Minimum time between two failure reports for the same callback. Without it, a callback could cause a report for every
+ * payload.
+ */
 const reportIntervalMs = 1000;
 
 interface LastReport {

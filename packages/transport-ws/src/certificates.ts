@@ -4,8 +4,8 @@
  *
  * Only this entry point needs the optional peer dependencies: `npm install @peculiar/asn1-x509 @peculiar/asn1-schema`.
  *
- * Anyone who has the authority's private key can impersonate any node. Do not store it on the nodes: they do not need
- * it.
+ * Anyone who has the authority's private key can impersonate any node. Do not store that key on the nodes, which do not
+ * need it.
  *
  * @example
  * ```ts

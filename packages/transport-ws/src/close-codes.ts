@@ -2,7 +2,7 @@
 import { describeThrown } from '@synod/core';
 import { printable } from './handshake-frames.js';
 
-/** Close codes: those of RFC 6455 §7.4.1 and, from 4000, private ones. */
+/** Close codes. Codes below 4000 come from RFC 6455 §7.4.1; the others are private. */
 export const closeCode = {
   closing: 1001,
   goingAway: 1001,

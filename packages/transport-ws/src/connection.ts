@@ -62,7 +62,7 @@ export interface ConnectionInit {
   readonly owner: ConnectionOwner;
   /** Limits and clock. */
   readonly settings: TransportSettings;
-  /** Functions of the platform, Node.js or a browser. */
+  /** Platform-specific functions, for Node.js or a browser. */
   readonly platform: Platform;
   /** Handlers of calls and streams. */
   readonly handlers: ExchangeHandlers;
@@ -87,7 +87,7 @@ export class Connection implements ExchangeLink {
   tcp: Socket | undefined;
   /** The negotiated protocol version once the connection is or was up; 0 before. */
   version = 0;
-  /** Why the connection was rejected, if that happened without evaluating a hello. */
+  /** Why the connection was rejected. Set only if the rejection came before a hello was evaluated. */
   rejectReason: RejectReason | undefined;
   readonly #socket: PeerSocket;
   readonly #handshake: Handshake;
@@ -246,9 +246,9 @@ export class Connection implements ExchangeLink {
   }
 
   /**
-   * Limits the bytes that an unauthenticated client can send. It could announce a message of the full frame length and
-   * never finish it, and the WebSocket library would buffer all of it. So the bytes of a handshake are counted on the
-   * TCP socket.
+   * Limits the bytes that an unauthenticated client can send. Such a client could start a message of the maximum length
+   * and never finish it, and the WebSocket library would keep buffering the data. So the bytes of a handshake are
+   * counted on the TCP socket.
    */
   #watchHandshakeBytes(): void {
     const tcp = this.tcp;
@@ -402,7 +402,10 @@ export class Connection implements ExchangeLink {
     else this.end(describe(error), 'protocolError');
   }
 
-  /** Ends the connection. Records it as rejected during the handshake, or as damaged if it was up. */
+  /**
+   * Ends the connection. It is recorded as rejected if the handshake was still running, or as damaged if the connection
+   * was up.
+   */
   #reject(why: RejectReason, reason: string, mode: CloseMode): void {
     if (this.#state === 'handshake') this.rejectReason = why;
     else if (this.#state === 'up') this.#reportDamage(reason);

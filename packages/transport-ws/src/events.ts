@@ -3,25 +3,25 @@ import type { HelloRefusal, Lane, NodeId } from '@synod/core';
 
 /** All reasons for rejecting a connection without evaluating its hello, the first message of the handshake. */
 export const rejectReasons = [
-  /** Its address exceeded the rate `handshakesPerSecondPerAddress`. */
+  /** The client's address exceeded the rate `handshakesPerSecondPerAddress`. */
   'RATE_LIMITED_ADDRESS',
   /** All addresses together exceeded the rate `handshakesPerSecond`. */
   'RATE_LIMITED',
-  /** It was the oldest of `pendingHandshakesMax` unauthenticated connections when another one arrived. */
+  /** The connection was the oldest of `pendingHandshakesMax` unauthenticated connections when another one arrived. */
   'CROWDED_OUT',
-  /** Its handshake took longer than `handshakeTimeoutMs`. */
+  /** The handshake took longer than `handshakeTimeoutMs`. */
   'TIMED_OUT',
-  /** The TLS handshake failed: no TLS, an old version, or no certificate of the cluster's authority. */
+  /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
   'TLS_FAILED',
   /** The request was not valid HTTP/1.1, or its headers were too long. */
   'MALFORMED_HTTP',
-  /** It was an HTTP request without an upgrade to WebSocket. */
+  /** The client sent an HTTP request without an upgrade to WebSocket. */
   'NOT_WEBSOCKET',
-  /** It came from a web page whose origin is not listed. */
+  /** The request came from a web page whose origin is not listed. */
   'ORIGIN',
-  /** It sent more bytes than a handshake needs. */
+  /** The client sent more bytes than a handshake needs. */
   'TOO_MANY_BYTES',
-  /** It sent a text message, or violated the WebSocket protocol, during the handshake. */
+  /** The client sent a text message, or violated the WebSocket protocol, during the handshake. */
   'MALFORMED_FRAME',
 ] as const;
 
@@ -65,8 +65,8 @@ export type TransportEvent =
       readonly refusal: HelloRefusal;
     }
   /**
-   * Connections were rejected without evaluating a hello: `times` of them since the last event with the same reason.
-   * Emitted at most once a second for each reason; the statistics hold the exact counts.
+   * Connections were rejected without evaluating a hello. `times` counts the rejections since the last event with the
+   * same reason. Emitted at most once a second for each reason; the statistics hold the exact counts.
    */
   | {
       readonly type: 'connectionRejected';
@@ -89,7 +89,7 @@ export type TransportEvent =
       readonly times: number;
     }
   /**
-   * Payloads are being dropped. Emitted once for each run of consecutive drops with one reason on one lane; the
+   * Payloads are being dropped. Consecutive drops on the same lane and for the same reason cause only one event; the
    * statistics hold the exact counts.
    */
   | { readonly type: 'dropped'; readonly peer: NodeId; readonly lane: Lane; readonly reason: DropReason };

@@ -112,7 +112,7 @@ export function failureOf(thrown: unknown): Failure {
         retryable: thrown.retryable === true,
       };
   } catch {
-    // Reading the properties of a proxy or a getter threw.
+    // The value is a proxy or has a getter, and reading its properties threw an exception.
   }
   return indefiniteFailure('HANDLER_FAILED', `the handler failed: ${message}`);
 }

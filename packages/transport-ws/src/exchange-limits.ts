@@ -15,8 +15,8 @@ export interface ExchangeLimits {
   readonly streamsOpenMax: number;
   /**
    * Bytes that a peer may send on a stream before the reader has read them. This bounds the memory that a stuck reader
-   * holds, and the data that can be ahead of a more urgent message on the wire. A stream transfers at most this much
-   * per round trip. 4096 to 2^30. Default 64 KiB.
+   * holds. It also bounds how much stream data an urgent message may have to wait behind. A stream transfers at most
+   * this much per round trip. 4096 to 2^30. Default 64 KiB.
    */
   readonly streamWindowBytes: number;
   /** Maximum size of a stream chunk in bytes. A chunk must also fit into a frame. 256 to 2^20. Default 16 KiB. */

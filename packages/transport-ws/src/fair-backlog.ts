@@ -2,8 +2,8 @@
  * Queue of payloads for a peer that receives more slowly than this node sends. Each group has its own queue, and the
  * queues are served by deficit round robin (Shreedhar and Varghese, "Efficient Fair Queueing using Deficit Round
  * Robin", SIGCOMM 1995). So a group that floods a connection delays only itself, not the heartbeats of the other
- * groups. Nor can it fill the queue for the other groups: a full lane (send queue) still accepts payloads from groups
- * that have few bytes queued.
+ * groups. Such a group also cannot use up the other groups' queue space: a full lane (send queue) still accepts
+ * payloads from groups that have few bytes queued.
  */
 import type { ByteWriter, GroupId } from '@synod/core';
 import { batchItemBytes, writeBatchItem } from './batch.js';
@@ -11,9 +11,9 @@ import { batchItemBytes, writeBatchItem } from './batch.js';
 /** Bytes that a group may send in one turn (the quantum). */
 const turnBytes = 4096;
 
-/** Space above a lane's limit that is reserved for groups with little queued, as a fraction of the limit. */
+/** Space above a lane's limit that is reserved for groups with few queued bytes, as a fraction of the limit. */
 const reserveShare = 1 / 8;
-/** A group may use the reserve while it has at most this much queued, as a fraction of the lane's limit. */
+/** A group may use the reserve as long as its queued bytes do not exceed this fraction of the lane's limit. */
 const lightShare = 1 / 64;
 
 interface GroupQueue {

@@ -12,8 +12,8 @@
  * ```
  *
  * Kinds 1 to 3 keep this format in every version, so that two nodes can find out that they share no version. Including
- * the frame header and checksums, they are at most {@link handshakeFrameBytesMax} bytes long, because their sender is
- * not authenticated yet.
+ * the frame header and checksums, these frames are at most {@link handshakeFrameBytesMax} bytes long, because their
+ * sender is not authenticated yet.
  */
 import {
   ByteReader,
@@ -71,7 +71,7 @@ export interface Hello {
   readonly clusterId: string;
   /** Id of the node. */
   readonly id: NodeId;
-  /** Id of the node that it wants to reach. */
+  /** Id of the node that the sender wants to reach. */
   readonly wantedId: NodeId;
   /** Incarnation of the node's storage. */
   readonly incarnation: Incarnation;

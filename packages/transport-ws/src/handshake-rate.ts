@@ -1,7 +1,7 @@
 /**
  * Rate limit for incoming connections, with one token bucket for each address and a shared one (Turner, "New directions
- * in communications", 1986, describes it as the leaky bucket). It is checked when a TCP connection is accepted, before
- * any resources are spent on it. The caller provides the time.
+ * in communications", 1986, describes it as the leaky bucket). The limit is checked as soon as a TCP connection is
+ * accepted, before the connection uses further resources. The caller provides the time.
  *
  * An address from which a peer has connected before does not use the shared bucket, so that a flood from other
  * addresses cannot keep a peer from reconnecting.
@@ -29,7 +29,7 @@ export class TokenBucket {
   /**
    * Takes a token.
    *
-   * @param nowMs - The current time. If it is before the last one, no time has passed.
+   * @param nowMs - The current time. If it is earlier than in the previous call, no tokens are added.
    * @returns Whether a token was available.
    */
   take(nowMs: number): boolean {
@@ -63,8 +63,8 @@ export const defaultHandshakeRateLimits: HandshakeRateLimits = {
 };
 
 /**
- * Maximum number of stored addresses. At the limit, the least recently used address is forgotten. If it returns, it
- * gets a full bucket, but the shared bucket still applies.
+ * Maximum number of stored addresses. At the limit, the least recently used address is forgotten. If that address
+ * connects again, it gets a full bucket, but the shared bucket still applies.
  */
 const addressesMax = 4096;
 const trustedMax = 1024;
@@ -130,8 +130,8 @@ export class HandshakeRate {
 }
 
 /**
- * Returns the key under which an address is limited. For IPv6 this is the /64 prefix, because a host usually controls
- * all of it (RFC 4291 §2.5.1).
+ * Returns the key that identifies an address for rate limiting. For IPv6 this is the /64 prefix, because a host usually
+ * controls the whole prefix (RFC 4291 §2.5.1).
  */
 function addressKey(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1];

@@ -11,8 +11,8 @@
  *   | <----------------------- welcome ---- |
  * ```
  *
- * If the nodes have a token, each must prove that it holds it (see token-proof.ts) before it is admitted. The dialer
- * proves first, so that a listener sends no proof to an unauthenticated client:
+ * If the nodes have a token, each node must prove that it holds the token before being admitted (see token-proof.ts).
+ * The dialer proves first, so that a listener sends no proof to an unauthenticated client:
  *
  * ```text
  *   | ---- hello, nonce ------------------> |  checked
@@ -55,7 +55,7 @@ export interface HandshakeAuthentication {
    */
   prove(prover: HandshakeRole, dialerHello: Uint8Array, listenerHello: Uint8Array): Uint8Array;
   /**
-   * Verifies a proof of the other end.
+   * Verifies a proof from the other end.
    *
    * @param prover - The end that created the proof.
    * @param dialerHello - The dialer's hello, exactly as sent.
@@ -126,7 +126,7 @@ interface CheckedHello {
 /** The handshake of one connection. */
 export class Handshake {
   readonly #terms: HandshakeTerms;
-  /** Id of the other side, possibly only claimed. Used in messages only. */
+  /** Id that the other side claims, which may be unverified. Used only in error and log messages. */
   #peer: NodeId | undefined;
   #sentHello: Uint8Array | undefined;
   #checked: CheckedHello | undefined;
@@ -150,7 +150,7 @@ export class Handshake {
   }
 
   /**
-   * Handles one message of the peer. Never throws because of its content.
+   * Handles one message from the peer. Invalid content never causes an exception.
    *
    * @param bytes - The message.
    */

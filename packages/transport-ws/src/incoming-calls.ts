@@ -24,7 +24,7 @@ export interface IncomingCall {
   readonly method: string;
   /** The caller's data. The handler may keep and change it. */
   readonly payload: Uint8Array;
-  /** When the caller stops waiting, as a time of this transport's clock. Pass it on to calls that the handler makes. */
+  /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
   readonly deadline: number;
   /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
   readonly signal: AbortSignal;
@@ -89,10 +89,10 @@ export class IncomingCalls {
   }
 
   /**
-   * Handles a call of the peer.
+   * Handles a call from the peer.
    *
    * @param item - The call.
-   * @throws DecodeError when a call of this id is open.
+   * @throws DecodeError when a call with this id is already open.
    */
   receive(item: CallItem): void {
     if (this.#open.has(item.id)) throw new DecodeError(`call ${item.id} was received twice`);
@@ -192,7 +192,7 @@ class ServedCall implements IncomingCall {
   readonly method: string;
   readonly payload: Uint8Array;
   readonly deadline: number;
-  /** Why the caller no longer waits, if so. */
+  /** Why the caller has stopped waiting; `undefined` while it still waits. */
   #failure: Failure | undefined;
   #controller: AbortController | undefined;
   readonly #stopTimer: () => void;

@@ -116,9 +116,9 @@ export class LaneQueue {
   }
 
   /**
-   * Adds an item that consists of two parts at the end, or refuses it.
+   * Appends a two-part item to the queue, or refuses the item.
    *
-   * @param tag - Tag of the item, written where a batch has the group.
+   * @param tag - Tag of the item. It takes the place of the group id in the batch layout.
    * @param head - The first part. Copied.
    * @param payload - The second part. Copied.
    * @param spareBytes - Number of bytes by which the item may exceed the lane's limit.
@@ -200,8 +200,8 @@ export class LaneQueue {
     this.#sealedBytes += frame.length;
     this.#open = undefined;
     this.#openPayloads = 0;
-    // Frames of one connection tend to have similar sizes. A buffer for the last size plus a quarter rarely has to
-    // grow.
+    // Frames of one connection tend to have similar sizes. A buffer that is 25% larger than the last frame rarely has
+    // to grow.
     this.#capacityHint = Math.min(
       Math.max(capacityLeast, frame.length + (frame.length >> 2)),
       batchBytesGoal * 2,

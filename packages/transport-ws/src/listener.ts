@@ -1,7 +1,8 @@
 /**
  * Accepts connections, with a minimal HTTP server (HTTPS if the transport has a certificate) for the upgrade to
- * WebSocket. Other requests get status 426, unless the user's code answers them. Browsers send the origin of a page;
- * unless that origin is listed, they are refused, so that no web site can access a node on its visitor's machine.
+ * WebSocket. Other requests get status 426, unless the user's code answers them. Browsers send the origin of a page.
+ * The connection is refused unless that origin is listed, so that a web site cannot access a node on a visitor's
+ * machine.
  */
 import {
   createServer,
@@ -127,9 +128,9 @@ export class Listener implements TransportListener {
       handshakeTimeout: this.#settings.limits.handshakeTimeoutMs,
     });
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      // A reset normally means that the other end closed the connection, or that this end already rejected it, and does
-      // not count as a TLS failure. But a refused certificate is also reported here as a reset, so `authorizationError`
-      // is checked.
+      // A reset normally means that the other end closed the connection, or that this end already rejected it. Neither
+      // case counts as a TLS failure. But a refused certificate is also reported here as a reset, so
+      // `authorizationError` is checked.
       const refused = error.code !== 'ECONNRESET' || Boolean(socket.authorizationError);
       if (refused) this.#reject('TLS_FAILED', socket);
       socket.destroy();

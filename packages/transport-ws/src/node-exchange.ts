@@ -1,4 +1,7 @@
-/** Public interface for calls and streams. Peers are addressed by id; the connection that is up is used. */
+/**
+ * Public interface for calls and streams. Peers are addressed by id, and each call or stream uses the peer's current
+ * connection.
+ */
 import {
   type Clock,
   describeValue,
@@ -73,7 +76,7 @@ export interface NodeExchange {
    */
   openStream(peer: NodeId, name: string, options?: StreamOptions): Promise<NodeStream>;
   /**
-   * Registers the handler for streams of a name, opened by any peer.
+   * Registers the handler for the streams that peers open under the given name.
    *
    * @param name - Its name, 1 to 128 bytes of UTF-8.
    * @param handler - The handler.
@@ -85,11 +88,11 @@ export interface NodeExchange {
 
 /** The interface between a transport and its calls and streams. */
 export interface TransportExchangeOwner {
-  /** Returns the connection to a peer that is up. */
+  /** Returns the established connection to a peer, if there is one. */
   connectionTo(peer: NodeId): Connection | undefined;
   /** Returns why the latest connection or connection attempt to a peer ended. */
   lastFailure(peer: NodeId): string | undefined;
-  /** Returns why no new calls or streams are allowed, if so. */
+  /** Returns why new calls and streams are refused, or `undefined` if they are allowed. */
   refusal(): Failure | undefined;
 }
 

@@ -133,7 +133,7 @@ export class StreamEnd implements NodeStream {
     return write === undefined ? 0 : Math.min(write.length - write.sent, this.#credit.chunkBytesMax);
   }
 
-  /** Whether the stream has something to send and credit for it. */
+  /** Whether the stream has data to send and enough credit to send it. */
   get sendable(): boolean {
     if (this.#failure !== undefined || this.#endSent) return false;
     return this.#write === undefined ? this.#finish !== undefined : this.#credit.chunkBytesMax > 0;
@@ -263,7 +263,7 @@ export class StreamEnd implements NodeStream {
   }
 
   /**
-   * Returns the next item to send, or `undefined` when there is none or no credit for it.
+   * Returns the next item to send, or `undefined` when there is no item or not enough credit.
    *
    * @param chunkBytesMax - Maximum size of a chunk, in bytes.
    */

@@ -28,8 +28,8 @@ import type { TransportTls } from './transport-tls.js';
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */
 export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
   /**
-   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. The connection of a peer that sends
-   * larger frames is closed, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
+   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. A peer that sends a larger frame is
+   * disconnected, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
    */
   readonly frameBytesMax: number;
   /**
@@ -41,7 +41,7 @@ export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
   readonly snapshotLaneBytesMax: number;
   /**
    * No further frames are written to a peer's socket while it buffers this many bytes that the operating system has not
-   * accepted yet. For snapshot frames the limit is a quarter of it. 4096 to 2^30. Default 1 MiB.
+   * accepted yet. For snapshot frames the limit is a quarter of this value. 4096 to 2^30. Default 1 MiB.
    */
   readonly socketBytesMax: number;
   /**
@@ -95,8 +95,8 @@ export interface ReconnectOptions {
 }
 
 /**
- * Answers HTTP requests on the port of the transport. They come from unauthenticated clients, and their connections are
- * closed after `handshakeTimeoutMs`.
+ * Answers HTTP requests on the port of the transport. These requests come from unauthenticated clients, and their
+ * connections are closed after `handshakeTimeoutMs`.
  *
  * @param request - The request.
  * @param response - Its response.
@@ -127,10 +127,10 @@ export interface WebSocketTransportOptions {
    */
   readonly clients?: readonly NodeId[];
   /**
-   * The cluster's shared secret. Both ends of a connection prove that they hold it before either admits the other; it
-   * is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without TLS an eavesdropper can
-   * guess tokens offline. If a list is given, the first token is used for proofs and all are accepted. To
-   * change the token, configure all nodes with `[old, new]`, then all with `[new, old]`, then all with
+   * The cluster's shared secret. Both ends of a connection prove that they hold the secret before either admits the
+   * other. The secret itself is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without
+   * TLS an eavesdropper can guess tokens offline. If a list is given, the first token is used for proofs and all are
+   * accepted. To change the token, configure all nodes with `[old, new]`, then all with `[new, old]`, then all with
    * `[new]`. Default: none; then nodes that have a token are refused.
    */
   readonly token?: string | readonly string[];
@@ -154,12 +154,12 @@ export interface WebSocketTransportOptions {
   readonly reconnect?: ReconnectOptions;
   /**
    * Whether frames on connections that this node opened are masked with a random key, as RFC 6455 §5.3 requires of
-   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP.
-   * It costs up to half of the processor time of large messages, at both ends. `false` uses the key 0,
-   * which every server accepts; use it only in networks without such proxies. Default `true`.
+   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP. For large
+   * messages, masking takes up to half of the CPU time at both ends. `false` uses the key 0, which every server
+   * accepts; use it only in networks without such proxies. Default `true`.
    */
   readonly maskFrames?: boolean;
-  /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: they get status 426. */
+  /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */
   readonly onRequest?: HttpHandler;
   /** Called with each event, for logs and metrics. Must not call the transport. */
   readonly onEvent?: (event: TransportEvent) => void;

@@ -145,7 +145,7 @@ export class Outbox {
     for (const frame of frames) this.#socket.send(frame, this.#onAccepted);
   }
 
-  /** Writes queued data to the socket as far as it has room, the lane `protocol` first. */
+  /** Writes queued data until the socket's buffer is full, starting with the lane `protocol`. */
   pump(): void {
     const { protocol, calls } = this.#lanes;
     // Cork the socket, so that the frames of both lanes are written in one system call and wake the peer only once.

@@ -12,10 +12,7 @@ import type { ExchangeLink } from './exchange-link.js';
 export interface CallOptions {
   /** Milliseconds until the call fails with `DEADLINE_EXCEEDED`. 1 to 2^31 - 1. Default: `limits.callTimeoutMs`. */
   readonly timeoutMs?: number;
-  /**
-   * The deadline as a time of the transport's clock, for example the deadline of the incoming call that is being
-   * handled.
-   */
+  /** The deadline on the transport's clock, for example the deadline of the incoming call that is being handled. */
   readonly deadline?: number;
   /** Cancels the call when aborted. The signal of the peer's handler is aborted, too. */
   readonly signal?: AbortSignal;
@@ -58,7 +55,7 @@ export class OutgoingCalls {
    *
    * @param method - Name of the handler.
    * @param payload - Data for the handler. Copied.
-   * @param deadlineMs - Deadline, as a time of the clock.
+   * @param deadlineMs - Deadline, on the transport's clock.
    * @param signal - Cancels the call when aborted.
    */
   call(
@@ -105,7 +102,7 @@ export class OutgoingCalls {
   }
 
   /**
-   * Handles an answer of the peer.
+   * Handles an answer from the peer.
    *
    * @param item - The answer.
    * @returns Whether a call with this id was ever made.
@@ -169,7 +166,7 @@ function immediateFailure(remainingMs: number, signal: AbortSignal | undefined):
 }
 
 /**
- * Returns the deadline of a call or of the opening of a stream.
+ * Returns the deadline for a call, or for opening a stream.
  *
  * @param options - The caller's options.
  * @param now - The current time of the clock.
@@ -182,7 +179,7 @@ export function deadlineOf(options: CallOptions, now: number, defaultMs: number)
 }
 
 /**
- * Returns the failure of a call to a peer without a connection.
+ * Returns the failure for a call to a peer that is not connected.
  *
  * @param peer - The peer.
  * @param lastFailure - Why the latest connection or attempt ended, if there was one.

@@ -179,7 +179,7 @@ export class PeerLink {
    * Removes a connection that ended.
    *
    * @param connection - The connection.
-   * @returns Whether it was the connection that was up.
+   * @returns Whether it was the peer's established connection.
    */
   release(connection: Connection): boolean {
     if (this.#pending === connection) this.#pending = undefined;

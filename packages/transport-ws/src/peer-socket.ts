@@ -47,7 +47,7 @@ export interface PeerSocket {
   on<Event extends keyof PeerSocketEvents>(event: Event, listener: PeerSocketEvents[Event]): unknown;
 }
 
-/** Data about the other end of a connection before the handshake. */
+/** What is known about the other end of a connection before the handshake starts. */
 export interface RemoteEnd {
   /** The TCP socket, if it exists already. */
   readonly tcp: Socket | undefined;

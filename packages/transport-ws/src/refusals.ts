@@ -1,6 +1,6 @@
 /**
  * Counts rejected connections by reason. Events are limited so that a flood of connections does not cause a flood of
- * events: at most one per second for each reason, with the number of rejections since the last one.
+ * events: at most one per second for each reason, with the number of rejections since the previous event.
  */
 import type { Clock, HelloRefusal, HelloRefusalCode, NodeId } from '@synod/core';
 import type { TransportEvent } from './events.js';
@@ -71,7 +71,7 @@ export class Refusals {
 }
 
 /**
- * Returns the refusal of a peer that was removed while its connection was being opened.
+ * Returns the refusal to send to a peer that was removed while its connection was being opened.
  *
  * @param peer - The peer.
  */

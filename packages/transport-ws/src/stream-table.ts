@@ -17,9 +17,9 @@ import type { ExchangeLink } from './exchange-link.js';
 import { type NodeStream, StreamEnd, type StreamOwner } from './node-stream.js';
 
 /**
- * Handles streams of one name that peers open. The stream ends when the handler's promise settles: then its writing
- * direction is finished, and the stream is cancelled if the opener is still sending. If the handler throws, the opener
- * receives the error.
+ * Handles the streams that peers open under one name. The stream ends when the handler's promise settles: then its
+ * writing direction is finished, and the stream is cancelled if the opener is still sending. If the handler throws, the
+ * opener receives the error.
  */
 export type StreamHandler = (stream: NodeStream) => void | Promise<void>;
 
@@ -37,7 +37,7 @@ export interface StreamOptions {
 export interface StreamLimits {
   /** Maximum size of a frame, in bytes. */
   readonly frameBytesMax: number;
-  /** Maximum number of open streams that this side opened, and also of those that the other side opened. */
+  /** Maximum number of open streams that each side may have initiated. */
   readonly streamsOpenMax: number;
   /** Bytes that the other end may send before they are read. */
   readonly streamWindowBytes: number;
@@ -51,10 +51,10 @@ interface Opening {
   stopTimer(): void;
 }
 
-/** Upper bound for the bytes of a frame around the payload of one chunk. */
+/** Maximum framing overhead for one chunk, in bytes. */
 const frameRoomBytes = frameOverheadBytes + 32;
 
-/** Upper bound for the bytes of a frame around the header of a new stream, including its name. */
+/** Maximum framing overhead for a new stream's header, in bytes. Includes the stream's name. */
 const openRoomBytes = frameRoomBytes + methodNameBytesMax;
 /** Maximum size of a stream's header, in bytes. */
 const streamHeaderBytesMax = 4096;
@@ -115,7 +115,7 @@ export class StreamTable implements StreamOwner {
    *
    * @param name - Name of the handler.
    * @param options - Header and abort signal.
-   * @param deadlineMs - Time of the clock by which the peer must have accepted it.
+   * @param deadlineMs - Deadline for the peer to accept the stream, on the transport's clock.
    */
   open(name: string, options: StreamOptions, deadlineMs: number): Promise<NodeStream> {
     const { peer } = this.#link;

@@ -60,12 +60,12 @@ export class TokenProof implements HandshakeAuthentication {
     proof: Uint8Array,
   ): boolean {
     let fitting: Uint8Array | undefined;
-    // Always try all keys, so that the time does not reveal which one matches.
+    // Always try all keys, so that the timing does not reveal which one matches.
     for (const key of this.#keys) {
       const expected = mac(key, prover, dialerHello, listenerHello);
       if (proof.length === expected.length && timingSafeEqual(proof, expected)) fitting ??= key;
     }
-    // Create our own proof with the token that the other end used, because it may not have our newest token yet.
+    // Create our own proof with the token that the other end used, because that end may not have our newest token yet.
     this.#key = fitting ?? this.#key;
     return fitting !== undefined;
   }

@@ -24,7 +24,7 @@ export interface ListenAddress {
 export interface CloseOptions {
   /**
    * Milliseconds that open calls and streams have to finish before the connections are closed. Peers are notified, and
-   * neither side starts new ones meanwhile. 0 to 2^31 - 1. Default 0.
+   * neither side starts new calls or streams meanwhile. 0 to 2^31 - 1. Default 0.
    */
   readonly drainMs?: number;
 }
@@ -67,7 +67,7 @@ export interface WebSocketTransport extends Transport, NodeExchange {
   stats(): TransportStats;
   /**
    * Stops listening, closes all connections, and resolves when no callback will be called any more. A second call
-   * returns the promise of the first.
+   * returns the same promise.
    *
    * @param options - Whether to wait for open calls and streams.
    * @throws InvalidArgumentError (as a rejection) when `drainMs` is invalid. Nothing is closed then.

@@ -22,7 +22,7 @@ export interface TransportStats {
    * counted.
    */
   readonly payloadsLost: number;
-  /** Messages of peers that were not a complete frame or not a batch. Each of them closed its connection. */
+  /** Messages from peers that were not a complete frame or not a batch. Each of them closed its connection. */
   readonly framesDamaged: number;
   /** Payloads for which `send` returned `false`, by lane and reason. */
   readonly dropped: Readonly<Record<Lane, Readonly<Record<DropReason, number>>>>;
@@ -54,8 +54,8 @@ export interface PeerStats {
   /** Why the latest connection or connection attempt ended; `undefined` while a connection is up. */
   readonly lastFailure: string | undefined;
   /**
-   * When the certificate that the peer presented on the open connection expires, in milliseconds since 1970;
-   * `undefined` without one.
+   * Expiry time of the peer's certificate on the open connection, in milliseconds since 1970; `undefined` if there is
+   * no such certificate.
    */
   readonly certificateExpiresAtMs: number | undefined;
   /** Number of queued bytes, by lane. */

@@ -1,8 +1,9 @@
 /**
- * TLS between nodes. Both ends present a certificate of the cluster's own authority, and the certificate must name the
- * node that presents it: one of its DNS subject alternative names equals the node id exactly or, if it has no such
- * names, its common name does. Wildcards are not supported. Host names of addresses are ignored: a node is identified
- * by its certificate, wherever it runs. The option `acceptsCertificate` replaces this rule.
+ * TLS between nodes. Both ends present a certificate signed by the cluster's own authority, and the certificate must
+ * name the node that presents it. One of the certificate's DNS subject alternative names must equal the node id
+ * exactly. If there are no such names, the common name must equal the id. Wildcards are not supported. Host names in
+ * addresses are ignored: a node is identified by its certificate, wherever it runs. The option `acceptsCertificate`
+ * replaces this rule.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -35,12 +36,12 @@ export interface TransportTls {
   /** Cipher suites, as an OpenSSL cipher list. Default: those of Node.js. */
   readonly ciphers?: string;
   /**
-   * Decides whether a certificate that the authorities have signed belongs to a peer, for certificates that do not name
-   * node ids. If it throws, the certificate is refused. Default: the certificate must name the peer.
+   * Decides whether a validly signed certificate belongs to a given peer. Use this option if your certificates do not
+   * contain node ids. If the function throws, the certificate is refused. Default: the certificate must name the peer.
    */
   readonly acceptsCertificate?: (certificate: X509Certificate, peer: NodeId) => boolean;
   /**
-   * Whether certificates are not verified at all. Connections are then encrypted, but not protected against an active
+   * Whether to skip certificate verification. Connections are then encrypted, but not protected against an active
    * man-in-the-middle. Default `false`.
    */
   readonly insecureSkipVerify?: boolean;
@@ -98,7 +99,7 @@ export class TlsIdentity {
       ...this.#options,
       host: hostname.replace(/^\[|\]$/g, ''),
       port: port === '' ? 443 : Number(port),
-      // SNI does not allow IP addresses. An empty name disables it.
+      // SNI does not allow IP addresses. An empty name disables SNI.
       servername: this.#tls.serverName ?? (isIP(peer) === 0 ? peer : ''),
       rejectUnauthorized: verifies,
       checkServerIdentity: (_host, { raw }) => {
@@ -215,7 +216,7 @@ function readTls(tls: TransportTls, id: NodeId): SecureContextOptions {
 
 function pemText(pem: Pem, subject: string): string {
   if (typeof pem === 'string') return pem;
-  // The message does not contain the value, because it may be a private key.
+  // The message does not contain the value, which may be a private key.
   if (!isBytes(pem))
     throw new InvalidArgumentError(`${subject} is neither a string nor a Uint8Array: pass PEM`);
   return Buffer.from(pem).toString('latin1');

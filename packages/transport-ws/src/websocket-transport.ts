@@ -1,7 +1,7 @@
 /**
- * Implements the transport from the listener, the links and the connections. Only this class calls the user's handler.
- * Of two nodes, the one with the smaller id connects and the other one listens, so each pair has one connection and two
- * nodes never dial each other at the same time.
+ * Implements the transport by combining the listener, the links and the connections. Only this class calls the user's
+ * handler. Of two nodes, the one with the smaller id connects and the other one listens, so each pair has one
+ * connection and two nodes never dial each other at the same time.
  */
 import {
   checkLane,
