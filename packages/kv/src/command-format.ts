@@ -78,5 +78,8 @@ export const rangeSortFlags = { descending: 8 } as const;
  */
 export const nestingDepthMax = 32;
 
-/** The total length of all lists of a command, including nested ones, is at most `operationsMax` times this factor. */
+/**
+ * The total number of compares and operations in a command, including nested ones, is at most `operationsMax` times
+ * this factor.
+ */
 export const operationsTotalFactor = 4;

@@ -9,8 +9,8 @@ export interface CommandTag {
   /** Number of the command in that process. */
   readonly request: number;
   /**
-   * Refuses the command with `METADATA_CHANGED` unless {@link KvStateMachine.metadataVersion} has this value, for
-   * example because permissions were checked against that version.
+   * Refuses the command with `METADATA_CHANGED` unless {@link KvStateMachine.metadataVersion} has this value. Use it,
+   * for example, when permissions were checked against that version.
    */
   readonly ifMetadataVersion?: number | undefined;
   /** Refuses the command with `NO_SPACE` if {@link KvStats.totalBytes} is already above this quota. */

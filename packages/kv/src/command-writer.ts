@@ -1,6 +1,6 @@
 /**
- * Encodes commands. Format: the format version, the kind of the command, session and sequence number if it has them,
- * then the body of a transaction. Integers are varints, and byte strings are preceded by their length. The lengths of a
+ * Encodes commands. Format: the format version, the kind of the command, session and sequence number (if any), then the
+ * body of a transaction. Integers are varints, and byte strings are preceded by their length. The lengths of a
  * transaction's three lists come first, then the lists. Unused flag bits must be 0; the decoder checks this.
  */
 
@@ -101,7 +101,7 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
 }
 
 function writeOperation(writer: ByteWriter, operation: Operation, depth: number): void {
-  // For the message in the default branch, where TypeScript narrows the operation to `never`.
+  // Keep the type for the error message in the default branch. There, TypeScript narrows the operation to `never`.
   const type: string = operation.type;
   switch (operation.type) {
     case 'put':

@@ -16,7 +16,7 @@ export interface CompareAndSetRequest {
   readonly value: ByteSource;
   /** Lease to attach the key to; default 0, none. */
   readonly lease?: bigint;
-  /** The expected `modRevision` of the key; 0 if it must not exist. */
+  /** The expected `modRevision` of the key; 0 if the key must not exist. */
   readonly expectedModRevision?: number;
   /** The expected value of the key. */
   readonly expectedValue?: ByteSource;
@@ -76,7 +76,8 @@ export function encodeTransaction(transaction: Transaction, sequence?: SessionSe
  * Encodes a command that sets a key if it has not changed, and otherwise reads it.
  *
  * @param request - Key, new value, and expected value or revision.
- * @param sequence - Session and sequence number, so that a retry is not applied again and returns the first result.
+ * @param sequence - Session and sequence number, so that a retry returns the first result instead of being applied
+ * again.
  * @returns The command. Decode its result with {@link readCompareAndSet}.
  * @throws InvalidArgumentError unless exactly one of `expectedModRevision` and `expectedValue` is given.
  */
@@ -137,7 +138,8 @@ function expectationOf(request: CompareAndSetRequest): Compare {
   throw new InvalidArgumentError('pass exactly one of expectedModRevision and expectedValue');
 }
 
-// `type` is assigned last, because the request may have its own. `{ ...request, type }` would be slow on Node.js 20.
+// `type` is assigned last, because the request may have a `type` field of its own. `{ ...request, type }` would be slow
+// on Node.js 20.
 function operationOf<Type extends string, Request extends object>(type: Type, request: Request) {
   return Object.assign({ type }, request, { type });
 }

@@ -13,7 +13,7 @@ export interface Lease {
 
 /** An alarm. While it is active, the store refuses the commands that etcd would refuse under this alarm. */
 export interface Alarm {
-  /** The member that it is about: an unsigned 64-bit integer. */
+  /** Id of the affected member: an unsigned 64-bit integer. */
   readonly member: bigint;
   /**
    * `NOSPACE` refuses lease grants, and transactions that contain a put. `CORRUPT` refuses all transactions, grants,
@@ -36,7 +36,7 @@ export type ControlCommand =
 
 /**
  * Encodes a command that discards the history before a revision. Refused with `COMPACTED` if there was a compaction at
- * this or a later revision, and with `FUTURE_REVISION` if the store has not reached it.
+ * this or a later revision, and with `FUTURE_REVISION` if the store has not reached the revision.
  *
  * @param revision - The oldest revision that stays readable.
  * @throws InvalidArgumentError when it is not an integer of 0 or more.
@@ -82,8 +82,8 @@ export function encodeGrantLease(lease: Lease): Uint8Array {
  * is no such lease.
  *
  * @param id - The lease.
- * @param ifIndex - Revokes it only if its {@link KvStateMachine.leaseIndex} has this value, so that a delayed expiry
- * cannot revoke a new lease with the same id.
+ * @param ifIndex - Revokes the lease only if its {@link KvStateMachine.leaseIndex} has this value, so that a delayed
+ * expiry cannot revoke a new lease with the same id.
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeRevokeLease(id: bigint, ifIndex?: number): Uint8Array {

@@ -15,7 +15,7 @@ interface Changes {
   readonly deletions: KeyInterval[];
 }
 
-/** Returns whether two operations that can be executed together put the same key, or put and delete it. */
+/** Returns whether one execution of the transaction could put the same key twice, or both put and delete a key. */
 export function hasDuplicateKey(transaction: Required<Transaction<Uint8Array>>): boolean {
   return listHasDuplicateKey(transaction.success) || listHasDuplicateKey(transaction.failure);
 }

@@ -16,8 +16,8 @@ export interface KeyInterval {
  * Returns the `rangeEnd` for all keys that begin with a prefix.
  *
  * @param prefix - Any bytes, or a string to be encoded as UTF-8.
- * @returns The smallest byte string above all these keys. If there is none, because the prefix is empty or consists of
- * bytes 255 only, the single byte 0, which means "no upper bound".
+ * @returns The smallest byte string above all these keys. If the prefix is empty or all its bytes are 255, no such
+ * string exists. The result is then the single byte 0, which means "no upper bound".
  * @example
  * ```ts
  * machine.range({ key: 'user/', rangeEnd: prefixRangeEnd('user/') });

@@ -22,7 +22,7 @@ export function readKeyValue(reader: ByteReader): KeyValue {
   return { key, value: reader.bytes(), createRevision, modRevision, version, lease };
 }
 
-/** Returns a key that shares no memory with the given one. */
+/** Returns a deep copy of a key-value pair. */
 export function copyKeyValue(kv: KeyValue): KeyValue {
   return { ...kv, key: new Uint8Array(kv.key), value: new Uint8Array(kv.value) };
 }

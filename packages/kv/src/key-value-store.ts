@@ -32,7 +32,7 @@ const defaultHistoryLimit = 16 * 1024 * 1024;
 // Estimated memory of one lease in bytes.
 const leaseBytes = 128;
 
-/** Number of bytes that one call reads to reclaim space: a few tens of milliseconds of work. */
+/** Number of bytes that one reclaim step reads. This takes a few tens of milliseconds. */
 export const reclaimStepBytes = 4 * 1024 * 1024;
 
 /** The state of a state machine, except for its sessions. */

@@ -33,7 +33,7 @@ export interface PutChange {
   readonly type: 'put';
   /** The key after the change; its `modRevision` is the revision of the change. */
   readonly kv: KeyValue;
-  /** The key before the change; `undefined` if it did not exist, or if that version is compacted. */
+  /** The key before the change; `undefined` if the key did not exist, or if its previous version was compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 

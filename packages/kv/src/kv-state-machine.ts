@@ -45,8 +45,8 @@ export interface KvOptions extends Partial<KvLimits> {
    */
   readonly blocks?: BlockStore | undefined;
   /**
-   * Called with errors that listeners throw. Without it they are ignored: a listener on one node must not affect a
-   * command that all nodes apply.
+   * Called with errors that listeners throw. By default, such errors are ignored: a listener on one node must not
+   * affect a command that all nodes apply.
    */
   readonly onListenerError?: (error: unknown) => void;
 }
@@ -59,7 +59,7 @@ export interface KvListener {
   onRestore?(): void;
   /** Called with the result of a command from {@link encodeTagged}, after the other callbacks. */
   onResult?(origin: number, request: number, result: KvResult): void;
-  /** Called when a lease was granted, or with `undefined` when it was revoked. */
+  /** Called when a lease is granted or revoked. For a revocation, `undefined` is passed. */
   onLease?(id: bigint, ttlSeconds: number | undefined): void;
   /** Called after each command that sets metadata. */
   onMetadata?(): void;
@@ -133,7 +133,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.revision;
   }
 
-  /** Revision of the last compaction, which is the oldest readable one; 0 if there was none. */
+  /** Revision of the last compaction, or 0 if there was none. Older revisions cannot be read. */
   get compactRevision(): number {
     return this.#store.keys.log.compactRevision;
   }
@@ -195,8 +195,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Checks whether a command would be refused in any state: because it is malformed, exceeds a limit or changes a key
-   * twice. Changes nothing. Use it to refuse a command before proposing it.
+   * Checks whether a command would be refused regardless of the state, because it is malformed, exceeds a limit or
+   * changes a key twice. Changes nothing. Use it to refuse a command before proposing it.
    *
    * @param command - A command encoded by this package.
    * @param limits - Limits to check instead of the store's own.
@@ -291,17 +291,20 @@ export class KvStateMachine implements StateMachine<KvResult> {
     };
   }
 
-  /** Returns the ids of all leases, in the order of their grants. */
+  /** Returns the ids of all leases, in the order in which they were granted. */
   leaseIds(): Iterable<bigint> {
     return this.#store.leases.granted.keys();
   }
 
-  /** Returns the granted time to live of a lease in seconds, or `undefined` if it does not exist. */
+  /** Returns the granted time to live of a lease in seconds, or `undefined` if the lease does not exist. */
   leaseTtl(id: bigint): number | undefined {
     return this.#store.leases.granted.get(id)?.ttlSeconds;
   }
 
-  /** Returns the log index at which a lease was granted (0 after {@link load}), or `undefined` if it does not exist. */
+  /**
+   * Returns the log index at which a lease was granted (0 after {@link load}), or `undefined` if the lease does not
+   * exist.
+   */
   leaseIndex(id: bigint): LogIndex | undefined {
     return this.#store.leases.granted.get(id)?.index;
   }
@@ -327,8 +330,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Spends up to a few tens of milliseconds freeing the space of compacted versions. Every command also frees some, so
-   * this is needed only for an idle store. The call affects only this node and does not change the replicated state.
+   * Spends up to a few tens of milliseconds freeing the space of compacted versions. Every command also frees some
+   * space, so this call is needed only for an idle store. The call affects only this node and does not change the
+   * replicated state.
    *
    * @returns Whether there may be more to free.
    */
@@ -396,9 +400,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /**
    * Starts to replace the whole state with a snapshot.
    *
-   * @returns Receives the bytes. Its `write` and `finish` throw DecodeError when the snapshot is damaged or truncated,
-   * and {@link LimitsDifferError} when it is from a store with other limits. The old state remains until `finish`
-   * succeeds.
+   * @returns An object that receives the bytes. Its `write` and `finish` throw DecodeError when the snapshot is damaged
+   * or truncated, and {@link LimitsDifferError} when it is from a store with other limits. The old state remains until
+   * `finish` succeeds.
    */
   restore(): StateMachineRestore {
     const reader = new SnapshotReader(this.#limits, this.#emptyStore());

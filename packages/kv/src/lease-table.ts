@@ -3,12 +3,12 @@ import type { Lease } from './control-command.js';
 import type { KeyText } from './key-text.js';
 import { hashOfText } from './state-digest.js';
 
-/** A lease with the log index of its grant. */
+/** A lease and the log index at which it was granted. */
 export interface GrantedLease extends Lease {
   readonly index: number;
 }
 
-/** All granted leases, in the order of their grants. */
+/** All leases, in the order in which they were granted. */
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;

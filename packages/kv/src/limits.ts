@@ -6,7 +6,7 @@ import { parseInteger, SynodError } from '@synod/core';
  *
  * @remarks Limits influence the result of a command, and commands in the log are applied again after a restart.
  * Therefore all nodes of a group must have the same limits, and these must never change. A snapshot contains the limits
- * of its store, and a store with other limits refuses it.
+ * of its store, and a store with other limits refuses the snapshot.
  */
 export interface KvLimits {
   /** Maximum length of a key in bytes: 1 to 1 MiB. Default 4096. */
@@ -16,9 +16,9 @@ export interface KvLimits {
   /** Maximum length of an encoded command in bytes: 64 to 1 GiB. Default 1.5 MiB, like etcd. */
   readonly requestBytesMax: number;
   /**
-   * Maximum number of compares, of success operations and of failure operations of one transaction: 1 to 4096. Default
-   * 128, like etcd. For a nested transaction, the maximum is reduced by the length of the outer transaction's longest
-   * list. The total length of all lists of a command is at most four times this limit.
+   * Maximum length of each of a transaction's three lists (compares, success and failure): 1 to 4096. Default 128, like
+   * etcd. For a nested transaction, the maximum is reduced by the length of the outer transaction's longest list. The
+   * total number of compares and operations in a command is at most four times this limit.
    */
   readonly operationsMax: number;
   /**
@@ -34,10 +34,7 @@ export interface KvLimits {
    * one.
    */
   readonly sessionsMax: number;
-  /**
-   * Maximum size of a result that a session stores completely, in bytes of its keys and values: 0 to 1 MiB. Default
-   * 4096.
-   */
+  /** Largest result that a session stores in full, measured in bytes of keys and values: 0 to 1 MiB. Default 4096. */
   readonly sessionResultBytesMax: number;
 }
 
@@ -102,7 +99,7 @@ export function resolveLimits(given: Partial<KvLimits>, defaults = defaultKvLimi
 /** A snapshot was created by a store with other limits. Nothing was restored. Code `LIMITS_DIFFER`. */
 export class LimitsDifferError extends SynodError {
   /**
-   * @param own - Limits of this store, in the order of snapshots.
+   * @param own - Limits of this store, in the order in which snapshots store them.
    * @param stored - Limits in the snapshot.
    */
   constructor(own: readonly number[], stored: readonly number[]) {

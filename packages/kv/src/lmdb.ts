@@ -11,18 +11,18 @@ import { type Block, type BlockStore, memoryBlocks } from './versions/block-stor
 
 /** Options of {@link LmdbBlocks}. */
 export interface LmdbOptions {
-  /** Path of the file. An existing file is deleted, and so is the one with the suffix `-lock`. */
+  /** Path of the file. An existing file is deleted, and so is its lock file (suffix `-lock`). */
   readonly file: string;
   /**
    * Called when writes to the file begin to fail, for example because the disk is full. The store continues, and keeps
-   * these blocks in memory.
+   * the unwritten blocks in memory.
    */
   readonly onWriteError?: (error: unknown) => void;
 }
 
 /**
  * A block store in a temporary LMDB file. The file is never synced or opened again: the replica's log and snapshots
- * provide durability. It does not shrink, but freed space is reused.
+ * provide durability. The file does not shrink, but freed space is reused.
  *
  * @example
  * ```ts

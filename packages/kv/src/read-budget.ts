@@ -10,7 +10,7 @@ import type { DeleteRangeOperation, KeyRange, PutOperation, RangeOperation } fro
 import type { KeyView, VersionedKeys } from './versions/versioned-keys.js';
 
 /**
- * A transaction may make this many times `scannedKeysMax` lookups in the history. Lookups have a higher limit than
+ * The limit on history lookups per transaction, as a multiple of `scannedKeysMax`. Lookups have a higher limit than
  * scanned keys because they need no memory.
  */
 const lookupsPerKey = 4;
@@ -49,7 +49,7 @@ export class ReadBudget {
     if (!this.isExceeded) this.#bytesLeft -= view.bytesIn(interval, Number.POSITIVE_INFINITY);
   }
 
-  /** Counts a write, whose effect later ranges can read. */
+  /** Counts a write, because later range operations can read the written data. */
   write(operation: PutOperation<Uint8Array> | DeleteRangeOperation<Uint8Array>): void {
     this.#writes.push(operation);
     if (operation.type === 'deleteRange' && operation.prevKv === true) this.scan(operation);

@@ -36,8 +36,8 @@ export type RefusalCode =
    */
   | 'SESSION_EXPIRED'
   /**
-   * A later command of the session was already applied. It is unknown whether this one was applied before, but it will
-   * not be applied any more.
+   * A later command of the session was already applied. It is unknown whether this command was applied earlier, but it
+   * will not be applied from now on.
    */
   | 'SEQUENCE_STALE'
   /** The revision is no longer in the history. */

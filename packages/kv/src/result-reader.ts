@@ -16,13 +16,13 @@ export interface CompareAndSetOutcome {
   readonly succeeded: boolean;
   /** Revision of the store afterwards. If the key was set, this is its new `modRevision`. */
   readonly revision: number;
-  /** The current key if it was not set; `undefined` if it does not exist. */
+  /** If the compare failed, the key's current state; `undefined` if the key does not exist. */
   readonly current: KeyValue | undefined;
 }
 
 /** A command or query was refused and changed nothing. */
 export class CommandRefusedError extends SynodError {
-  /** Reason of the refusal. */
+  /** Reason for the refusal. */
   readonly refusal: RefusalCode;
 
   /**

@@ -42,7 +42,7 @@ export interface RangeResponse {
 export interface TransactionResponse {
   /** Discriminant. */
   readonly type: 'transaction';
-  /** Revision of the store after its last operation. */
+  /** Revision of the store after the nested transaction's last operation. */
   readonly revision: number;
   /** Whether all compares were true, so that the `success` operations were executed instead of `failure`. */
   readonly succeeded: boolean;

@@ -18,7 +18,9 @@ export interface Session {
   readonly result: StoredResult | undefined;
 }
 
-/** Node of a circular linked list that orders the sessions by last use. The table's anchor is its start and end. */
+/**
+ * Node of a circular linked list that orders the sessions by last use. The table's anchor marks both ends of the list.
+ */
 class ListNode {
   session: Session;
   older: ListNode = this;

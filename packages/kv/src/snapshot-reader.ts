@@ -10,7 +10,8 @@ import { recordKinds, StateDigestBuilder, snapshotFormat, snapshotName } from '.
 import { StoreBuilder } from './store-builder.js';
 import { readStoredResult } from './stored-result-codec.js';
 
-// Maximum length of a record: the largest key and value that limits can permit, or a session's result, plus numbers.
+// Maximum length of a record. It allows for the largest permitted key and value, or a session's result, plus the
+// numeric fields.
 const recordBytesMax = 1024 * 1024 * 1024 + 2 * 1024 * 1024;
 
 /** State restored from a snapshot. */
@@ -83,7 +84,7 @@ export class SnapshotReader {
     this.#end += chunk.length;
   }
 
-  // Returns the next complete record without its length, as a view that is valid until the next write.
+  // Returns the next complete record without its length prefix, as a view that is valid until the next write.
   #next(): Uint8Array | undefined {
     const unread = this.#end - this.#begin;
     if (this.#state === 'end') {
@@ -151,8 +152,8 @@ export class SnapshotReader {
     // and stores that use those limits must still be able to restore old backups.
     const differs = (limit: number, index: number) =>
       this.#format === 1 ? limit > (own[index] ?? 0) : limit !== own[index];
-    // Report different limits only when the whole snapshot has been verified; until then they may be the result of
-    // damage.
+    // Report different limits only when the whole snapshot has been verified; until then the difference may be the
+    // result of damage.
     if (stored.some(differs)) this.#otherLimits = stored;
     return stored;
   }

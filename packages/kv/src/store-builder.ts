@@ -18,11 +18,13 @@ import { widestKvLimits } from './limits.js';
 export interface KvContents {
   /** The current revision: at least 1. */
   readonly revision: number;
-  /** The oldest readable revision, or 0 for all. If `versions` has no history, pass `revision`. */
+  /**
+   * The oldest readable revision, or 0 if all revisions are readable. If `versions` has no history, pass `revision`.
+   */
   readonly compactRevision: number;
   /** Versions in ascending order of `modRevision`. A tombstone has `version` 0. */
   readonly versions: Iterable<KeyValue>;
-  /** The leases, including those of all existing keys. Default: none. */
+  /** The leases. Must include every lease to which an existing key is attached. Default: none. */
   readonly leases?: Iterable<Lease>;
   /** Names and values of the metadata. Default: none. */
   readonly metadata?: Iterable<readonly [name: string, value: string]>;

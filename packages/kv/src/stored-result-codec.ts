@@ -14,7 +14,7 @@ import type { StoredResult } from './session-table.js';
 
 const resultKinds = { none: 0, refused: 1, transaction: 2 } as const;
 
-// Estimated overhead in bytes of one response, and of one key in it, for the limit on stored results.
+// Estimated overhead in bytes per response and per key. Both count towards the size limit for stored results.
 const responseOverheadBytes = 16;
 const keyOverheadBytes = 48;
 

@@ -12,8 +12,8 @@ import type { Compare, Operation, PutOperation, Transaction } from './transactio
 import type { VersionedKeys } from './versions/versioned-keys.js';
 
 /**
- * Results of the compares of the transaction and of each nested transaction to be executed, outer before inner and in
- * the order of the operations.
+ * Whether the compares succeeded, for the transaction and for each nested transaction that will be executed. An outer
+ * transaction comes before its nested ones, which follow in operation order.
  */
 export type Choices = readonly boolean[];
 
@@ -42,7 +42,7 @@ export function chosen(
   return (succeeded ? transaction.success : transaction.failure) ?? [];
 }
 
-/** Returns whether any list of a transaction, nested or not, contains an operation of a type. */
+/** Returns whether a transaction contains an operation of the given type, in either branch and at any depth. */
 export function hasOperation(transaction: Transaction<Uint8Array>, type: 'put' | 'deleteRange'): boolean {
   return [...chosen(transaction, true), ...chosen(transaction, false)].some((operation) =>
     operation.type === 'transaction' ? hasOperation(operation, type) : operation.type === type,

@@ -46,7 +46,7 @@ export interface DeleteRangeRequest<Bytes extends ByteSource = ByteSource> exten
 /** Field by which the result of a range is sorted. */
 export type SortTarget = 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
 
-/** Order of a range's result. Keys with equal values stay in key order. */
+/** Order of a range's result. Keys that are equal in the sort field stay in key order. */
 export interface RangeSort {
   /** Field to sort by. Default `key`. */
   readonly target?: SortTarget;
@@ -116,8 +116,8 @@ export interface ValueCompare<Bytes extends ByteSource = ByteSource> extends Key
 }
 
 /**
- * One condition of a transaction. With a `rangeEnd`, it must be true for every key in the range; if there are none, an
- * absent key is compared instead, like in etcd.
+ * One condition of a transaction. With a `rangeEnd`, it must be true for every key in the range; an empty range is
+ * treated as one absent key, as in etcd.
  */
 export type Compare<Bytes extends ByteSource = ByteSource> =
   | NumberCompare<Bytes>

@@ -15,8 +15,8 @@ export class KeyTree {
   readonly #itemsMin: number;
 
   /**
-   * @param itemsMax - Maximum number of items in a node: at least 8. A node other than the root with less than a
-   * quarter of this number is merged with a neighbour, or takes items from it.
+   * @param itemsMax - Maximum number of items in a node: at least 8. If a non-root node falls below a quarter of this
+   * number, it merges with a neighbour or takes some of the neighbour's items.
    */
   constructor(itemsMax = 64) {
     this.#itemsMax = itemsMax;

@@ -70,7 +70,7 @@ export class Segment {
     return row;
   }
 
-  /** Appends a version of another segment. */
+  /** Appends a version that is copied from another segment. */
   copy(source: Segment, sourceRow: number): void {
     const row = this.append(source.read(sourceRow));
     for (let column = 0; column < columns.end; column++) {

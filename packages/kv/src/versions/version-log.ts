@@ -1,8 +1,8 @@
 /**
  * All versions of all keys in the order of their revisions, as a list of segments. A compaction only decides which
  * versions are discarded; their space is reclaimed afterwards, in steps, by copying the other versions to new segments
- * (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992). Nodes may differ
- * in how far they have reclaimed, so no result may depend on it.
+ * (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992). Nodes reclaim
+ * space at different times, so no result may depend on how much has been reclaimed.
  */
 import type { BlockStore } from './block-store.js';
 import { type Column, columns, Segment, segmentBytes } from './segment.js';
@@ -126,7 +126,7 @@ export class VersionLog {
     return true;
   }
 
-  // Replaces the segment at #reclaimFrom, merged with small neighbours. Returns the number of bytes read.
+  // Rewrites the segment at #reclaimFrom and merges it with small neighbours. Returns the number of bytes read.
   #rewrite(sparse: Segment, onRemove: (position: Position) => void): number {
     const sources = [sparse];
     if (keptBytes(sparse) > 0) {

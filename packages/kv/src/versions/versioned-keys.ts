@@ -33,7 +33,7 @@ export class VersionedKeys implements KeyView {
   readonly log: VersionLog;
   /** Total size of the existing keys and their values in bytes. */
   bytes = 0;
-  /** Sum of the hashes of the existing keys, so it does not depend on the history. */
+  /** Sum of the hashes of the existing keys. The sum does not depend on the history. */
   hash = 0;
   /** Number of tombstones that were added. */
   deletions = 0;
@@ -67,7 +67,10 @@ export class VersionedKeys implements KeyView {
     return this.#bytesOf((visitor) => this.#existing.visit(interval, (_, id) => visitor(id)), countMax);
   }
 
-  /** Counts the keys of an interval that exist or were deleted after the compact revision. The same on every node. */
+  /**
+   * Counts the existing keys in an interval, plus those that were deleted after the compact revision. The same on every
+   * node.
+   */
   countWithDeleted(interval: KeyInterval): number {
     const [oldest] = this.log.after(this.log.compactRevision);
     const oldestId = oldest?.segment.get(oldest.row, columns.id) ?? Number.POSITIVE_INFINITY;
@@ -222,7 +225,8 @@ export class VersionedKeys implements KeyView {
     return bytes;
   }
 
-  // Visits the ids of the keys that existed before the version `end`, in the order of the keys.
+  // Visits, in key order, the keys that existed just before the version with the id `end`. The visitor receives each
+  // key's version id.
   #visitBefore(end: number, interval: KeyInterval, visitor: (id: number) => boolean): void {
     let continues = true;
     const visitKey = (_: KeyText, lastId: number) => {
