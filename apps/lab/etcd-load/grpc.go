@@ -82,7 +82,7 @@ func leases() result {
 func kill() result  { return failover(syscall.SIGKILL) }
 func pause() result { return failover(syscall.SIGSTOP) }
 
-// failover signals the leader, starts a put every 5 ms, and measures the time until the first succeeds.
+// failover sends a signal to the leader, starts a put every 5 ms, and measures the time until a put succeeds.
 func failover(signal syscall.Signal) result {
 	client := connect()
 	succeeded := make(chan bool)

@@ -1,5 +1,5 @@
 // The load generator of "npm run lab -- etcd". It runs one workload and prints the result as JSON.
-// It is written in Go so that it can use etcd's own client. Any failed request ends it with an error.
+// It is written in Go so that it can use etcd's own client. Any failed request ends the program with an error.
 package main
 
 import (

@@ -1,8 +1,8 @@
 /** CPU time and statistics that several experiments share. */
 
 /**
- * Returns the median of some values. For an even number of values this is the upper of the two middle ones; for none it
- * is 0.
+ * Returns the median of some values. For an even number of values this is the upper of the two middle ones; for an
+ * empty list it is 0.
  *
  * @param values - The values, in any order.
  */
@@ -11,7 +11,7 @@ export function median(values: readonly number[]): number {
 }
 
 /**
- * Returns a quantile of some values; 0 for none.
+ * Returns a quantile of some values; 0 for an empty list.
  *
  * @param values - The values, in any order.
  * @param share - The fraction of values below the quantile, from 0 to 1.

@@ -4,7 +4,7 @@ import * as http from 'node:http';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 
-/** A response. The status is 0 when there was none. */
+/** A response. The status is 0 if no response arrived. */
 export interface Answer {
   readonly status: number;
   readonly body: string;
@@ -31,7 +31,7 @@ export class HttpClient {
     this.#agent = new http.Agent({ keepAlive: true, maxSockets: connections, maxFreeSockets: connections });
   }
 
-  /** Sends a request and reads the whole response. The status is 0 when there was none. */
+  /** Sends a request and reads the whole response. The status is 0 if no response arrived. */
   async send(method: string, url: string, body?: Uint8Array | string, timeoutMs = 10_000): Promise<Answer> {
     return await new Promise((resolve) => {
       const headers =

@@ -85,8 +85,8 @@ export class RecordingFiles {
   }
 
   /**
-   * Returns the newest files, oldest first. Takes just enough files to reach the given size, and omits files that were
-   * last written before the given time.
+   * Returns the newest files, oldest first. Stops adding older files once their total size reaches `bytes`, or at a
+   * file that was last written before `sinceMs`.
    */
   newest(bytes: number, sinceMs: number): readonly RecordingFile[] {
     const selected: RecordingFile[] = [];

@@ -1,4 +1,4 @@
-/** The attacks. Each targets one node from outside, with the knowledge of an unauthenticated client. */
+/** The attacks. Each one targets a node from outside, and uses only what an unauthenticated client could know. */
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { Random } from '@synod/core';
@@ -21,7 +21,7 @@ export interface AttackTarget {
   readonly client: Target;
   /** Cluster and node ids, which an attacker may know. */
   readonly claim: Claim;
-  /** Fraction of the full number of inputs to send, above 0 to 1. */
+  /** Fraction of the full number of inputs to send: greater than 0 and at most 1. */
   readonly scale: number;
 }
 
@@ -31,9 +31,9 @@ export interface Attack {
   readonly name: string;
   /** Whether it targets nodes that use TLS. */
   readonly sealed: boolean;
-  /** Whether it must wait for timeouts of the node, however few inputs it sends. */
+  /** Whether the attack must wait for the node's timeouts, so that it is slow even with few inputs. */
   readonly patient?: boolean;
-  /** Expected refusal reasons. At least one of their counters must grow. */
+  /** Expected refusal reasons. The node's counter for at least one of these reasons must grow. */
   readonly refusals: readonly string[];
   /** Runs the attack and returns the number of inputs. */
   run(target: AttackTarget): Promise<number>;
@@ -173,8 +173,8 @@ async function repeat(times: number, at: number, act: (turn: number) => Promise<
 }
 
 /**
- * Returns one of 40 source addresses in turn, so that the rate limit for a single address does not hide the defences
- * behind it.
+ * Returns one of 40 source addresses in turn. From a single address, the per-address rate limit would stop the attack
+ * before it tested the other defences.
  */
 function from(turn: number): { readonly from?: string } {
   const address = loopback(1 + (turn % 40));

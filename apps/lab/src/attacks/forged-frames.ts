@@ -1,6 +1,6 @@
 /**
- * Forged frames of the transport between nodes. Their checksums are valid, so that the node decodes them completely,
- * and their content is almost valid. The format is documented in `handshake-frames.ts` of the transport.
+ * Forged frames of the transport between nodes. Their checksums are valid, so that the node decodes them completely.
+ * Their content is almost valid. The format is documented in `handshake-frames.ts` of the transport.
  */
 import { ByteWriter, type Random } from '@synod/core';
 import { sealFrame } from '@synod/integrity';

@@ -18,7 +18,7 @@ export interface Behaviour {
 }
 
 /**
- * Opens a connection, sends bytes, and waits until it is closed.
+ * Opens a connection, sends bytes, and waits until the connection is closed.
  *
  * @returns The received bytes.
  */
@@ -62,7 +62,7 @@ export const upgradeRequest = Buffer.from(
  *
  * @param payload - The payload.
  * @param first - First byte of the frame: the FIN bit and the opcode. Default: a complete binary message.
- * @param announced - The announced length. Default: that of the payload.
+ * @param announced - The announced length. Default: the payload's length.
  */
 export function webSocketFrame(payload: Uint8Array, first = 0x82, announced = payload.length): Buffer {
   const head = Buffer.alloc(14);

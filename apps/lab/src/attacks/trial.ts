@@ -19,7 +19,7 @@ export interface Outcome {
   readonly longestMs: number;
   /** Whether the leader, the term and all processes stayed the same. */
   readonly undisturbed: boolean;
-  /** Refusals of the attacked node during the attack, by reason. */
+  /** Connections and requests that the node refused during the attack, by reason. */
   readonly refused: Readonly<Record<string, number>>;
   /** Unexpected results. */
   readonly problems: readonly string[];
@@ -36,8 +36,8 @@ const growthMaxMiB = 192;
  */
 export async function tryAttack(attack: Attack, cluster: AttackedCluster, scale: number): Promise<Outcome> {
   const before = await settled(cluster);
-  // In each pair of nodes, the one with the smaller id opens the connection. So an attacker can only claim to be a node
-  // with a smaller id.
+  // In each pair of nodes, the one with the smaller id opens the connection. So an attacker must claim an id that is
+  // smaller than the attacked node's.
   const attacked =
     [...before].reverse().find(({ engine }) => engine?.role !== 'leader') ?? fail('no follower');
   const other = before.find(({ id }) => id < attacked.id) ?? before.find(({ id }) => id !== attacked.id);

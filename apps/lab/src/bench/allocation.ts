@@ -1,12 +1,12 @@
 /**
- * Counts the bytes allocated on the JavaScript heap. V8 in Node.js 20 has no counter for them, but reports the used
+ * Counts the bytes allocated on the JavaScript heap. V8 in Node.js 20 has no allocation counter, but reports the used
  * heap size before and after each garbage collection. The growth between two collections is the allocated amount.
  */
 import { GCProfiler, getHeapStatistics } from 'node:v8';
 
 /**
  * Counts the bytes that a function allocates. Array buffers of more than 64 bytes are outside the heap; only their
- * objects are counted.
+ * wrapper objects are counted.
  *
  * @param work - The function to measure; must be synchronous.
  * @returns The number of bytes.

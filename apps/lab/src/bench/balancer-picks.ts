@@ -35,7 +35,7 @@ export interface PickCost {
   readonly endpoints: number;
   /** Processor time per pick, including the call of `done`, in nanoseconds; median of the rounds. */
   readonly nanoseconds: number;
-  /** Its time relative to that of undici in the same round; median of the rounds. */
+  /** Time per pick divided by undici's time in the same round; median of the rounds. */
   readonly ofUndici: number;
   /** Bytes allocated on the heap per pick, including the call of `done`. */
   readonly heapBytes: number;

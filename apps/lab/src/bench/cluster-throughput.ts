@@ -1,7 +1,7 @@
 /**
  * Measures the throughput of a real cluster: three processes, each with its log on the real disk, over HTTP. Writes go
  * directly to the leader, linearizable reads to all nodes in turn. The clients run in this process, on the same machine
- * as the nodes, so the results include their cost.
+ * as the nodes, so the results include the clients' CPU cost.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import * as path from 'node:path';
@@ -42,7 +42,8 @@ const keys = 10_000;
  *
  * @param directory - Directory for the logs.
  * @param clientCounts - Numbers of concurrent clients.
- * @param durationMs - Duration of the measurement of writes, and again of reads, for each number of clients.
+ * @param durationMs - Duration of each measurement. Writes and reads are measured separately for each number of
+ * clients.
  * @param valueBytes - Length of the values.
  */
 export async function measureCluster(

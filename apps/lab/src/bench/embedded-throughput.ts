@@ -19,7 +19,7 @@ export interface EmbeddedThroughput {
   readonly perSecond: number;
   /** Its throughput relative to that of the first engine in the same round. */
   readonly ofFirst: number;
-  /** First and third quartile of that ratio. */
+  /** First and third quartile of the ratio `ofFirst`. */
   readonly ofFirstQuartiles: readonly [lower: number, upper: number];
   readonly medianMs: number;
   readonly p99Ms: number;

@@ -138,8 +138,8 @@ function count(
 }
 
 /**
- * Returns the functions that use most processor time and those that allocate most. After a warm-up, each profile has
- * its own round.
+ * Returns the functions that use most processor time and those that allocate most. After a warm-up, each of the two
+ * profiles is taken in a separate round.
  *
  * @param engine - The engine to measure.
  * @param inFlight - Number of commands in flight.
@@ -177,7 +177,7 @@ function run(cluster: DrivenCluster, command: Uint8Array, inFlight: number, dura
   const began = performance.now();
   let commits = 0;
   while (performance.now() - began < durationMs) {
-    // Reading the clock takes a significant part of the time of a commit, so it is read only every 16 turns.
+    // Reading the clock is expensive compared with a commit, so the clock is read only every 16 turns.
     for (let turn = 0; turn < 16; turn++) {
       cluster.propose(commands);
       cluster.settle();

@@ -1,6 +1,6 @@
 /**
- * Measures failover as seen by clients: the time from the SIGKILL of the leader to the next acknowledged write, both
- * directly at the remaining nodes and, in the same round, through the gateway.
+ * Measures failover as seen by clients: the time from the SIGKILL of the leader to the next acknowledged write. Each
+ * round measures this time for writes sent directly to the remaining nodes and for writes sent through the gateway.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

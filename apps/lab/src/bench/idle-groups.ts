@@ -30,8 +30,8 @@ export interface IdleGroups extends IdleCase {
   /** Processor time to open all groups on all hosts, without elections, in milliseconds. */
   readonly openMs: number;
   /**
-   * Processor time from the opening of the groups until all groups have a leader on all hosts and, with quiescence, are
-   * quiescent, in milliseconds.
+   * Processor time in milliseconds from opening the groups until every host knows the leader of every group. If
+   * quiescence is enabled, the groups must also have become quiescent.
    */
   readonly settleMs: number;
   /** Wall-clock time of the same phase as `settleMs`. Other programs on the machine can lengthen it. */

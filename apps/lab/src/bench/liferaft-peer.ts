@@ -1,6 +1,6 @@
 /**
  * Runs @markwylde/liferaft, a Raft implementation from npm, on the same task as our engine, for comparison: three nodes
- * in one process, with an in-memory log and messages copied as JSON. It gets one command at a time.
+ * in one process, with an in-memory log and messages copied as JSON. liferaft gets one command at a time.
  */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -9,8 +9,8 @@ import Log from '@markwylde/liferaft/log.js';
 import memdown from 'memdown';
 
 /**
- * Returns the commits per second with one command in flight, or `undefined` when it elects no leader or stalls. It runs
- * in a separate process, because its timers and database keep running after it is stopped.
+ * Returns the commits per second with one command in flight, or `undefined` when liferaft elects no leader or stalls.
+ * liferaft runs in a separate process, because its timers and database keep running after it is stopped.
  */
 export function measureLifeRaft(durationMs: number, commandBytes: number): Promise<number | undefined> {
   const program = fileURLToPath(new URL('./liferaft-process.js', import.meta.url));
@@ -27,7 +27,7 @@ export function measureLifeRaft(durationMs: number, commandBytes: number): Promi
   });
 }
 
-/** Measures in this process, which must be ended afterwards. */
+/** Measures in this process. The caller must end the process afterwards. */
 export async function runLifeRaft(durationMs: number, commandBytes: number): Promise<number | undefined> {
   const nodes = new Map<string, LifeRaft>();
   for (const id of ['n1', 'n2', 'n3']) {

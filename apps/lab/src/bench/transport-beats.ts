@@ -48,7 +48,7 @@ export async function listenForBeats(): Promise<number> {
   return transport.address?.port ?? 0;
 }
 
-/** Runs the connecting process, which measures. */
+/** Runs the connecting process, which measures the latencies. */
 export async function measureBeats(port: number): Promise<BeatFigures> {
   let onBeat: (beat: Uint8Array) => void = () => {};
   let onUp = (): void => {};

@@ -140,7 +140,7 @@ export class LoadClient {
   }
 
   /**
-   * Requests the peer's processor time. Messages are in order, so the answer also shows that all earlier ones have
+   * Requests the peer's processor time. Messages are in order, so the answer also shows that all earlier messages have
    * arrived.
    */
   #report(): Promise<number> {

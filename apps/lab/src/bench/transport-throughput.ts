@@ -1,5 +1,5 @@
 /**
- * Compares transports: client and server of each run in separate processes, and the transports take turns over several
+ * Compares transports. The client and the server are separate processes, and the transports take turns over several
  * rounds.
  */
 import { type ChildProcess, spawn } from 'node:child_process';

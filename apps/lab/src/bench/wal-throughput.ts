@@ -12,7 +12,7 @@ import { median, quantile } from '../measuring.js';
 
 /** Length of a record, in bytes. */
 const recordBytes = 2048;
-/** Number of rounds. All cases take turns in each. */
+/** Number of rounds. All cases take turns in each round. */
 const rounds = 8;
 
 /** Results of one case: medians of the rounds. */

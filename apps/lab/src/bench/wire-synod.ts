@@ -33,8 +33,8 @@ export function synodWire(maskFrames: boolean): WireKind {
  * @param peer - Id of the other node.
  * @param address - Address of the other node.
  * @param onMessage - Called with each message of the other node.
- * @param onUp - Called when it is connected.
- * @param maskFrames - Whether it masks its frames when it is the connecting side.
+ * @param onUp - Called when the other node is connected.
+ * @param maskFrames - Whether this node masks its frames when it is the connecting side.
  */
 export async function startNode(
   id: string,

@@ -18,7 +18,7 @@ export type OnMessage = (message: Uint8Array, wire: Wire) => void;
 
 /** A transport to measure. */
 export interface WireKind {
-  /** Listens on a free port of the loopback interface and returns its number. */
+  /** Listens on a free port of the loopback interface and returns the port number. */
   listen(onMessage: OnMessage): Promise<number>;
   /** Connects to a port of the loopback interface. */
   dial(port: number, onMessage: OnMessage): Promise<Wire>;

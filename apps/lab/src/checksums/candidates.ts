@@ -1,4 +1,4 @@
-/** The measured functions: ours, ours on a platform with fewer features, and those of other packages. */
+/** The measured functions: our checksums, their fallbacks for platforms with fewer features, and other packages. */
 import * as zlib from 'node:zlib';
 import { AwsCrc32c } from '@aws-crypto/crc32c';
 import { blake3 } from '@noble/hashes/blake3.js';
@@ -100,7 +100,8 @@ function hashWasm(hasher: IHasher): Candidate['run'] {
 }
 
 /**
- * Imports a second copy of the package while a feature of the platform is hidden, so that this copy does not use it.
+ * Imports a second copy of the package while a feature of the platform is hidden, so that this copy does not use that
+ * feature.
  */
 async function integrityWithout(hidden: 'native code' | 'WebAssembly'): Promise<Integrity> {
   const builtin = Object.getOwnPropertyDescriptor(process, 'getBuiltinModule');

@@ -66,7 +66,7 @@ const zerosAtEnd = 8;
 const zerosInside = 512;
 
 /**
- * Returns a block of random bytes with a run of zeros inside and one at its end.
+ * Returns a block of random bytes with two runs of zeros: one inside the block and one at its end.
  *
  * @param length - Its length, a multiple of 8 above 520.
  * @param random - Random source.
@@ -134,7 +134,7 @@ function withInsertion(data: Uint8Array, place: number, inserted: Uint8Array): U
 }
 
 function runOf(data: Uint8Array, random: Random): [number, number] {
-  // Select the run of zeros inside or the one at the end. Both are aligned to 4 bytes.
+  // Select one of the block's two runs of zeros. Both are aligned to 4 bytes.
   const start = random.uint32() % 2 === 0 ? zerosInside : data.length - 4;
   return [start, start + 4];
 }

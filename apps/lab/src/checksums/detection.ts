@@ -12,7 +12,7 @@ export interface Misses {
   readonly damage: string;
   /** Number of corrupted blocks. */
   readonly happened: number;
-  /** Number of them that each checksum did not detect. */
+  /** For each checksum, the number of corrupted blocks that it did not detect. */
   readonly missed: readonly number[];
 }
 

@@ -17,7 +17,7 @@ export interface Effort {
   /** Size of the group with slow members, and numbers of slow members. */
   readonly slowGroup: number;
   readonly slowMembers: readonly number[];
-  /** Durations of their pauses. */
+  /** Durations of the slow members' pauses. */
   readonly pausesMs: readonly number[];
   /** Duration of each run, and number of runs. */
   readonly slowDurationMs: number;

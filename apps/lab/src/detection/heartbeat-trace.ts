@@ -61,7 +61,7 @@ export function drawTrace(
   const heartbeats: Heartbeat[] = [];
   let pauseAtMs = exponential(random, conditions.pauseEveryMs);
   for (let dueAtMs = 0; dueAtMs < durationMs; dueAtMs += heartbeatEveryMs) {
-    // Heartbeats that were due during a pause are sent once, at its end.
+    // When a pause ends, a single heartbeat replaces all those that were due during the pause.
     while (dueAtMs >= pauseAtMs + conditions.pauseMs)
       pauseAtMs += conditions.pauseMs + exponential(random, conditions.pauseEveryMs);
     const sentAtMs = dueAtMs > pauseAtMs ? pauseAtMs + conditions.pauseMs : dueAtMs;

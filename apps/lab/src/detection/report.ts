@@ -23,7 +23,7 @@ export interface Curve {
 export interface Report {
   /** The tables in Markdown. */
   readonly text: string;
-  /** Results under the last network conditions, for the chart. */
+  /** Results under the worst network conditions, for the chart. */
   readonly curves: readonly Curve[];
 }
 

@@ -64,13 +64,13 @@ function total(group: SimulatedGroup): number {
 /** How fast an update spreads. */
 export interface Spread {
   readonly members: number;
-  /** Periods until half of the group knows it, and until all members do. */
+  /** Periods until half of the group knows the update, and until all members know it. */
   readonly half: number;
   readonly all: number;
 }
 
 /**
- * Lets a member join through another one, and measures when the others learn about it.
+ * Lets a new member join through an existing one, and measures when the other members learn of the join.
  *
  * @param members - Size of the group.
  * @param trials - Number of trials, each with a new group.

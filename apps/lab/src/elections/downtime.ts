@@ -14,7 +14,7 @@ export interface Measurement {
   readonly trials: number;
   /** Whether pre-vote is used. */
   readonly preVote: boolean;
-  /** Seed of the first trial; each further trial uses the next one. */
+  /** Seed of the first trial; each further trial uses the next seed. */
   readonly seed: number;
   /** Time after which a trial is given up. */
   readonly giveUpMs: number;

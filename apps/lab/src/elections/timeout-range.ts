@@ -1,4 +1,4 @@
-/** The ranges of election timeouts in the Raft paper (§9.3, figure 16), with its results. */
+/** The ranges of election timeouts in the Raft paper (§9.3, figure 16), with the paper's results. */
 
 /** A range of election timeouts, from `leastMs` to `mostMs`. */
 export interface TimeoutRange {

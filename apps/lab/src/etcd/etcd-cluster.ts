@@ -111,7 +111,7 @@ export class EtcdCluster {
     return member;
   }
 
-  /** Waits until all running members name the same leader, and returns it. */
+  /** Waits until all running members name the same leader, and returns that leader. */
   leader(): Promise<Member> {
     return waitFor(`a leader of the ${this.kind} cluster`, async () => {
       const running = this.members.filter((member) => member.process.isRunning);

@@ -1,6 +1,7 @@
 /**
  * Measures throughput, memory and failover of three-node clusters. The clusters take turns within each round, so that
- * other load on the machine affects them alike. All get the same number of requests, so that their memory is comparable.
+ * other load on the machine affects them alike. All clusters get the same number of requests, so that their memory use
+ * is comparable.
  */
 import { programFile } from '../synod-program.js';
 import type { Comparison } from './comparison.js';
@@ -83,7 +84,7 @@ function targetOf({ kind, members }: EtcdCluster, urls: readonly string[]): Targ
   return { kind, urls, processes: members.map((member) => member.process) };
 }
 
-/** Adds the resident memory of the largest member to the results. */
+/** Adds the highest resident memory of any member to the results. */
 export function addMemory(when: string, { kind, members }: EtcdCluster, results: Comparison): void {
   const bytes = Math.max(...members.map((member) => member.process.memoryBytes()));
   results.add(`resident memory of the largest node ${when}, MiB`, kind, bytes / 2 ** 20);

@@ -68,8 +68,8 @@ class FaultRun {
   #nowMs = 0;
   #isUp = false;
   /**
-   * Checkpoints that survive a crash. The sender's may be outdated; the receiver's is saved together with the delivered
-   * blocks.
+   * Checkpoints that survive a crash. The sender's checkpoint may be outdated. The receiver's checkpoint is saved
+   * together with the delivered blocks.
    */
   #senderCheckpoint: SenderCheckpoint | undefined;
   #receiverCheckpoint: ReceiverCheckpoint | undefined;
@@ -290,7 +290,7 @@ function drawParameters(random: Random): RunParameters {
   const windowBytes = Math.max(blockBytes, random.integer(1, 2 * windowBlocks + 1) * blockBytes);
   const ordered = random.chance(0.8);
   const limits = { blockBytesMax: blockBytes, windowBlocks, windowBytes, rangesMax: random.integer(1, 20) };
-  // Serial numbers wrap around at 2^32, so half of the runs start close to it.
+  // Serial numbers wrap around at 2^32, so half of the runs start close to that value.
   const first = random.chance(0.5) ? 2 ** 32 - random.integer(1, 200) : random.integer(0, 1000);
   return {
     there: drawConditions(random),

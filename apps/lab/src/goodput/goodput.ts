@@ -6,7 +6,7 @@ import { noFaults } from './lossy-link.js';
 
 /**
  * Propagation delay, in units of the time to transmit one block. An acknowledgement arrives 1 + 2 * 50 = 101 units
- * after the start of its block.
+ * after the sender starts to transmit the block.
  */
 export const delayFrames = 50;
 
@@ -24,7 +24,7 @@ export interface Goodput {
 interface Ends {
   readonly sender: Partial<SenderOptions>;
   readonly receiver: Partial<ReceiverOptions>;
-  /** Fraction of the blocks to exchange, because slower schemes need more time for each. */
+  /** Fraction of the blocks to exchange, because slower schemes need more time per block. */
   readonly share: number;
 }
 

@@ -46,7 +46,7 @@ export class LossyLink {
     this.#random = random;
   }
 
-  /** Sends a datagram. The link may change its bytes afterwards. */
+  /** Sends a datagram. The link may change the datagram's bytes afterwards. */
   send(datagram: Uint8Array, nowMs: number): void {
     const [random, conditions] = [this.#random, this.conditions];
     this.carried++;

@@ -3,7 +3,7 @@
 /** Size of a block, in bytes. */
 export const blockBytes = 8;
 
-/** Returns the block with a number from 0 to 2^48 - 1. */
+/** Returns the block that contains the given number (0 to 2^48 - 1). */
 export function numberedBlock(number: number): Uint8Array {
   const block = new Uint8Array(blockBytes);
   const high = Math.floor(number / 0x100000000);

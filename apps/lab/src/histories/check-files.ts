@@ -11,7 +11,7 @@ export interface FileOptions {
   readonly stepsMax?: number;
   /** Maximum time for each file, in seconds. */
   readonly seconds: number;
-  /** Folder for visualizations of histories that are not linearizable. Without it, none are created. */
+  /** Folder for visualizations of histories that are not linearizable. If absent, no visualizations are created. */
   readonly pictures?: string;
   /** Prints a result line. */
   readonly print: (line: string) => void;
@@ -27,7 +27,7 @@ interface HistoryFile {
 const extensions = new Set(['.log', '.txt', '.edn']);
 
 /**
- * Checks a file, or all files of a folder and its subfolders that end in `.log`, `.txt` or `.edn`. Prints a line for
+ * Checks a file, or all `.log`, `.txt` and `.edn` files in a folder and its subfolders. Prints a line for
  * each file, `NAME: linearizable`, `not linearizable` or `unknown`, and at the end a line with the total time.
  *
  * @param place - A file or folder.

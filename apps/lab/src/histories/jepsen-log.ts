@@ -33,8 +33,8 @@ export function isJepsenLog(text: string): boolean {
  * lines without an event are ignored.
  *
  * @param text - The log.
- * @returns The history; a failed compare-and-set is an answer, and a read that timed out has an unknown outcome.
- * @throws DecodeError when an event is invalid, with its line number.
+ * @returns The history; a failed compare-and-set counts as answered, and a read that timed out has an unknown outcome.
+ * @throws DecodeError when an event is invalid. The message gives the line number.
  */
 export function parseJepsenLog(
   text: string,

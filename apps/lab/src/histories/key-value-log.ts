@@ -1,6 +1,6 @@
 /**
- * A log of a key-value store, with one EDN map per line with `:process`, `:type`, `:f` (`:get`, `:put` or `:append`),
- * `:key` and `:value`. The initial value of a key is the empty string.
+ * A log of a key-value store, with one EDN map per line. Each map has the keys `:process`, `:type`, `:f` (`:get`,
+ * `:put` or `:append`), `:key` and `:value`. The initial value of a key is the empty string.
  */
 import { DecodeError } from '@synod/core';
 import {
@@ -26,7 +26,7 @@ export function isKeyValueLog(text: string): boolean {
  *
  * @param text - The log.
  * @returns The history.
- * @throws DecodeError when a line is invalid, with its number.
+ * @throws DecodeError when a line is invalid. The message gives the line number.
  */
 export function parseKeyValueLog(text: string): readonly Operation<KeyValueInput, KeyValueOutput>[] {
   const history = new History<KeyValueInput, KeyValueOutput>();

@@ -76,7 +76,7 @@ async function checkCuts(check: Check): Promise<readonly string[]> {
   return wrong;
 }
 
-/** Returns the median of the rounds, because other load on the machine affects single ones. */
+/** Returns the median of the rounds, because other load on the machine can distort a single round. */
 function medianTicks(results: readonly TrialResult[]): number | undefined {
   const never = Number.POSITIVE_INFINITY;
   const middle = median(results.map(({ ticks }) => ticks ?? never));

@@ -76,8 +76,8 @@ async function runInNamespaces(): Promise<number> {
     await namespaces.make();
     const inner = [process.execPath, ...process.argv.slice(1), '--inside', String(process.pid)];
     const child = spawn('ip', ['netns', 'exec', namespaces.router, ...inner], { stdio: 'inherit' });
-    // Ctrl-C also reaches the inner program, which then stops its nodes. The namespaces are removed after it has
-    // exited.
+    // Ctrl-C also reaches the inner program, which then stops its nodes. The namespaces are removed after that program
+    // has exited.
     const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
     process.on('SIGTERM', forward);
     process.on('SIGINT', () => {});

@@ -7,14 +7,15 @@ import { runCommand } from './run-command.js';
 const prefix = 'synod-net';
 
 /**
- * The namespaces of one run. They are created from outside; then this program runs again inside the router's namespace.
+ * The namespaces of one run. This program first creates them, and then starts itself again inside the router's
+ * namespace.
  */
 export class Namespaces {
   readonly #run: number;
   readonly #ids: readonly string[];
 
   /**
-   * @param run - Id of the process that created the namespaces. Distinguishes them from those of other runs.
+   * @param run - Id of the process that created the namespaces. It makes their names unique to this run.
    * @param ids - The nodes.
    */
   constructor(run: number, ids: readonly string[]) {
@@ -65,7 +66,7 @@ export class Namespaces {
     }
   }
 
-  /** Removes the namespaces, and those of earlier runs whose process has ended. */
+  /** Removes this run's namespaces, and any namespaces left by earlier runs whose process has ended. */
   async remove(): Promise<void> {
     const listed = await runCommand('ip', 'netns', 'list');
     for (const line of listed.split('\n')) {

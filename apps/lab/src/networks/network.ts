@@ -8,7 +8,7 @@ export interface Place {
   readonly clientListen: string;
   /** Addresses under which it reaches each node, including itself, in the format of `--peers`. */
   readonly peers: string;
-  /** Prefix of the command that starts it, for example to run it in its namespace. */
+  /** Prefix of the command that starts the node, for example to run the node in its namespace. */
   readonly prefix: readonly string[];
 }
 

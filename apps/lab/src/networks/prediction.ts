@@ -50,8 +50,8 @@ export interface Predictions {
  */
 const slowerTicks = 8;
 /**
- * Tolerance, in ticks, by which they may be faster than the fastest simulated run, because a limited number of runs
- * does not show the true minimum.
+ * Tolerance, in ticks, by which real processes may be faster than the fastest simulated run, because a limited number
+ * of runs does not show the true minimum.
  */
 const fasterTicks = 4;
 /** Tolerance for the latency of a command, as a fraction and in ms, because of HTTP, a real disk and late timers. */

@@ -178,7 +178,7 @@ function keyOf(from: string, to: string): string {
   return `${from}>${to}`;
 }
 
-/** Ports that were returned before. Their nodes may not listen yet. */
+/** Ports that were returned before. They may still look free, because their nodes may not be listening yet. */
 const taken = new Set<number>();
 
 /**

@@ -38,7 +38,7 @@ export class RoutedNetwork implements Network {
     for (const rule of this.#rules.splice(0)) await runCommand('ip', 'rule', 'del', ...rule);
   }
 
-  /** Restores all links. The process that created the namespaces removes them. */
+  /** Restores all links. The namespaces are removed by the process that created them. */
   async close(): Promise<void> {
     await this.heal();
   }

@@ -16,14 +16,15 @@ const deafTicks = 8;
 /** Result of a trial. */
 export interface TrialResult {
   /**
-   * Ticks from the cut to the first acknowledgement of a write that was sent after it; `undefined` if there was none.
+   * Ticks from the cut to the first acknowledgement of a write that was sent after the cut; `undefined` if there was
+   * none.
    */
   readonly ticks: number | undefined;
   /** Milliseconds from healing until all nodes had the same state again. */
   readonly healedMs: number;
 }
 
-/** Cuts the network, waits for an acknowledged write, and heals it. */
+/** Cuts the network, waits for an acknowledged write, and heals the network. */
 export async function runTrial(
   situation: Situation,
   nodes: NodeProcesses,
@@ -59,7 +60,7 @@ export async function runTrial(
   };
 }
 
-/** Maps the ids of the situation to real nodes: swaps the situation's leader with the actual leader. */
+/** Maps the node ids used in the situation to real nodes: swaps the situation's leader with the actual leader. */
 function castOf(leader: string, leads: string): (id: string) => string {
   return (id) => (id === leader ? leads : id === leads ? leader : id);
 }

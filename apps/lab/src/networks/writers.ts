@@ -49,7 +49,7 @@ export class Writers {
 
   /**
    * Returns inconsistencies between the acknowledged writes and the current data: lost writes, two writes with the same
-   * revision, and writes with a lower revision than the previous one of the same client.
+   * revision, and writes with a lower revision than the same client's previous write.
    */
   async faults(): Promise<readonly string[]> {
     const found: string[] = [];

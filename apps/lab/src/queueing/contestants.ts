@@ -22,7 +22,7 @@ export interface Contestant {
   readonly name: string;
   /** Creates the strategy for one client. */
   readonly create: (random: Random) => Strategy;
-  /** Name of the only scenario in which it is used; all if absent. */
+  /** Name of the only scenario that uses this strategy. If absent, all scenarios use it. */
   readonly only?: string;
 }
 

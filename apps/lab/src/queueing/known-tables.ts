@@ -107,8 +107,8 @@ function hashFigures({ count, create }: HashCase, keys: number) {
 }
 
 /**
- * Returns the largest share of an endpoint relative to the mean: from the strategy's table or ring if it has one,
- * otherwise from the tested keys.
+ * Returns the largest share of an endpoint relative to the mean. Shares are computed from the strategy's table or ring
+ * if there is one, otherwise from the tested keys.
  */
 function mostOf(strategy: Strategy, owners: readonly string[], count: number): number {
   if (strategy instanceof Maglev || strategy instanceof RingHash) {

@@ -25,7 +25,9 @@ export interface Scenario {
   readonly work: 'exponential' | 'lognormal';
   /** Returns the speed of a server by its number. This is also its weight, for strategies that use weights. */
   readonly speed: (server: number) => number;
-  /** Noisy neighbours, which slow down different servers over time. The weights do not reflect them. */
+  /**
+   * Noisy neighbours, which slow down different servers over time. The servers' weights do not reflect these slowdowns.
+   */
   readonly antagonists?: Antagonists;
   /** Whether the first server fails every request after a millisecond. */
   readonly blackHole?: boolean;
@@ -35,7 +37,7 @@ export interface Scenario {
 export interface Antagonists {
   /** Fraction of the servers that are slowed down at a time. */
   readonly share: number;
-  /** Factor by which their speed is multiplied. */
+  /** Factor by which the speed of these servers is multiplied. */
   readonly speed: number;
   /** Duration of each slowdown. */
   readonly slowdownMs: number;

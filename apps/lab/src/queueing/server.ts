@@ -36,7 +36,7 @@ export class Server {
    * Accepts a request.
    *
    * @param workMs - Time that the request needs at speed 1.
-   * @param end - Called when it is done.
+   * @param end - Called when the request is done.
    */
   take(workMs: number, end: () => void): void {
     const waiting = { workMs, arrivedAtMs: this.#events.nowMs, inFlight: this.load.begin(), end };

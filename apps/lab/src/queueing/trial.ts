@@ -9,7 +9,7 @@ import { Server } from './server.js';
 /** Parameters of a trial. */
 export interface TrialOptions {
   /**
-   * Number of measured requests. A quarter as many are sent before them as a warm-up, until the queue lengths are
+   * Number of measured requests. A quarter as many requests are sent first as a warm-up, so that the queue lengths are
    * stable.
    */
   readonly requests: number;
@@ -169,8 +169,8 @@ class Trial {
   }
 
   /**
-   * Draws a key. For a uniform random u, e^(u ln n) has a density proportional to 1/k, which is the popularity of the
-   * keys.
+   * Draws a key. For a uniform random u, e^(u ln n) has a density proportional to 1/k, which matches the popularity of
+   * the k-th key.
    */
   #drawKey(): string {
     return `key ${Math.floor(Math.exp(this.#keys.float() * Math.log(keyCount)))}`;

@@ -220,8 +220,8 @@ class KvClients {
   }
 
   /**
-   * Returns the next sequence number and opens a session if there is none. If this fails, returns `undefined`, and the
-   * write uses no session.
+   * Returns the next sequence number and opens a session if there is none. If no session can be opened, returns
+   * `undefined`, and the write uses no session.
    */
   async #nextSequence(client: Client, memory: Memory): Promise<SessionSequence | undefined> {
     if (memory.session === undefined) {

@@ -48,7 +48,7 @@ function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour 
 
 /**
  * Whether an answer is still possible after other operations: either the register already has the value that was read,
- * or another operation could set that value or append a suffix of it.
+ * or another operation could set that value or append a suffix of that value.
  */
 function mayFitLater(
   value: string,
@@ -66,8 +66,8 @@ function mayFitLater(
 }
 
 /**
- * Returns the value that the register must have had before the operation, according to its answer; `undefined` if the
- * answer does not show it.
+ * Returns the value that the register must have had before the operation, according to the operation's answer;
+ * `undefined` if the answer does not reveal that value.
  */
 function foundBy(request: RegisterRequest, answer: RegisterAnswer): string | undefined {
   if (request.type === 'get') return typeof answer === 'string' ? answer : undefined;

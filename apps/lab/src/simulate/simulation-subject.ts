@@ -33,8 +33,8 @@ export const impossibleSituations: Readonly<Record<EngineName, readonly string[]
 };
 
 /**
- * Returns lease options that are safe for a given clock drift, if there are any. The margin has two extra ticks,
- * because both sides count only whole ticks.
+ * Returns lease options that are safe for a given clock drift, or no lease if none would be safe. The margin has two
+ * extra ticks, because both sides count only whole ticks.
  *
  * @param electionTicks - The engine's election timeout in ticks.
  * @param clockDriftMax - Maximum clock drift as a fraction of the time; `undefined` when drift is unlimited.

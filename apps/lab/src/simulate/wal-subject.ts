@@ -63,7 +63,10 @@ const situations: Partial<Record<WalEvent['type'], string>> = {
   spaceAvailable: 'disk space available again',
 };
 
-/** Situations that a large batch with the real write-ahead log must reach, in addition to those of every batch. */
+/**
+ * Situations that a large batch with the real write-ahead log must reach, in addition to the situations that every
+ * batch must reach.
+ */
 export const walSituations: readonly string[] = [
   ...Object.values(situations),
   'write torn by a crash',

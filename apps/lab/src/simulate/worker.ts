@@ -18,7 +18,7 @@ export interface SeedOrder {
 /** Result of a seed. */
 export interface SeedResult extends Omit<RunReport, 'script'> {
   readonly seed: number;
-  /** Result of the linearizability check; `undefined` when another invariant was violated before. */
+  /** Result of the linearizability check; `undefined` when another invariant was violated first. */
   readonly historyResult: HistoryResult | undefined;
 }
 

@@ -42,7 +42,8 @@ export async function searchBug(bug: PlantedBug, limits: SearchLimits): Promise<
   for (let seed = 1; ; seed++) {
     const script = drawScript(seed, limits.ticks === undefined ? {} : { ticks: limits.ticks });
     const run = await runScriptOnStorage(script, subject);
-    // A run that also fails with the unmodified engine does not count, because the planted bug is not its cause.
+    // A run that also fails with the unmodified engine does not count, because the planted bug did not cause the
+    // failure.
     const found =
       run.finding !== undefined && (await runScriptOnStorage(script, shipped)).finding === undefined;
     const spent = cpuSeconds(before);

@@ -1,6 +1,6 @@
 /**
- * Planted bugs that the explorer (the model checker) finds. Each has a budget, a set of limits on the exploration, that
- * is large enough for its shortest counterexample.
+ * Planted bugs that the explorer (the model checker) finds. Each bug has a budget (limits on the exploration). The
+ * budget is large enough to reach the bug's shortest counterexample.
  */
 import type { ClusterBudget } from '@synod/simulator';
 

@@ -1,4 +1,4 @@
-/** Planted bugs for single-decree Paxos, each with a budget that is large enough to find it. */
+/** Planted bugs for single-decree Paxos. Each has an exploration budget that is large enough to find the bug. */
 import { bugNamed, loadChanged, type SourceChange } from '../bugs/planted-bug.js';
 import type { SynodBudget } from './synod-model.js';
 import type { MakeSynodNode } from './synod-server.js';

@@ -1,8 +1,8 @@
 /**
  * Model of a single-decree Paxos cluster for the explorer, using the production implementation of the nodes. The basic
- * setting is that of stateright (examples/paxos.rs), whose number of states is published. It consists of servers,
- * clients that each send one put and then one get, and a network that reorders messages but does not duplicate them.
- * Optional additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
+ * setting is that of stateright's Paxos example (examples/paxos.rs), which has a published state count. The setting
+ * consists of servers, clients that each send one put and then one get, and a network that reorders messages but does
+ * not duplicate them. Optional additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
  */
 
 import { formatBallot, type SynodMessage } from '@synod/paxos';
@@ -73,8 +73,8 @@ export interface SynodBudget {
    */
   readonly losses: number;
   /**
-   * Maximum number of times that a server tries a higher ballot, to propose its value or, if it has none, to learn the
-   * decision.
+   * Maximum number of times that a server tries a higher ballot. A server does so to propose its value or, if it has no
+   * value, to learn the decision.
    */
   readonly retries: number;
   readonly saves: 'atOnce' | 'later';
@@ -312,8 +312,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   }
 
   /**
-   * Replaces the states and messages of an outcome by their ids. A server that learns that its own client's value was
-   * chosen responds to this client.
+   * Replaces the states and messages of an outcome by their ids. A server responds to its client when it learns that
+   * the client's value was chosen.
    */
   #known({ server, sent }: ServerOutcome): KnownOutcome {
     const numbers = sent.map((message) => {

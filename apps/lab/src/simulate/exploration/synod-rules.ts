@@ -1,7 +1,7 @@
 /**
- * Invariants of single-decree Paxos that must hold in every state: those of Lamport's Voting specification
- * (tlaplus/Examples, specifications/Paxos/Voting.tla) over all votes that were ever durable, and rules that concern a
- * single server.
+ * Invariants of single-decree Paxos that must hold in every state. Some come from Lamport's Voting specification
+ * (tlaplus/Examples, specifications/Paxos/Voting.tla) and apply to all votes that were ever durable. The others concern
+ * a single server.
  */
 import { QuorumSystem } from '@synod/paxos';
 import { type ServerViolation, type SynodServer, serverIds } from './synod-server.js';

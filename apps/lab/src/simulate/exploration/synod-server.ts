@@ -131,7 +131,7 @@ export function restarted(setting: ServerSetting, server: SynodServer, savesKept
 
 /**
  * Whether a message can no longer affect a server in any future state. This holds for responses to an earlier ballot.
- * Once the server has durably stored the decision, it holds for all messages except requests.
+ * Once the server has durably stored the decision, this also holds for all messages except requests.
  */
 export function isSpent({ node, disk }: SynodServer, message: SynodMessage): boolean {
   if (message.type === 'prepare' || message.type === 'accept') return false;

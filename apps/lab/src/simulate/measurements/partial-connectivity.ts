@@ -71,7 +71,7 @@ export interface PartialRun {
   readonly elections: number;
   /** The leader at the time when the links failed. */
   readonly leader: NodeId | undefined;
-  /** Number of entries by which the node in `behind` was behind at that time. */
+  /** Number of entries that the node named in `behind` lacked when the links failed. */
   readonly behindBy: number;
   /** The violated invariant; `undefined` when there was none. */
   readonly finding: string | undefined;
@@ -81,7 +81,7 @@ export interface PartialRun {
 export const watchedTicks = 200;
 
 const tickUs = 50_000;
-/** Earliest time at which the links fail. The first election is complete long before. */
+/** Earliest time at which the links fail. The first election is complete long before that time. */
 const settledTicks = 60;
 /**
  * Time for which the node in `behind` receives no messages. Shorter than an election timeout, so that it does not

@@ -395,7 +395,7 @@ export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promi
     const script = drawRuntimeScript(seed, { faults, durationMs });
     if (script.faults.length === 0) continue;
     const run = await runRuntimeOn(script, engine, {}, parts);
-    // A run that also fails with the unmodified code does not count, because the planted bug is not its cause.
+    // A run that also fails with the unmodified code does not count, because the planted bug did not cause the failure.
     const isFound =
       run.finding !== undefined && (await runRuntimeOn(script, engine, {}, shipped)).finding === undefined;
     const spent = cpuSeconds(before);
