@@ -8,11 +8,11 @@ import { SimulatedGroup } from '@synod/failure-detector/simulation';
 export interface Load {
   readonly members: number;
   readonly loss: number;
-  /** Messages per member and period. */
+  /** Messages per member per period. */
   readonly messages: number;
   /** The theoretical value. */
   readonly expected: number;
-  /** Bytes per member and period. */
+  /** Bytes per member per period. */
   readonly bytes: number;
 }
 
