@@ -1,8 +1,8 @@
 /**
  * Decodes frames from a stream whose chunks have arbitrary boundaries. A frame that lies completely in one chunk is
- * delivered as a view of it. Only a frame that spans chunks is copied, into a buffer that grows with the received bytes
- * and not with the announced length. So the buffer is at most twice as large as the data that the peer has
- * sent, up to `frameBytesMax`.
+ * delivered as a view of that chunk. Only a frame that spans chunks is copied, into a buffer that grows with the
+ * received bytes and not with the announced length. So the buffer is at most twice as large as the data that the peer
+ * has sent, up to `frameBytesMax`.
  */
 import { describeThrown, InvalidArgumentError, parseBytes, parseFunction, SynodError } from '@synod/core';
 import {
@@ -142,7 +142,7 @@ export class FrameDecoder {
     }
   }
 
-  /** Completes a frame that began in an earlier chunk. Returns the offset in `chunk` at which the next one begins. */
+  /** Completes a frame that began in an earlier chunk. Returns the offset in `chunk` at which the next frame begins. */
   #finishPending(chunk: Uint8Array, deliver: (payload: Uint8Array) => void): number {
     let taken = 0;
     for (;;) {

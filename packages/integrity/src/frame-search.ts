@@ -1,7 +1,7 @@
 /**
  * Finds frames in a stream with corrupted bytes, such as a raw device or a serial line. Invalid bytes are skipped up to
- * the next valid frame. Over a reliable transport, corruption means that one end is faulty; use `FrameDecoder` there,
- * which fails instead.
+ * the next valid frame. Over a reliable transport, corruption means that one end is faulty; in that case use
+ * `FrameDecoder`, which throws instead of skipping bytes.
  */
 import { describeThrown, InvalidArgumentError, parseBytes, parseFunction } from '@synod/core';
 import { checkExpectation, type FrameExpectation, frameCheckHolds, neededBytes, payloadOf } from './frame.js';
@@ -16,7 +16,7 @@ export interface FrameSearchOptions extends FrameExpectation {
    * Called once for each run of skipped bytes, before the next frame is delivered.
    *
    * @param bytes - Number of skipped bytes.
-   * @param offset - Offset of the first one in the stream, in bytes.
+   * @param offset - Offset of the first skipped byte in the stream, in bytes.
    */
   readonly onSkipped: (bytes: number, offset: number) => void;
   /**
@@ -33,7 +33,7 @@ export interface FrameSearchOptions extends FrameExpectation {
  *
  * @remarks Never delivers a corrupted frame, because a frame found after skipped bytes must pass the same checks as any
  *   other. Holds at most one frame, `frameBytesMax` bytes. If a corrupted length passes the header check, the search
- *   waits for that many bytes before it finds the frames among them. The work for each byte is limited by
+ *   waits for that many bytes before it finds the frames within those bytes. The work for each byte is limited by
  *   `checkedPerByte`.
  *
  * @example
@@ -194,7 +194,10 @@ export class FrameSearch {
     return bytes;
   }
 
-  /** Appends bytes to the buffer. It doubles when it grows, so the amortized cost is about one extra copy per byte. */
+  /**
+   * Appends bytes to the buffer. The buffer doubles when it grows, so the amortized cost is about one extra copy per
+   * byte.
+   */
   #append(bytes: Uint8Array): void {
     const filled = this.#pendingBytes + bytes.length;
     if (filled > this.#buffer.length) {
@@ -207,7 +210,7 @@ export class FrameSearch {
   }
 }
 
-/** Returns the distance from `start`, where no frame begins, to the next position at which a frame may begin. */
+/** Returns the distance from `start` to the next position at which a frame may begin. No frame begins at `start`. */
 function distanceToMagic(bytes: Uint8Array, start: number): number {
   const next = bytes.indexOf(magic, start + 1);
   return (next === -1 ? bytes.length : next) - start;

@@ -55,13 +55,13 @@ export type OpenedFrame =
   | {
       /** The frame is complete and valid. */
       readonly type: 'whole';
-      /** The payload as a view into the bytes, not a copy: it changes when they do. */
+      /** The payload as a view into the input, not a copy. Changing the input changes the payload. */
       readonly payload: Uint8Array;
       /** Offset after the frame, at which the next one may begin. */
       readonly end: number;
     }
   | {
-      /** All bytes so far are consistent with a frame, but it is incomplete. */
+      /** All bytes so far are consistent with a frame, but the frame is incomplete. */
       readonly type: 'incomplete';
       /**
        * Number of bytes, from the start of the frame, that are needed before the next attempt: 16 while the header is
@@ -183,7 +183,7 @@ export function beginFrame(writer: ByteWriter): number {
  * @param checksum - See {@link sealFrame}.
  * @returns Length of the frame in bytes, including its header.
  * @throws InvalidArgumentError when no frame begins at `start`, the payload is longer than 2^32 - 1 bytes or the salt
- * out of range.
+ * is out of range.
  */
 export function endFrame(writer: ByteWriter, start: number, salt = 0, checksum?: ChecksumAlgorithm): number {
   const bytes = writer.view();
@@ -239,7 +239,8 @@ export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameE
  * @param start - Offset of the frame.
  * @param filled - Offset after the last available byte.
  * @param expectation - What the reader accepts.
- * @returns 16 while the header is incomplete, then the length of the frame, or why no valid frame begins here.
+ * @returns 16 if the header is incomplete, or the length of the frame if the header is valid. If no valid frame can
+ * begin here, returns the reason.
  */
 export function neededBytes(
   bytes: Uint8Array,
@@ -324,7 +325,9 @@ function frameCheck(bytes: Uint8Array, start: number, end: number): number {
   return crc32cOfRange(bytes, start + frameOverheadBytes, end, wordAt(bytes, start + headerCheckOffset));
 }
 
-/** Computes the digest over the header, including its check, and the payload. So it depends on the salt, too. */
+/**
+ * Computes the digest over the header, including its check, and the payload. So the digest depends on the salt, too.
+ */
 function digestOf(checksum: ChecksumAlgorithm, bytes: Uint8Array, start: number, end: number): Uint8Array {
   return checksum
     .create()

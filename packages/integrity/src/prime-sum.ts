@@ -43,7 +43,7 @@ export function checksum(data: Uint8Array, p: number, previous = 0): number {
       `previous is ${previous}: it must be an integer from 0 to ${p - 1}, a sum modulo ${p}`,
     );
   }
-  // No reduction is needed in between: even the longest possible array has a sum below 2^53.
+  // The modulo operation is needed only at the end: even the longest possible array has a sum below 2^53.
   let sum = previous;
   for (let start = 0; start < data.length; start += blockBytes) {
     sum += sumOf(data, start, Math.min(start + blockBytes, data.length));

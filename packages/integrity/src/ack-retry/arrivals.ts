@@ -47,7 +47,7 @@ export class Arrivals {
     return this.#bytes;
   }
 
-  /** Whether the block with this sequence number, which is greater than `next`, was received. */
+  /** Whether the block with this sequence number was received. The number must be greater than `next`. */
   has(sequence: number): boolean {
     return sequence < this.#highest && this.#isReceived[sequence % this.#isReceived.length] === 1;
   }

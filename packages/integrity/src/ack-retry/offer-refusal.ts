@@ -1,4 +1,4 @@
-/** Decides whether a sender accepts offered blocks: all of them or none. */
+/** Decides whether a sender accepts offered blocks. An offer is accepted or refused as a whole. */
 import type { DeliveryLimits } from './options.js';
 import type { OfferRefusal } from './sender-values.js';
 

@@ -32,8 +32,8 @@ export interface ReceiverCheckpoint {
   /** Sequence number of the next block in order. */
   readonly next: number;
   /**
-   * Only for unordered delivery: the blocks beyond `next` that were delivered, as pairs: number of missing blocks, then
-   * number of delivered ones.
+   * Only for unordered delivery. Lists the delivered blocks beyond `next` as pairs: number of missing blocks, then
+   * number of delivered blocks.
    */
   readonly ranges: readonly number[];
 }
@@ -80,8 +80,9 @@ export interface SenderOptions extends DeliveryLimits {
    */
   readonly reorderBlocks?: number;
   /**
-   * Upper limit of the threshold `reorderBlocks`, which the sender raises when retransmissions turn out to be
-   * unnecessary. At least `reorderBlocks`. Default: 128 or `reorderBlocks`, whichever is greater.
+   * Upper limit for the reordering threshold. The threshold starts at `reorderBlocks`, and the sender raises it when
+   * retransmissions turn out to be unnecessary. At least `reorderBlocks`. Default: 128 or `reorderBlocks`, whichever is
+   * greater.
    */
   readonly reorderBlocksMax?: number;
   /** Retransmission timeout before the first round-trip measurement, in ms (RFC 6298 2.1). At least 1. Default 1000. */

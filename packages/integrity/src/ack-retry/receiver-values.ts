@@ -10,7 +10,7 @@ export type ReceiverInput =
 
 /** An event of a receiver. */
 export type ReceiverEvent =
-  /** A sender opened a new session. `lost` is the number of blocks of the previous session that were missing. */
+  /** A sender opened a new session. `lost` counts the blocks that were still missing from the previous session. */
   | {
       readonly type: 'sessionOpened';
       readonly senderEpoch: number;
@@ -27,8 +27,8 @@ export type ReceiverEvent =
 
 /**
  * Effects that the receiver has produced since the last call of `takeEffects`. Execute them in this order: deliver the
- * blocks, persist the state that must survive a crash, and only then send. An acknowledgement that is sent before its
- * blocks are durable can lose them in a crash.
+ * blocks, persist the state that must survive a crash, and only then send. If blocks are acknowledged before they are
+ * durable, a crash can lose them.
  */
 export interface ReceiverEffects {
   /**
@@ -42,7 +42,7 @@ export interface ReceiverEffects {
   readonly events: readonly ReceiverEvent[];
 }
 
-/** Status of a receiver. Counters start when it is created. */
+/** Status of a receiver. Counters start when the receiver is created. */
 export interface ReceiverStatus {
   readonly epoch: number;
   /** 0 when no sender has connected yet. */
@@ -64,6 +64,6 @@ export interface ReceiverStatus {
   readonly corrupt: number;
   /** Segments with a valid checksum but invalid content. */
   readonly refused: number;
-  /** Segments of another session, or of one that must be reopened first. */
+  /** Segments of another session, or of a session that must be reopened first. */
   readonly stale: number;
 }

@@ -22,7 +22,7 @@ const acknowledgeEveryInGap = 2;
 
 /**
  * Maximum number of events about invalid segments per call of `takeEffects`, so that a faulty peer cannot cause a flood
- * of them.
+ * of events.
  */
 const eventsMax = 64;
 
@@ -32,9 +32,9 @@ const nothing: readonly never[] = Object.freeze([]);
 /**
  * The other end of a {@link DeliverySender}.
  *
- * @remarks A pure state machine, like the sender. Whatever a peer sends, it stores only the number of the next block
- *   and at most one window of blocks received out of order. For the session to survive a restart, persist
- *   {@link checkpoint} together with the results of processing the delivered blocks, before sending the segments.
+ * @remarks A pure state machine, like the sender. Whatever a peer sends, the receiver stores only the number of the
+ * next block and at most one window of blocks received out of order. For the session to survive a restart, persist
+ * {@link checkpoint} together with the results of processing the delivered blocks, before sending the segments.
  *
  * @example
  * ```ts
@@ -264,7 +264,7 @@ export class DeliveryReceiver {
     }
     const arrivals = this.#arrivals;
     const sequence = fromSerial(segment.sequence, arrivals.next);
-    // Any 32-bit value is accepted as a transmission number. A peer that sends wrong ones harms only its own loss
+    // Any 32-bit value is accepted as a transmission number. A peer that sends wrong numbers harms only its own loss
     // detection.
     this.#transmission = Math.max(this.#transmission, fromSerial(segment.transmission, this.#transmission));
     if (sequence < arrivals.next || arrivals.has(sequence)) {
@@ -280,7 +280,8 @@ export class DeliveryReceiver {
 
   #acceptInOrder(block: Uint8Array): void {
     const arrivals = this.#arrivals;
-    // The block fills a gap, at least in part. Acknowledge immediately, because the sender waits for it.
+    // The block fills a gap, at least in part. Acknowledge immediately, because the sender is waiting for this
+    // acknowledgement.
     if (arrivals.held > 0) this.#mustAcknowledge = true;
     arrivals.advance();
     this.#deliverBlock(block);

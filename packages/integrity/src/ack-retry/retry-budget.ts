@@ -1,7 +1,7 @@
 /**
- * A retry budget for retransmissions, as a token bucket. Each first transmission adds a fraction of a token, tokens are
- * also added over time so that an idle connection can still retry, and each retransmission takes one. So a link that
- * loses nearly everything is not flooded with retransmissions.
+ * A retry budget for retransmissions, as a token bucket. Each first transmission adds a fraction of a token, and each
+ * retransmission takes a whole token. Tokens are also added over time, so that an idle connection can still retry. With
+ * this budget, a link that loses nearly everything is not flooded with retransmissions.
  */
 
 /** Limits on retransmissions. */

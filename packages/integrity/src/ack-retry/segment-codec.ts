@@ -66,7 +66,7 @@ export interface SegmentSink<Accepted> {
 }
 
 /**
- * Writes a segment as one sealed frame. One datagram or message can contain several of them.
+ * Writes a segment as one sealed frame. One datagram or message can contain several segments.
  *
  * @param segment - A segment from the effects of a sender or a receiver.
  * @param writer - The writer, to which the segment is appended.
@@ -146,8 +146,8 @@ export function readForReceiver(
 }
 
 /**
- * Decodes the body of a segment of a given type. Returns `undefined` for types that are meant for the other end or
- * unknown.
+ * Decodes the body of a segment of a given type. Returns `undefined` for types that are unknown or meant for the other
+ * end.
  */
 type Decode<Accepted> = (type: number, reader: ByteReader, limits: SegmentLimits) => Accepted | undefined;
 
@@ -299,7 +299,7 @@ function epochFrom(reader: ByteReader): number {
   return epoch;
 }
 
-/** Reads a connection number. Rejects values so high that no later connection could have a greater one. */
+/** Reads a connection number. Rejects values so high that no later connection could have a greater number. */
 function connectionFrom(reader: ByteReader): number {
   const connection = reader.varint();
   if (connection > connectionMax)

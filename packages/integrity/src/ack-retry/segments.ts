@@ -71,7 +71,7 @@ export interface DataSegment {
   readonly connection: number;
   /** Serial number of the block. */
   readonly sequence: number;
-  /** Serial number of this transmission. A retransmission of the same block has a new one. */
+  /** Serial number of this transmission. A retransmission of the same block gets a new number. */
   readonly transmission: number;
   /** Whether this is the last block of the session. It is acknowledged immediately. */
   readonly isLast: boolean;
@@ -98,7 +98,10 @@ export interface ResetSegment {
   readonly receiverEpoch: number;
   readonly connection: number;
   readonly reason: ResetReason;
-  /** The highest connection number that the receiver knows. The next one must be greater. */
+  /**
+   * The highest connection number that the receiver knows. The sender must open its next connection with a greater
+   * number.
+   */
   readonly known: number;
 }
 

@@ -12,7 +12,7 @@ export type SenderInput =
    * acknowledged.
    */
   | { readonly type: 'offer'; readonly nowMs: number; readonly blocks: readonly Uint8Array[] }
-  /** No more blocks will be offered. The receiver acknowledges the last one immediately. */
+  /** No more blocks will be offered. The receiver acknowledges the last block immediately. */
   | { readonly type: 'finish'; readonly nowMs: number }
   /** Bytes were received: one or more segments. */
   | { readonly type: 'receive'; readonly nowMs: number; readonly bytes: Uint8Array }
@@ -23,7 +23,8 @@ export type SenderInput =
 export interface OfferRefusal {
   /**
    * - `WINDOW_FULL`: try again after `writable`.
-   * - `TOO_LARGE`: a block exceeds `blockBytesMax`, or the offer exceeds the window. It can never be accepted.
+   * - `TOO_LARGE`: a block exceeds `blockBytesMax`, or the offer exceeds the window. Such an offer can never be
+   *   accepted.
    * - `FINISHED`: the sender has already received the input `finish`.
    * - `SESSION_LOST`: the session is lost; create another sender.
    */
@@ -71,7 +72,10 @@ export type SenderEvent =
 export interface SenderEffects {
   /** Segments to send, in order. */
   readonly send: readonly Segment[];
-  /** All blocks before this sequence number are delivered and can be deleted; `undefined` when it has not changed. */
+  /**
+   * All blocks before this sequence number are delivered and can be deleted; `undefined` when this number has not
+   * changed.
+   */
   readonly acknowledged: number | undefined;
   /** Refused offers. */
   readonly refused: readonly OfferRefusal[];
@@ -82,7 +86,7 @@ export interface SenderEffects {
 /** State of a sender. */
 export type SenderState = 'disconnected' | 'opening' | 'open' | 'dead' | 'lost';
 
-/** Status of a sender. Counters start when it is created. */
+/** Status of a sender. Counters start when the sender is created. */
 export interface SenderStatus {
   readonly state: SenderState;
   readonly epoch: number;

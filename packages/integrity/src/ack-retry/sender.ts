@@ -17,9 +17,9 @@ import { Sending } from './sending.js';
 import { fromSerial, toSerial } from './serial.js';
 
 /**
- * A connection number consists of a counter and a random part, which is less than this value. A sender that restarts
- * from an outdated checkpoint can repeat a counter value. The random part makes it very unlikely that it also repeats
- * the connection number.
+ * A connection number consists of a counter and a random part. This value is the exclusive upper bound of the random
+ * part. A sender that restarts from an outdated checkpoint can repeat a counter value. The random part makes it very
+ * unlikely that the sender also repeats the connection number.
  */
 const randomConnections = 0x10000;
 
@@ -314,7 +314,7 @@ export class DeliverySender {
     if (!this.#isPlausible(next, segment.ranges)) return;
     if (segment.connection !== this.#connection || this.#state !== 'open') {
       // This acknowledgement is from an earlier connection. Its ranges may be outdated, because the receiver may have
-      // lost out-of-order blocks in a restart. Its cumulative part stays valid.
+      // lost out-of-order blocks in a restart. The cumulative acknowledgement stays valid.
       this.#stale++;
       this.#sending.advanceTo(next);
       this.#reportProgress();

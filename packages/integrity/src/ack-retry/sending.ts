@@ -129,7 +129,9 @@ export class Sending {
     this.#outstanding.push(block);
   }
 
-  /** Returns why an answer with this `next` and these ranges cannot be valid, or `undefined` if it can. */
+  /**
+   * Returns why an answer with this `next` and these ranges cannot be valid, or `undefined` if the answer is plausible.
+   */
   contradictionIn(next: number, ranges: readonly number[]): string | undefined {
     // A restored sender does not know what it sent before the restart.
     if (this.#isRestored) return undefined;
@@ -227,7 +229,8 @@ export class Sending {
    */
   #findLost(knownEnd: number, overdueMs: number): void {
     const [flights, outstanding] = [this.#transmissions, this.#outstanding];
-    // Lower the threshold if too few blocks are outstanding to reach it ("early retransmit", RFC 5827).
+    // Lower the threshold if so few blocks are outstanding that it could never be reached ("early retransmit", RFC
+    // 5827).
     const reorderBlocks = Math.min(this.#reorderBlocks, Math.max(1, this.#next - this.base - 1));
     let found = 0;
     for (; flights.length > 0; flights.shift()) {
@@ -277,7 +280,7 @@ export class Sending {
    */
   loseOldest(): void {
     this.#reorderBlocks = this.#settings.reorderBlocks;
-    // With selective acknowledgements, one retransmission is enough: its acknowledgement shows which of the others are
+    // With selective acknowledgements, one retransmission is enough: its acknowledgement shows which other blocks are
     // lost.
     const sequence = this.#outstanding.oldestInFlight();
     this.#timedOutBlock = sequence;

@@ -1,6 +1,7 @@
 /**
  * Serial number arithmetic (RFC 1982 with SERIAL_BITS 32). In memory, sequence and transmission numbers only grow. The
- * wire carries their low 32 bits, and the reader restores the full number from a nearby one that it knows.
+ * wire carries their low 32 bits, and the reader restores the full number by comparing these bits with a nearby number
+ * that it already knows.
  */
 
 /**

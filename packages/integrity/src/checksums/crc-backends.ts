@@ -1,7 +1,7 @@
 /**
- * Selects the implementation of a CRC: tables for short inputs, the fastest one of the platform for long ones. A
- * platform's implementation is used only after it has returned the correct values for known inputs, because a faulty
- * one would write a log that no other reader can open.
+ * Selects the implementation of a CRC: lookup tables for short inputs, and the platform's fastest implementation for
+ * long inputs. A platform's implementation is used only after it has returned the correct values for known inputs,
+ * because a faulty one would write a log that no other reader can open.
  */
 import { createFoldedDivision } from './crc-folding.js';
 import type { CarryRemainder } from './crc-tables.js';
@@ -58,7 +58,7 @@ export type CheckOfRange = (data: Uint8Array, start: number, end: number, previo
 export interface Crc {
   /** Computes the CRC of a range of bytes. */
   readonly ofRange: CheckOfRange;
-  /** Returns the backends in use. Selects them if there was no long input yet. */
+  /** Returns the backends in use. If no long input has triggered their selection yet, selects them now. */
   readonly backends: () => BackendReport;
 }
 
@@ -182,7 +182,7 @@ function checkBy(carry: CarryRemainder): CheckOfRange {
   return (data, start, end, previous) => ~carry(data, start, end, ~previous) >>> 0;
 }
 
-/** Tests a CRC function with known values. Returns a description of the first wrong one. */
+/** Tests a CRC function with known values. Returns a description of the first wrong result. */
 function errorOf(check: CheckOfRange, tables: CheckOfRange, checkOfDigits: number): string | undefined {
   const bytes = Uint8Array.from({ length: 18_000 }, (_, place) => (place * 151 + (place >> 4)) & 0xff);
   const digits = Uint8Array.from('123456789', (digit) => digit.charCodeAt(0));

@@ -1,7 +1,7 @@
 /**
  * Computes the CRC of two concatenated parts from the CRCs of the parts. The remainder of the first part is shifted by
- * the length of the second, which is a multiplication by x^(8 length) modulo the generator. The power is computed by
- * repeated squaring, so any length needs at most 53 + 53 multiplications of 32 steps.
+ * the length of the second part. This shift is a multiplication by x^(8 length) modulo the generator. The power is
+ * computed by repeated squaring, so any length needs at most 53 + 53 multiplications of 32 steps.
  */
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 

@@ -24,7 +24,7 @@ const chunkBytes = 16_384;
 /** Offset of the data to fold in the WebAssembly memory. The most recently folded bytes are stored just before it. */
 const dataOffset = 2048;
 
-/** Offset of the last folded bytes while the end of the input is processed. They are followed by zeros. */
+/** Offset of a copy of the last folded bytes, used to process the end of the input. Zeros follow the copy. */
 const lastFoldedOffset = 512;
 
 /** A polynomial division that is fast for long inputs. */
@@ -56,8 +56,8 @@ export function createFoldedDivision(
   /** Folds a number of bytes and leaves the last folded ones before `dataOffset`. */
   const foldBody = (data: Uint8Array, start: number, bytes: number, remainder: number): void => {
     memory.fill(0, historyOffset, dataOffset);
-    // The initial remainder must be XORed into the first four data bytes. Storing it `span` bytes before them achieves
-    // this, because from there only the largest folding distance reaches the data.
+    // The initial remainder must be XORed into the first four data bytes. Storing the remainder `span` bytes before the
+    // data achieves this, because from there only the largest folding distance reaches the data.
     for (let byte = 0; byte < 4; byte++) memory[historyOffset + byte] = remainder >>> (8 * byte);
     for (let folded = 0; folded < bytes; ) {
       const taken = Math.min(chunkBytes, bytes - folded);
@@ -87,7 +87,7 @@ export function createFoldedDivision(
  * Builds the folding loop, `run(at, end, shift)`. For each position p from `at` to `end` and each distance d, the loop
  * XORs the byte at p - d - `shift` into the byte at p. Normal folding uses a shift of 0. The final bytes of the input
  * must not be folded into one another, so they use a shift that makes the loop read from a copy of the last folded
- * bytes, which is followed by zeros.
+ * bytes. Zeros follow that copy.
  */
 function foldingModule(distances: readonly number[], span: number): Uint8Array {
   const [at, end, shift, source] = [0, 1, 2, 3];

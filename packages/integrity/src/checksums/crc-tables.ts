@@ -39,7 +39,7 @@ export function signedWordAt(data: Uint8Array, position: number): number {
  * Creates the tables of one polynomial, 16 KiB.
  *
  * @remarks There are 16 tables of 256 words. Word `table * 256 + byte` is the contribution of `byte` to the remainder
- * when `table` more bytes follow it. The words are signed, because V8 stores those as machine integers.
+ * when `table` more bytes follow it. The words are signed, because V8 stores signed words as machine integers.
  *
  * @param reversedPolynomial - The generator without its highest term and with its bits reversed, for a register that
  * shifts right.

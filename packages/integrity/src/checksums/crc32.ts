@@ -40,8 +40,8 @@ function nativeOffer(): ContinuedCheck | undefined {
 /**
  * Returns the CRC-32 of some bytes, with the fastest implementation of the platform; see {@link crc32Backends}.
  *
- * @remarks Detects every burst error of up to 32 bits, and any 1 to 3 flipped bits in up to 91607 bits; in longer data,
- * any 1 or 2 (Koopman's tables of Hamming distances). Does not protect against forgery.
+ * @remarks Detects every burst error of up to 32 bits, and any 1 to 3 flipped bits in up to 91607 bits. In longer data,
+ * it detects any 1 or 2 flipped bits (Koopman's tables of Hamming distances). Does not protect against forgery.
  *
  * @param data - The bytes. Neither changed nor kept.
  * @param previous - CRC-32 of the preceding bytes, to continue from. Default 0, the checksum of no bytes.

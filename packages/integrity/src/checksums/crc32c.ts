@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli), the checksum of the wire and of the log: RFC 3720 section 12.1. Tested with the vectors of its
- * appendix B.4.
+ * CRC-32C (Castagnoli), the checksum of the wire and of the log: RFC 3720 section 12.1. Tested with the vectors in
+ * appendix B.4 of that RFC.
  */
 
 import { type BackendReport, createCrc } from './crc-backends.js';

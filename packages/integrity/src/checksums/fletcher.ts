@@ -1,8 +1,8 @@
 /**
  * Fletcher's checksums (Fletcher, "An Arithmetic Checksum for Serial Transmissions", IEEE Transactions on
  * Communications 30 (1), 1982): like Adler-32, but modulo 2^k - 1 and over words of k bits. Words are little-endian,
- * and the last one is padded with zeros. Words of all zeros and of all ones cannot be distinguished, because both are 0
- * modulo 2^k - 1.
+ * and the last one is padded with zeros. An all-zeros word cannot be distinguished from an all-ones word, because both
+ * are 0 modulo 2^k - 1.
  */
 
 /** Size of a Fletcher checksum, in bits. */

@@ -43,7 +43,7 @@ export function instantiate(module: Uint8Array): WasmInstance | undefined {
     if (!(buffer instanceof ArrayBuffer) || !isFunctionOf<WasmInstance['run']>(run)) return undefined;
     return { memory: new Uint8Array(buffer), run };
   } catch {
-    return undefined; // a content security policy forbids it, or vector instructions are missing
+    return undefined; // a content security policy forbids WebAssembly, or vector instructions are missing
   }
 }
 

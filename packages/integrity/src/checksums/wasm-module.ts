@@ -27,7 +27,7 @@ export const op = {
 } as const;
 
 /**
- * Encodes a module with one function without results, exported as `run`, and one memory, exported as `memory`.
+ * Encodes a module that exports one function, `run`, and one memory, `memory`. The function returns nothing.
  *
  * @param parameters - Number of parameters of the function, of type i32. They are its first locals.
  * @param locals - Number of further locals, of type i32.

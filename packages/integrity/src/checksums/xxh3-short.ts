@@ -1,6 +1,6 @@
 /**
- * XXH3 for inputs of at most 240 bytes; see `xxh3.ts`. The algorithm and the used part of the secret depend on the
- * length.
+ * XXH3 for inputs of at most 240 bytes; see `xxh3.ts`. The input length determines the algorithm and which part of the
+ * secret is used.
  */
 import {
   avalanche,
