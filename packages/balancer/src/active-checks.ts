@@ -91,7 +91,7 @@ export class ActiveChecks {
   }
 
   /**
-   * Returns the endpoints to check now. An endpoint is returned only once until {@link answered} is called for it.
+   * Returns the endpoints to check now. An endpoint is not returned again until {@link answered} is called for it.
    *
    * @param nowMs - Time in milliseconds.
    */

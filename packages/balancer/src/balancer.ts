@@ -74,11 +74,11 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * Replaces the set of endpoints. An endpoint that stays (same id) keeps its requests in flight, its health, its
    * position in the rotation and all other state; its weight and other fields are taken from the new list. An endpoint
    * that left and returns starts with new state, but requests that are still in flight are counted again. For `Maglev`,
-   * `RingHash` and `Rendezvous` the order of the list has no effect; other strategies use it as the order of their
-   * first round.
+   * `RingHash` and `Rendezvous` the order of the list has no effect; other strategies follow that order in their first
+   * round.
    *
    * @param endpoints - The whole new set. May be empty.
-   * @param nowMs - Current time in milliseconds. Default: the time of the last call that passed one.
+   * @param nowMs - Current time in milliseconds. Default: the most recent time that any call has passed.
    * @throws InvalidArgumentError when an id is empty or occurs twice, a weight, priority or locality is out of range,
    * or the strategy does not support so many endpoints. The set is then unchanged.
    */
@@ -115,8 +115,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   /**
-   * Ends a request. Until this call it counts as in flight: an endpoint looks busy forever if `done` is never called
-   * for its requests.
+   * Ends a request. Until this call, the request counts as in flight: an endpoint looks busy forever if `done` is never
+   * called for its requests.
    *
    * @param pick - The pick that {@link Balancer.pick} returned.
    * @param outcome - How the request ended.

@@ -22,7 +22,7 @@ export interface SubsetOptions {
  *   most r clients, and exactly r when size divides n.
  * @param endpoints - All endpoints, in any order: they are sorted by id.
  * @param options - Number of the client and size of a subset.
- * @returns `size` endpoints, or all of them when there are no more than that.
+ * @returns `size` endpoints, or all of them if there are at most `size`.
  * @throws InvalidArgumentError when `client` or `size` is out of range.
  */
 export function deterministicSubset<E extends Endpoint>(

@@ -123,8 +123,8 @@ export class EarliestDeadline implements Strategy {
   /**
    * Recomputes all deadlines for new weights. Each endpoint keeps the remaining fraction of its period, because a
    * deadline computed from old weights can be thousands of picks away. The scheduler's virtual time is reset to 0,
-   * because endpoints with small weights can advance it so far that the short periods of large weights would be lost in
-   * rounding.
+   * because endpoints with small weights can make that time very large. The short periods of heavily weighted endpoints
+   * would then be lost in rounding.
    */
   #updateWeights(view: EndpointView): void {
     this.#heap.clear(view.capacity);

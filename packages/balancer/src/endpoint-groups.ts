@@ -106,7 +106,7 @@ export class EndpointGroups<Key extends string | number> {
       group.ownWeight = 0;
       group.weight = 0;
       for (const slot of group.view.slots) {
-        // An endpoint that only the current request excludes still counts as healthy.
+        // An endpoint that is excluded only for the current request still counts as healthy.
         const weight = view.excluded.includes(slot) ? view.ownWeight(slot) : view.weight(slot);
         if (view.ownWeight(slot) > 0) group.count += 1;
         if (weight > 0) group.available += 1;

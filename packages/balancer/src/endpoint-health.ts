@@ -33,7 +33,9 @@ export interface EndpointHealthStatus {
    * - `unhealthy`: gets no requests because it was marked unhealthy.
    */
   readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
-  /** Fraction of its weight that the endpoint has now. In panic mode it is the same for all endpoints. */
+  /**
+   * Factor that is currently applied to the endpoint's weight. In panic mode the factor is the same for all endpoints.
+   */
   readonly share: number;
   /** Number of recent ejections. */
   readonly ejections: number;
@@ -86,7 +88,7 @@ export class EndpointHealth implements Health {
    *
    * @param id - Id of the endpoint.
    * @param healthy - `false` to stop picking it, `true` to allow it again.
-   * @param nowMs - Time in milliseconds. Default: the time of the last call that passed one.
+   * @param nowMs - Time in milliseconds. Default: the most recent time that any call has passed.
    * @returns `false` when no endpoint of the set has this id.
    * @throws InvalidArgumentError when `healthy` is not a boolean.
    */
@@ -192,7 +194,7 @@ export class EndpointHealth implements Health {
     const { ejection } = this.#settings;
     record.failures++;
     record.failuresInARow++;
-    // Failures of requests that were in flight at the ejection give no new information.
+    // Ignore failures once the endpoint is ejected: those requests were already in flight, and reveal nothing new.
     if (ejection === undefined || record.ejectedAtMs !== undefined) return;
     if (record.isOnTrial) return this.#eject(record, 'trialFailed');
     const { consecutiveFailures } = ejection;
@@ -288,8 +290,8 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Clamps all stored times to `nowMs`. Later times occur if `mark` was called with another clock, or if the clock was
-   * set back.
+   * Clamps all stored times to `nowMs`. A stored time can be later than `nowMs` if `mark` was called with another
+   * clock, or if the clock was set back.
    */
   #onClockSetBack(nowMs: number): void {
     this.#steppedAtMs = Math.min(this.#steppedAtMs, nowMs);
@@ -316,7 +318,7 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Sets the fraction of its weight that an endpoint gets. If the change starts or ends panic mode, updates all
+   * Sets the factor that is applied to an endpoint's weight. If the change starts or ends panic mode, updates all
    * endpoints.
    */
   #updateShare(record: EndpointRecord): void {

@@ -11,7 +11,7 @@ export class EndpointRecord {
   isMarkedUnhealthy = false;
   /** Time of the ejection; `undefined` while the endpoint is not ejected. */
   ejectedAtMs: number | undefined;
-  /** Number of recent ejections. The duration of an ejection grows in proportion to it. */
+  /** Number of recent ejections. The duration of an ejection grows in proportion to this number. */
   ejections = 0;
   /** Whether the endpoint has returned from an ejection and no request has succeeded since. */
   isOnTrial = false;

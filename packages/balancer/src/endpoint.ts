@@ -4,7 +4,7 @@ import { isNumber } from './value-checks.js';
 
 /**
  * A destination for requests. Add the fields that the caller needs, such as an address: a balancer reads only the
- * fields below and returns the same object.
+ * fields below and a pick returns the object that you passed in.
  */
 export interface Endpoint {
   /** Unique name within the set; not empty. State is kept under this id when the set is replaced. */

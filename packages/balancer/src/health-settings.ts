@@ -42,8 +42,9 @@ export interface EndpointHealthOptions {
   /** Outlier ejection. Default: enabled with its defaults. `undefined` disables it. */
   readonly ejection?: EjectionOptions | undefined;
   /**
-   * Maximum number of requests in flight to an endpoint that has returned from an ejection, until one of them succeeds.
-   * A failure before that ejects it again. A positive integer, or `undefined` to skip this trial period. Default 1.
+   * Maximum number of requests in flight to an endpoint that has returned from an ejection, until one of these trial
+   * requests succeeds. If a request fails first, the endpoint is ejected again. A positive integer, or `undefined` to
+   * skip this trial period. Default 1.
    */
   readonly trialRequests?: number | undefined;
   /**
@@ -64,7 +65,10 @@ export interface EndpointHealthOptions {
   readonly panicShare?: number;
   /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
   readonly whenInPanic?: 'useAll' | 'useNone';
-  /** Called for each health event, synchronously within the call that caused it. Its exceptions are discarded. */
+  /**
+   * Called for each health event, synchronously within the call that caused the event. Exceptions thrown by the
+   * listener are discarded.
+   */
   readonly onEvent?: (event: HealthEvent) => void;
 }
 
@@ -76,7 +80,7 @@ export type HealthEvent =
       readonly nowMs: number;
       /** Rule that caused the ejection. */
       readonly reason: 'consecutiveFailures' | 'successRate' | 'failureShare' | 'trialFailed';
-      /** Duration in milliseconds. The endpoint returns at the first evaluation after that. */
+      /** Duration in milliseconds. The endpoint returns at the first evaluation after this time has passed. */
       readonly forMs: number;
     }
   | { readonly type: 'returned'; readonly id: string; readonly nowMs: number }

@@ -1,6 +1,6 @@
 /**
  * Interface between a balancer and the health policy of its endpoints. Ejection, slow start, panic mode and circuit
- * breakers are implemented behind it.
+ * breakers are implemented behind this interface.
  */
 import type { Outcome } from './pick.js';
 import type { Slot } from './slot.js';
@@ -37,18 +37,18 @@ export interface HealthVerdicts {
   inFlight(slot: Slot): number;
 
   /**
-   * Returns the fraction of its weight that an endpoint has now.
+   * Returns an endpoint's current share, the factor that is applied to its weight.
    *
    * @param slot - Slot of the endpoint.
    */
   shareOf(slot: Slot): number;
 
   /**
-   * Sets the fraction of its weight that an endpoint has until the next call.
+   * Sets an endpoint's share, the factor that is applied to its weight. The share holds until it is set again.
    *
    * @param slot - Slot of the endpoint.
-   * @param share - 0: must not be picked. 1: full weight. Between: for a slow start. Strategies without weights treat
-   * every value above 0 as 1.
+   * @param share - 0: must not be picked. 1: full weight. Values in between are used for slow start. Strategies without
+   * weights treat every value above 0 as 1.
    * @throws InvalidArgumentError when `share` is not from 0 to 1.
    */
   setShare(slot: Slot, share: number): void;

@@ -8,7 +8,7 @@ import { checkCount, checkDelay, isNumber } from './value-checks.js';
 
 /** Settings of {@link Hedging}. */
 export interface HedgingOptions {
-  /** Limits the number of hedges, so that requests to a slow fleet are not doubled. Share it with retries. */
+  /** Limits the number of hedges, so that requests to a slow fleet are not doubled. Use the same budget for retries. */
   readonly budget: RetryBudget;
   /** Quantile of the latencies after which a hedge is sent, above 0 and below 1. Default 0.95. */
   readonly quantile?: number;

@@ -1,7 +1,7 @@
 /**
  * Jump consistent hash (Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014): maps a key to
- * one of n numbered buckets without a table. Buckets can be added and removed only at the end, so it suits shards, not
- * endpoints.
+ * one of n numbered buckets without a table. Buckets can be added and removed only at the end, so the algorithm suits
+ * shards, not endpoints.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { hashNumber, hashText } from './hash.js';

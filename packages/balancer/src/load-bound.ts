@@ -11,7 +11,7 @@ import { isNumber } from './value-checks.js';
 
 /** Settings of the hashing strategies. */
 export interface HashOptions {
-  /** Draws a random key for requests without one. */
+  /** Draws a random key for each request that has no key. */
   readonly random: Random;
   /**
    * Seed of the hashes, 0 to 2^32 - 1. Clients that should map keys to the same endpoints need the same seed. Default
@@ -29,7 +29,7 @@ export interface HashOptions {
 export class LoadBound {
   readonly #factor: number | undefined;
   #version = -1;
-  /** Requests in flight and sum of weights of the endpoints that can be picked. */
+  /** Totals over the endpoints that can be picked: requests in flight, and weight. */
   #inFlight = 0;
   #weights = 0;
   /** Limit of requests in flight for each unit of weight, for the current pick. */

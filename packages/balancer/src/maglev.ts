@@ -55,8 +55,8 @@ export class Maglev extends Hashing {
   }
 
   /**
-   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. It is the endpoint's
-   * fraction of the rows.
+   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. This equals the fraction of
+   * the table's rows that the endpoint owns.
    */
   keyShares(): ReadonlyMap<string, number> {
     const shares = new Map<string, number>();
@@ -83,7 +83,8 @@ export class Maglev extends Hashing {
     const places = Int32Array.from(hashes, ({ first }) => (first >>> 0) % size);
     const skips = Int32Array.from(hashes, ({ second }) => ((second >>> 0) % (size - 1)) + 1);
     /**
-     * Fraction of a turn that each endpoint has accumulated. Each round adds its weight divided by the greatest weight.
+     * Fraction of a turn that each endpoint has accumulated. Each round adds the endpoint's weight divided by the
+     * greatest weight.
      */
     const due = new Float64Array(slots.length);
     for (let filled = 0; filled < size; ) {

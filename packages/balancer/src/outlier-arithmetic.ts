@@ -1,6 +1,6 @@
 /**
  * Outlier rules of Envoy's outlier detection and gRPC's proposal A50. Both rules evaluate one interval at a time and
- * consider only endpoints that had enough requests in it.
+ * consider only endpoints that had enough requests in that interval.
  */
 
 /** Outcomes of an endpoint's requests in one interval. */

@@ -1,7 +1,7 @@
 /**
  * Peak EWMA, as in Finagle (`PeakEwma.scala`): compares endpoints by latency times requests in flight. The latency is a
- * moving average with exponential decay that jumps to any higher sample immediately but falls slowly. So an endpoint
- * that becomes slow is avoided after its first slow answer.
+ * moving average with exponential decay. The average jumps to any higher sample immediately but falls slowly. So an
+ * endpoint that becomes slow is avoided after its first slow answer.
  */
 import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';

@@ -22,7 +22,7 @@ export interface SkippedEndpoint {
 }
 
 /**
- * Explanation of one pick. Pass it in the context of the pick; each pick overwrites it.
+ * Explanation of one pick. Pass this object as `explanation` in the pick's context. Each pick overwrites its contents.
  *
  * @example
  * ```ts
@@ -57,8 +57,8 @@ export class PickExplanation {
   }
 
   /**
-   * Endpoints that the strategy compared, in its order. Ring hash and Maglev list the chosen endpoint and those that
-   * were skipped before it.
+   * Endpoints that the strategy compared, in the order of comparison. Ring hash and Maglev list the chosen endpoint and
+   * those that were skipped before it.
    */
   get scored(): readonly ScoredEndpoint[] {
     return this.#scored;

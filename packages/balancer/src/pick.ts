@@ -7,7 +7,7 @@ import { noSlot, type Slot } from './slot.js';
 export interface PickContext {
   /**
    * Current time in milliseconds, 0 or more, on a monotonic clock such as `performance.now()`. Only differences matter.
-   * A time before the last one, or a value that is not a finite number, counts as the last time.
+   * If the value is less than the previous one or is not a finite number, the previous time is used.
    */
   readonly nowMs: number;
   /**
@@ -57,8 +57,8 @@ export interface NoEndpoint {
 }
 
 /**
- * Endpoint picked for a request. It counts as in flight until `balancer.done(pick, outcome)`. A pick that has ended can
- * be passed to the next `pick` call, which reuses it instead of allocating a new one.
+ * Endpoint picked for a request. The request counts as in flight until `balancer.done(pick, outcome)`. A pick that has
+ * ended can be passed to the next `pick` call, which reuses it instead of allocating a new one.
  */
 export class Pick<E extends Endpoint = Endpoint> {
   /** Distinguishes it from {@link NoEndpoint}. */

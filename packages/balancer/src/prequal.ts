@@ -1,9 +1,9 @@
 /**
  * Prequal (Wydrowski and others, "Load is not what you should balance: Introducing Prequal", NSDI 2024): probes a few
  * endpoints for their load and keeps the answers for later requests. An endpoint is hot when it has more requests in
- * flight than most others, and cold otherwise. The cold endpoint with the lowest latency is picked; if all are hot, the
- * one with the fewest requests in flight. Unlike the counters of one client, probes reflect the requests of all clients
- * and everything else that slows an endpoint down.
+ * flight than most others, and cold otherwise. The cold endpoint with the lowest latency is picked; if all endpoints
+ * are hot, the one with the fewest requests in flight is picked. Unlike the counters of one client, probes reflect the
+ * requests of all clients and everything else that slows an endpoint down.
  */
 import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -44,7 +44,7 @@ export interface ProbeAnswer {
 
 /**
  * Picks endpoints based on their answers to probes, and tells the caller which probes to send. A request does not wait
- * for the probes that it triggers: their answers serve later requests.
+ * for the probes that it triggers: the answers to those probes serve later requests.
  *
  * @example
  * ```ts

@@ -17,7 +17,7 @@ export interface Probe {
   readonly atMs: number;
   /** Number of picks that used the answer. */
   uses: number;
-  /** Maximum number of picks that may use it. */
+  /** Maximum number of picks that may use the answer. */
   readonly usesMost: number;
 }
 

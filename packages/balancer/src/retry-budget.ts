@@ -1,7 +1,7 @@
 /**
  * Retry budget, as in Finagle: each request adds a fraction of a retry to the budget, so that clients cannot multiply
- * the load on failing servers. With three retries for each request, an outage causes four times the load; with the
- * defaults here, 1.2 times plus ten retries per second.
+ * the load on failing servers. With three retries for each request, an outage causes four times the load. With the
+ * defaults here, it causes 1.2 times the load, plus ten retries per second.
  */
 import { describeValue, InvalidArgumentError } from '@synod/core';
 import { LenientClock } from './lenient-clock.js';
@@ -84,7 +84,8 @@ export class RetryBudget {
   }
 
   /**
-   * Number of retries refused so far. Worth monitoring, because each of them was a request that failed for its caller.
+   * Number of retries refused so far. Worth monitoring, because each refused retry means that a caller saw its request
+   * fail.
    */
   get refused(): number {
     return this.#refused;

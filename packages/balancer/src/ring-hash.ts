@@ -71,8 +71,8 @@ export class RingHash extends Hashing {
   }
 
   /**
-   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. It is the total length of
-   * the endpoint's arcs.
+   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. This fraction is the total
+   * length of the endpoint's arcs.
    */
   keyShares(): ReadonlyMap<string, number> {
     const shares = new Map<string, number>();

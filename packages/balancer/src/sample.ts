@@ -1,4 +1,4 @@
-/** Random sample of distinct endpoints, for the strategies that compare a few. */
+/** Random sample of distinct endpoints, for the strategies that compare only a few endpoints. */
 import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
 import { noSlot, type Slot } from './slot.js';
@@ -37,7 +37,7 @@ export class Sample {
    * Draws a new sample uniformly.
    *
    * @param view - The endpoints.
-   * @returns Number of endpoints drawn: less than requested only when no more can be picked.
+   * @returns Number of endpoints drawn: less than requested only when too few endpoints can be picked.
    */
   draw(view: EndpointView): number {
     let count = 0;

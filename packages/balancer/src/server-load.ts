@@ -25,7 +25,7 @@ export class ServerLoad {
   /**
    * Records that a request has arrived.
    *
-   * @returns Requests in flight before it; pass this to {@link end}.
+   * @returns Number of requests that were already in flight; pass it to {@link end}.
    */
   begin(): number {
     const before = this.#inFlight;
@@ -36,7 +36,7 @@ export class ServerLoad {
   /**
    * Records that a request has been answered.
    *
-   * @param inFlight - What {@link begin} returned for it.
+   * @param inFlight - What {@link begin} returned for this request.
    * @param latencyMs - Duration in milliseconds. Leave it out when it is not representative, as for a failure.
    */
   end(inFlight: number, latencyMs?: number): void {

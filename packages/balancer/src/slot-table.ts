@@ -11,7 +11,7 @@ import { isNumber } from './value-checks.js';
 
 /** The endpoints of one balancer. */
 export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts {
-  /** Slots by id, for the endpoints of the set and those that left it with requests in flight. */
+  /** Slots by id, for the endpoints of the set and for removed endpoints that still have requests in flight. */
   readonly #slotById = new Map<string, Slot>();
   readonly #free: Slot[] = [];
   readonly #endpoints: (E | undefined)[] = [];
@@ -27,7 +27,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   readonly #excludedWeights: number[] = [];
   #version = 0;
 
-  /** Slots of the set, in round-robin order: endpoints that stayed first, then new ones. */
+  /** Slots of the set, in round-robin order: first the endpoints that were kept, then the new ones. */
   get slots(): readonly Slot[] {
     return this.#slots;
   }
@@ -145,8 +145,8 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     for (const endpoint of wanted.values()) {
       if (this.slotOf(endpoint.id) === undefined) added.push(this.#add(endpoint));
     }
-    // Slots are released only after the new endpoints have theirs, so that no new endpoint reuses the slot of one that
-    // has just left.
+    // Old slots are released only after the new endpoints have been given slots, so that no new endpoint reuses the
+    // slot of one that has just left.
     for (const slot of gone) {
       this.#listed[slot] = 0;
       this.#effective[slot] = 0;

@@ -42,7 +42,7 @@ export function settleSlowStart({
 
 /**
  * Returns the current fraction of the weight: `max(shareLeast, (max(elapsed, 1 s) / window) ^ (1 / aggression))`, as in
- * Envoy's documentation, in twenty steps.
+ * Envoy's documentation. The fraction rises in twenty discrete steps.
  *
  * @param elapsedMs - Time since the start, in milliseconds.
  * @param settings - Settings of the slow start.

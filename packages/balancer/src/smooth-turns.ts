@@ -4,7 +4,7 @@
  * subtracted from its credit. The credit of endpoints that are left out does not change.
  *
  * Credit is relative to the sum of weights: a credit of 1000 is worth half a pick when the weights sum to 2000, and a
- * hundred picks when they sum to 10. So when the sum changes, all credits are scaled with it.
+ * hundred picks when they sum to 10. So when the sum changes, all credits are scaled by the same factor.
  */
 import type { EndpointView } from './endpoint-view.js';
 import { numbersFor } from './endpoint-view.js';

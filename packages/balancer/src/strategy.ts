@@ -6,7 +6,7 @@ import type { Slot } from './slot.js';
 /**
  * Chooses among endpoints. Each instance is used by a single balancer. A strategy keeps its state by {@link Slot} and
  * reads weights, availability and requests in flight from its view. Endpoints that are ejected or excluded simply have
- * the weight 0 there.
+ * the weight 0 in the view.
  */
 export interface Strategy {
   /** Name for explanations and error messages. */

@@ -34,7 +34,8 @@ export class Turn {
   }
 
   /**
-   * Adjusts the position to a changed list: the next endpoint is the first in the old order that is still there.
+   * Adjusts the position to a changed list. The rotation continues in the old order, with the next endpoint that is
+   * still in the list.
    *
    * @param view - The endpoints.
    */

@@ -1,7 +1,7 @@
 /**
  * Weighted random choice in constant time, by the alias method (Walker 1977, in the form of Vose 1991). The table has
  * one column per endpoint, and each column is split between at most two endpoints. A pick draws a column and then a
- * height within it.
+ * height within that column.
  */
 import type { Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
