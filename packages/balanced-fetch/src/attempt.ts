@@ -1,6 +1,6 @@
 /**
- * One attempt: a `fetch` from one server, which counts as in flight in the balancer until the response has arrived
- * completely.
+ * One attempt: a `fetch` from one server. The attempt counts as in flight in the balancer until the response has
+ * arrived completely.
  */
 
 import type { Pick } from '@synod/balancer';
@@ -38,7 +38,7 @@ export type AttemptResult =
 export interface Attempt {
   /** Settles when the status line has arrived or the attempt has failed. Never rejects. */
   readonly result: Promise<AttemptResult>;
-  /** Cancels the request. Call it when its result is no longer needed. */
+  /** Cancels the request. Call this when the attempt's result is no longer needed. */
   readonly cancel: () => void;
 }
 

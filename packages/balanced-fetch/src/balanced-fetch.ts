@@ -25,11 +25,11 @@ export interface BalancedFetch {
 /**
  * Creates a `fetch` that distributes requests over servers.
  *
- * If a server fails (no response, or 502, 503, 504), the request is retried on another server if the retry is safe, the
- * body is not a stream, and the retry budget allows it. A retry is safe if the method is idempotent (RFC 9110 §9.2.2),
- * the request has an `Idempotency-Key`, or no part of the request was sent. If there is no retry, the caller gets the
- * response or the error of `fetch`. Invalid arguments are rejected with the same errors as in `fetch`, without
- * contacting a server.
+ * If a server fails (no response, or 502, 503, 504), the request is retried on another server. This requires that the
+ * retry is safe, that the body is not a stream, and that the retry budget is not exhausted. A retry is safe if the
+ * method is idempotent (RFC 9110 §9.2.2), the request has an `Idempotency-Key`, or no part of the request was sent. If
+ * there is no retry, the caller gets the response or the error of `fetch`. Invalid arguments are rejected with the same
+ * errors as in `fetch`, without contacting a server.
  *
  * @param servers - Addresses of the servers.
  * @param options - Strategy, health, retries, hedging.

@@ -1,4 +1,4 @@
-/** One request to one server. The balancer gets one report about it, when it is over. */
+/** One request to one server. When the request ends, its outcome is reported to the balancer exactly once. */
 import type { Outcome, Pick } from '@synod/balancer';
 import type { ServerEndpoint } from './server.js';
 import type { Balancing } from './settings.js';
@@ -25,12 +25,12 @@ export class Exchange {
     this.#startedAtMs = balancing.nowMs();
   }
 
-  /** How it ended; `undefined` while it is in flight. */
+  /** How the request ended; `undefined` while it is in flight. */
   get result(): ExchangeEnd | undefined {
     return this.#result;
   }
 
-  /** Time from the start to the status line, in milliseconds; `undefined` before that. */
+  /** Time from the start to the status line, in milliseconds; `undefined` until the status line arrives. */
   get latencyMs(): number | undefined {
     return this.#latencyMs;
   }

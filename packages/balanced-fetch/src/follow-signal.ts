@@ -16,7 +16,7 @@ const bodies = new FinalizationRegistry<() => void>((release) => release());
 /**
  * Aborts a controller when a signal aborts.
  *
- * @returns A function to call when the attempt has settled, with the body of its response if there is one. The
+ * @returns A function to call when the attempt has settled. Pass it the response body, if there is one. The
  * controller then follows the signal until that body is garbage-collected.
  */
 export function followSignal(

@@ -57,7 +57,8 @@ export function isServerFault(error: unknown): boolean {
 }
 
 /**
- * Returns whether a request failed before any part of it was sent. It can then be retried regardless of its method.
+ * Returns whether a request failed before any part of it was sent. Such a request can be retried regardless of its
+ * method.
  *
  * @param error - The error with which `fetch` rejected. The error of the connection is in its `cause`.
  */

@@ -55,7 +55,7 @@ export class FetchObserver {
    * Creates the dispatcher for the `fetch`.
    *
    * @param given - Dispatcher that the caller passed, if any.
-   * @returns An observed dispatcher with the same behaviour; `undefined` when there is none.
+   * @returns An observed dispatcher with the same behaviour; `undefined` when there is no dispatcher to observe.
    */
   dispatcher(given: unknown): object | undefined {
     const inner = given ?? globalDispatcher();

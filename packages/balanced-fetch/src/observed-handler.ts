@@ -44,8 +44,8 @@ const earlierNames = [
  * @param observer - Is called before the handler.
  */
 export function observeHandler(handler: object, observer: Observer): object {
-  // Set when the caller aborts the request or its handler throws. Undici then reports an error that looks like a broken
-  // connection.
+  // Set when the caller aborts the request or the caller's handler throws. Undici then reports an error that looks like
+  // a broken connection.
   let abortedByCaller = false;
   const pass = (name: string, values: unknown[]): unknown => {
     const callback: unknown = Reflect.get(handler, name);
@@ -104,7 +104,7 @@ export function observeHandler(handler: object, observer: Observer): object {
   const isCurrent = typeof Reflect.get(handler, 'onRequestStart') === 'function';
   const entries: [string, Callback][] = [];
   for (const name of isCurrent ? currentNames : earlierNames) {
-    // Undici tests which callbacks a legacy handler defines, so the wrapper must not add any.
+    // Undici tests which callbacks a legacy handler defines, so the wrapper must not define additional callbacks.
     if (!isCurrent && typeof Reflect.get(handler, name) !== 'function') continue;
     entries.push([name, observed[name] ?? ((...values) => pass(name, values))]);
   }

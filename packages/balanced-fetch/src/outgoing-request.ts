@@ -66,8 +66,8 @@ export function readOutgoing(
   const { signal, ...parts } = partsOf(init ?? {});
   if (parts.body !== undefined) Object.assign(parts, { body: copyBody(parts.body) });
   if (parts.headers !== undefined) Object.assign(parts, { headers: copyHeaders(parts.headers) });
-  // Throws the error with which `fetch` would reject. A valid signal is left out, because each `Request` adds a
-  // listener to it.
+  // Throws the error with which `fetch` would reject. A valid signal is left out, because each `Request` would add a
+  // listener to the signal.
   const isSignal = signal === undefined || signal instanceof AbortSignal;
   const checked = new Request(url, {
     ...parts,
@@ -147,8 +147,8 @@ function withoutBody({ signal, body, duplex, ...parts }: RequestInit): RequestIn
 }
 
 /**
- * Copies headers, and reads iterators only once. It preserves the case of their names, which a `Headers` object would
- * not. Invalid headers stay invalid.
+ * Copies headers, and reads iterators only once. Unlike a `Headers` object, the copy preserves the case of header
+ * names. Invalid headers stay invalid.
  */
 function copyHeaders(headers: unknown): unknown {
   if (headers instanceof Headers) return new Headers(headers);

@@ -7,7 +7,7 @@ import { globalDispatcher } from './observed-dispatcher.js';
 
 /**
  * Whether a given `fetch` uses the dispatcher that is passed to it. A `fetch` that the application has replaced may
- * ignore it and really send the copy of the request.
+ * ignore the dispatcher and really send the copy of the request.
  */
 const usesDispatcher = new WeakMap<typeof fetch, Promise<boolean>>();
 

@@ -1,6 +1,6 @@
 /**
  * Load balancing for undici: an interceptor that chooses the origin of each request. For retries, add undici's own
- * `interceptors.retry()` after it; each attempt then gets a newly picked server.
+ * `interceptors.retry()` after this interceptor; each attempt then gets a newly picked server.
  *
  * @packageDocumentation
  */
