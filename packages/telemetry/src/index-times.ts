@@ -24,7 +24,10 @@ export class IndexTimes {
     this.#timesMs.push(nowMs);
   }
 
-  /** Returns when the index reached an entry; `undefined` if it has not yet, or did so before the history starts. */
+  /**
+   * Returns when the index reached an entry; `undefined` if the index has not reached the entry yet, or reached it
+   * before the start of the history.
+   */
   timeOf(index: LogIndex): number | undefined {
     let before = this.#indexes.length - 1;
     while (before >= 0 && (this.#indexes[before] ?? 0) >= index) before--;

@@ -44,7 +44,7 @@ export async function formatMetrics(
   const wanted = families.filter(
     ({ name, values }) => values.length > 0 && (etcdNames || !name.startsWith('etcd_')),
   );
-  // Imported here, so that it does not delay the start of a process.
+  // Imported here, so that loading the library does not delay the start of a process.
   const { AggregatorRegistry } = await import('prom-client');
   return await AggregatorRegistry.aggregate([wanted]).metrics();
 }

@@ -1,4 +1,7 @@
-/** A histogram of durations. Unlike that of `prom-client`, it can record values before that library is loaded. */
+/**
+ * A histogram of durations. It is used instead of `prom-client`'s histogram so that values can be recorded before that
+ * library is loaded.
+ */
 
 /** Upper bounds of the buckets in milliseconds. They include the thresholds of Synod's and etcd's alerts. */
 const boundsMs = [
@@ -35,7 +38,7 @@ export class Histogram {
     this.#sumMs += durationMs * count;
   }
 
-  /** Returns the series of Prometheus: cumulative buckets, sum and count, in seconds. */
+  /** Returns the Prometheus series: cumulative buckets, sum and count, in seconds. */
   series(): { suffix: string; labels?: { le: string }; value: number }[] {
     let total = 0;
     const buckets = boundsMs.map((boundMs, bucket) => {

@@ -249,7 +249,7 @@ export const alertDefinitions: readonly AlertDefinition[] = [
   },
 ];
 
-/** Returns a rule file of Prometheus with these alerts, to be written as YAML or JSON. */
+/** Returns a Prometheus rule file with these alerts, to be written as YAML or JSON. */
 export function prometheusRules(alerts = alertDefinitions): object {
   const rules = alerts.map(({ name, severity, summary, meaning, action, ...condition }) => ({
     alert: name,

@@ -16,7 +16,7 @@ const driftMsMax = 2;
 let originMs = performance.timeOrigin;
 
 /**
- * Runs a function in a new active span, which ends when its result has settled.
+ * Runs a function in a new active span, which ends when the function's result has settled.
  *
  * @param name - Name of the span.
  * @param options - Its kind and attributes.
@@ -43,7 +43,7 @@ export function inSpan<Value>(
   });
 }
 
-/** Records a span between two past times of `performance.now()`. */
+/** Records a span whose start and end are earlier readings of `performance.now()`. */
 export function recordSpan(
   name: string,
   options: SpanOptions,

@@ -27,7 +27,7 @@ import { inSpan, recordSpan } from './spans.js';
 export interface TraceTransport {
   /** Calls a method of a peer. */
   call(peer: NodeId, method: string, payload: Uint8Array): Promise<unknown>;
-  /** Registers the handler of a method, and returns a function that removes it. */
+  /** Registers the handler of a method, and returns a function that removes the handler. */
   handle(method: string, handler: (call: { readonly payload: Uint8Array }) => Uint8Array): () => void;
 }
 
@@ -55,7 +55,7 @@ const openMsMax = 10_000;
 /** Maximum number of unanswered calls per peer, so that traces do not exhaust the transport's limit on calls. */
 const callsMax = 64;
 
-/** Traces the writes of one group. Every node of the group needs one. */
+/** Traces the writes of one group. Every node of the group needs its own tracer. */
 export class WriteTracer<Message extends EngineMessage> {
   /** The engine for the replica: return it from `createEngine`. */
   readonly engine: ConsensusEngine<Message>;
@@ -164,7 +164,7 @@ export class WriteTracer<Message extends EngineMessage> {
     this.#open = this.#open.filter((stage) => !this.#complete(stage) && nowMs < stage.deadlineMs);
   }
 
-  /** Records the span of a stage if it has ended, and returns whether it has. */
+  /** If a stage has ended, records its span and returns `true`. */
   #complete({ name, start, end, peer, index, parent }: OpenStage): boolean {
     if (end.index < index) return false;
     const [startMs, endMs] = [start.timeOf(index), end.timeOf(index)];
