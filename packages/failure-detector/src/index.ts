@@ -1,7 +1,7 @@
 /**
  * Two failure detectors without clocks, sockets or timers. {@link PhiAccrualDetector} watches the heartbeats of peers
- * and computes how likely it is that one has failed. {@link SwimMember} implements the SWIM membership protocol:
- * members probe each other and spread by gossip who joined, left or died. The cost for each member does not grow with
+ * and computes how likely it is that a peer has failed. {@link SwimMember} implements the SWIM membership protocol:
+ * members probe each other and gossip about who joined, left or died. The cost for each member does not grow with
  * the group.
  *
  * @example

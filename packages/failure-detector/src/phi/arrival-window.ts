@@ -21,7 +21,7 @@ export class ArrivalWindow {
 
   /**
    * @param size - Maximum number of stored intervals.
-   * @param estimateMs - Expected interval before any was measured. The window starts with two intervals, of 0.75 and
+   * @param estimateMs - Initial estimate of the interval. The window starts with two intervals, of 0.75 and
    *   1.25 times this value.
    */
   constructor(size: number, estimateMs: number) {

@@ -55,7 +55,7 @@ export class PhiAccrualDetector {
    * Records a heartbeat. Starts watching the peer if it was not watched.
    *
    * @param peer - Its name, not empty.
-   * @param now - Time of its arrival in milliseconds.
+   * @param now - Arrival time of the heartbeat in milliseconds.
    * @returns `false` when `peersMax` other peers are watched already.
    * @throws InvalidArgumentError when the name is empty or the time is not a number.
    */

@@ -44,6 +44,6 @@ export interface PhiPeerStatus {
   readonly intervals: IntervalStatistics;
   /** Number of received heartbeats. */
   readonly heartbeats: number;
-  /** Number of times that it became suspected. */
+  /** Number of times that the peer became suspected. */
   readonly suspicions: number;
 }

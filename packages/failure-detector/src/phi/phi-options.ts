@@ -11,17 +11,17 @@ export interface PhiOptions {
   /** Number of stored intervals for each peer, 2 to 100 000. Default 1000. */
   readonly windowSize?: number;
   /**
-   * Expected interval before any was measured, above 0: the configured heartbeat interval of the peer. Default 1000.
+   * Initial estimate of the interval, above 0. Set it to the peer's configured heartbeat interval. Default 1000.
    */
   readonly firstEstimateMs?: number;
   /**
-   * Lower limit of the standard deviation, above 0. Without it, very regular heartbeats would turn a slight delay into
-   * a failure. Default a tenth of `firstEstimateMs`.
+   * Lower limit of the standard deviation, above 0. Without this limit, very regular heartbeats would turn a slight
+   * delay into a failure. Default a tenth of `firstEstimateMs`.
    */
   readonly minDeviationMs?: number;
   /**
-   * Additional silence that is tolerated, at least 0, for lost heartbeats and pauses of the peer. Default three times
-   * `firstEstimateMs`.
+   * Additional silence that is tolerated, to allow for lost heartbeats and pauses of the peer. At least 0. Default
+   * three times `firstEstimateMs`.
    */
   readonly acceptablePauseMs?: number;
   /**
@@ -30,8 +30,8 @@ export interface PhiOptions {
    */
   readonly minUpTimeMs?: number;
   /**
-   * Interval at which the caller calls `verdicts`. If set, the time by which a call is late counts as a pause of this
-   * process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
+   * Interval at which the caller calls `verdicts`. If this is set and a call is late, the delay counts as a pause of
+   * this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
    */
   readonly verdictsEveryMs?: number;
   /** Maximum number of watched peers, 1 to 1 000 000. Heartbeats of further peers are ignored. Default 10 000. */

@@ -93,7 +93,7 @@ function logarithmOfTail(y: number): number {
   return -(y * y) / 2 - halfLogarithmOfTwoPi - naturalLogarithm(fraction);
 }
 
-/** Returns the area between 0 and y, negative for negative y, for |y| below 3, by the Taylor series of the density. */
+/** XX|y| below 3, by the Taylor series of the density. */
 function centralArea(y: number): number {
   let power = y;
   let sum = y;
@@ -105,9 +105,9 @@ function centralArea(y: number): number {
 }
 
 /**
- * Returns e to the given power. Uses only operations whose result ECMAScript specifies exactly, like
- * `naturalLogarithm`, so the result is the same on every JavaScript engine. With x = -k ln 2 + r and |r| up to ln 2 /
- * 2, e^r is computed by its Taylor series and then halved k times, which is exact.
+ * Returns e to the given power. Like `naturalLogarithm`, it uses only operations that ECMAScript specifies exactly, so
+ * the result is the same on every JavaScript engine. With x = -k ln 2 + r and |r| up to ln 2 / 2, e^r is computed by
+ * its Taylor series and then halved k times, which is exact.
  *
  * @param power - The exponent, at most 0.
  * @returns The result with a relative error below 1e-12; 0 where it would be a subnormal number.

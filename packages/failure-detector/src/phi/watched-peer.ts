@@ -22,7 +22,7 @@ export class WatchedPeer {
   #excludedMs = 0;
   /** Consecutive gaps that were not added to the window. */
   #gaps: number[] = [];
-  /** When it became suspected; `undefined` while it is trusted. */
+  /** When the peer became suspected; `undefined` while it is trusted. */
   #suspectedAtMs: number | undefined;
   /** For a suspected peer: the time at which its heartbeats became regular again. */
   #upSinceMs: number | undefined;

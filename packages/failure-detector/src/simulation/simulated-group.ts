@@ -148,7 +148,7 @@ export class SimulatedGroup {
 
   /**
    * Pauses a member, like a process that gets no processor time. Incoming messages are queued. When the member
-   * continues, its timers run before it handles them.
+   * continues, its timers run before it handles the queued messages.
    *
    * @param id - Its id.
    * @param ms - Duration in milliseconds.

@@ -38,7 +38,7 @@ const typeNumbers = {
 /** States by their number on the wire. Never reused. */
 const states: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 
-/** Maximum size of a received message, in bytes: that of a UDP datagram. */
+/** Maximum size of a received message, in bytes. This is the size limit of a UDP datagram. */
 export const swimMessageBytesMax = 65_507;
 
 /**
@@ -82,8 +82,8 @@ export const headerBytesMax = 2 + (1 + nodeIdCharactersMax) + 8 + (1 + nodeIdCha
  * @param update - The update.
  */
 export function updateBytesOf(update: MemberUpdate): number {
-  // The constant covers everything except the strings: two id lengths, the address length (two bytes, because it can be
-  // 255), the state, and an incarnation of at most 48 bits.
+  // The constant covers everything except the strings: two id lengths, the address length (two bytes, because an
+  // address can have 255 characters), the state, and an incarnation of at most 48 bits.
   return update.id.length + update.by.length + update.address.length + 1 + 1 + 2 + 1 + 7;
 }
 

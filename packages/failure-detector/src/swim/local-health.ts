@@ -1,7 +1,7 @@
 /**
  * Local health score (Lifeguard §IV-A): an estimate of how slow this member itself is. When an answer is missing, the
- * fault may lie with this member and not with the probed one. The higher the score, the more slowly it probes and the
- * longer it waits for answers.
+ * fault may lie with this member and not with the probed one. The higher the score, the more slowly this member probes
+ * and the longer it waits for answers.
  */
 import type { SwimEvent } from './swim-events.js';
 

@@ -21,7 +21,7 @@ export interface MemberRecord {
   /** The member that reported the state. */
   by: NodeId;
   sinceMs: number;
-  /** Members that suspected it in this incarnation. */
+  /** Members that raised a suspicion against this incarnation. */
   accusers: NodeId[];
 }
 
@@ -113,7 +113,8 @@ export class MemberTable {
    * @param update - The update.
    * @param nowMs - The current time.
    * @param isJoining - Whether the update answers this member's own request to join. Such an update need not be
-   *   gossiped. If it reports this member as suspect or dead, it refers to the time before this member restarted.
+   *   gossiped. If it reports this member as suspect or dead, the report refers to the time before this member
+   *   restarted.
    */
   merge(update: MemberUpdate, nowMs: number, isJoining = false): void {
     if (update.id === this.#settings.id) {
@@ -128,7 +129,7 @@ export class MemberTable {
     else if (isGone(known.state) && overrides(known, update)) this.#repeatGossip(known);
   }
 
-  /** Suspects another member, because this member's own probe of it failed. */
+  /** Suspects another member, because it did not answer this member's own probe. */
   accuse(id: NodeId, nowMs: number): void {
     const known = this.#records.get(id);
     if (known === undefined) return;
@@ -169,8 +170,8 @@ export class MemberTable {
   }
 
   /**
-   * Handles an update about this member. If it differs from this member's own state, the member refutes it with a
-   * higher incarnation.
+   * Handles an update about this member. If the update differs from this member's own state, the member refutes the
+   * update with a higher incarnation.
    */
   #refute({ state, incarnation, address, by }: MemberUpdate, isJoining: boolean): void {
     if (this.#hasLeft || incarnation < this.#incarnation) return;
@@ -185,7 +186,7 @@ export class MemberTable {
   }
 
   /**
-   * Queues the update about a dead or departed member again, because another member still believes that it is alive.
+   * Queues the update about a dead or departed member again, because some peer still reports that member as alive.
    */
   #repeatGossip({ id, address, state, incarnation, by }: MemberRecord): void {
     if (!this.#gossip.has(id)) this.#gossip.put({ id, address, state, incarnation, by });

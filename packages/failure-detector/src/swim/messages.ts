@@ -8,7 +8,7 @@ import type { NodeId } from '@synod/core';
  * State of a member, as known to others.
  *
  * - `alive`: reported by the member itself.
- * - `suspect`: another member's probe of it failed; it can refute the suspicion (SWIM §4.2).
+ * - `suspect`: the member did not answer a probe. It can still refute the suspicion (SWIM §4.2).
  * - `dead`: a suspicion expired without being refuted.
  * - `left`: the member announced that it is leaving.
  */
@@ -22,7 +22,9 @@ export interface MemberUpdate {
   readonly address: string;
   /** Its state. */
   readonly state: MemberState;
-  /** Incarnation of the member to which the state applies. Only the member itself increases it (SWIM §4.2). */
+  /**
+   * Incarnation of the member to which the state applies. Only the member itself increases its incarnation (SWIM §4.2).
+   */
   readonly incarnation: number;
   /**
    * The member that reported the state: the one whose probe failed or whose suspicion expired, or the member itself if
@@ -42,7 +44,8 @@ export type SwimMessage =
       readonly updates: readonly MemberUpdate[];
     }
   /**
-   * Answers a ping, or tells the sender of a `pingRequest` that `target` answered. `sequence` is that of the request.
+   * Answers a ping, or tells the sender of a `pingRequest` that `target` answered. `sequence` is copied from the
+   * request.
    */
   | {
       readonly type: 'ack';
@@ -71,8 +74,8 @@ export type SwimMessage =
       readonly updates: readonly MemberUpdate[];
     }
   /**
-   * All members that the sender knows, or as many as fit into a message. With `wantsReply`, it requests the same from
-   * the receiver.
+   * All members that the sender knows, or as many as fit into a message. With `wantsReply`, the sender asks for the
+   * receiver's list in return.
    */
   | {
       readonly type: 'sync';

@@ -184,7 +184,7 @@ export class Prober {
     this.#answer(relay, 'ack');
   }
 
-  /** Handles a nack: the asked member is alive, but the target has not answered it. */
+  /** Handles a nack: the asked member is alive, but the target has not answered that member's ping. */
   nack({ from, sequence, target }: Extract<SwimMessage, { type: 'nack' }>): void {
     const probe = this.#probe;
     if (probe?.sequence === sequence && probe.target === target && probe.asked?.has(from))

@@ -76,7 +76,7 @@ export class Suspicion {
    * Adds a confirmation by another member.
    *
    * @param accuser - The other member.
-   * @returns Whether it was new and shortens the timeout.
+   * @returns Whether the confirmation is new and shortens the timeout.
    */
   confirm(accuser: NodeId): boolean {
     if (this.#accusers.has(accuser) || this.#accusers.size > this.#timeout.confirmations) return false;

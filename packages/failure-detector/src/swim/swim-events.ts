@@ -57,10 +57,11 @@ export type SwimEvent =
       readonly incarnation: number;
     }
   /**
-   * A member does not answer this one, but answers others: the link between them is broken, in one or both directions.
+   * A member does not answer the local member, but answers others. So its link to the local member is broken, in one or
+   * both directions.
    */
   | { readonly type: 'linkBroken'; readonly member: NodeId; readonly through: NodeId }
-  /** A member whose link was broken answers this one again. */
+  /** A member whose link was broken answers the local member again. */
   | { readonly type: 'linkRestored'; readonly member: NodeId }
   /** The local health score of this member changed (Lifeguard §IV-A). */
   | { readonly type: 'healthChanged'; readonly score: number; readonly reason: string };
@@ -88,7 +89,7 @@ export interface SwimEffects {
 export type SwimInput =
   /**
    * Time has passed. Pass this input at {@link SwimMember.wakeAtMs}, or a few times in each `pingTimeoutMs`. `pausedMs`
-   * is the length of a pause of this process that has just ended: all timeouts are extended by it.
+   * is the length of a pause of this process that has just ended: all timeouts are extended by that length.
    */
   | { readonly type: 'tick'; readonly now: number; readonly pausedMs?: number }
   /** A message was received. `address` is the sender's address for answers, if known. */
@@ -98,7 +99,10 @@ export type SwimInput =
       readonly message: SwimMessage;
       readonly address?: string;
     }
-  /** Joins a group through members at these addresses. The request is repeated each period until one answers. */
+  /**
+   * Joins a group through members at these addresses. The request is repeated each period until one of these members
+   * answers.
+   */
   | { readonly type: 'join'; readonly now: number; readonly addresses: readonly string[] }
   /** Leaves the group. The others learn that this member left and did not die. Do not call `step` again afterwards. */
   | { readonly type: 'leave'; readonly now: number };
@@ -113,15 +117,18 @@ export interface MemberStatus {
   readonly state: MemberState;
   /** Its latest known incarnation. */
   readonly incarnation: number;
-  /** Since when it has had this state, on this member's monotonic clock. */
+  /** Time at which the other member entered this state, on the local member's monotonic clock. */
   readonly sinceMs: number;
-  /** Members that suspect it, or suspected it before it died, in its current incarnation. At most 16 are stored. */
+  /**
+   * Members that raised a suspicion against its current incarnation. The list is kept if it dies. At most 16 are
+   * stored.
+   */
   readonly accusers: readonly NodeId[];
-  /** Result of this member's own probes of it. */
+  /** Whether the local member's own probes reach it. */
   readonly link: LinkStatus;
 }
 
-/** Result of this member's own probes of another one. */
+/** Result of the probes that the local member has sent to another member. */
 export interface LinkStatus {
   /**
    * - `unknown`: not probed yet.

@@ -185,7 +185,10 @@ export class SwimMember {
     return this.#settings.syncEveryMs === 0 ? Number.POSITIVE_INFINITY : this.#settings.syncEveryMs;
   }
 
-  /** Leaves the group. Sends the update directly to as many members as are needed to spread it to all. */
+  /**
+   * Leaves the group. Sends the update directly to as many members as are needed to spread the update to the whole
+   * group.
+   */
   #leave(): void {
     if (this.#table.hasLeft) return;
     this.#table.leave();
@@ -238,7 +241,7 @@ export class SwimMember {
     this.#sync(address, false);
   }
 
-  /** Sends a `sync` request to an unknown sender, so that it announces itself. */
+  /** Sends a `sync` request to an unknown sender, so that the sender announces itself. */
   #syncWithUnknown(address: string, nowMs: number): void {
     if (this.#currentSyncBudget(nowMs).syncedWithUnknown) return;
     this.#syncBudget.syncedWithUnknown = true;

@@ -33,8 +33,9 @@ export interface SwimOptions {
    */
   readonly random: Random;
   /**
-   * First incarnation, 0 to 2^48. 0 is sufficient: after a restart the member learns its previous incarnation from the
-   * others and takes a higher one. Using the time in milliseconds since 1970 avoids this extra step. Default 0.
+   * First incarnation, 0 to 2^48. Starting at 0 always works: after a restart the member learns its previous
+   * incarnation from the others and takes a higher one. Using the time in milliseconds since 1970 avoids this extra
+   * step. Default 0.
    */
   readonly incarnation?: number;
   /**
@@ -79,17 +80,20 @@ export interface SwimOptions {
    */
   readonly retransmitMultiplier?: number;
   /**
-   * Maximum size of a message, in bytes. Updates that do not fit wait for the next one. 1000 to 65 507. Default 1400.
+   * Maximum size of a message, in bytes. Updates that do not fit wait for the next message. 1000 to 65 507. Default
+   * 1400.
    */
   readonly messageBytesMax?: number;
   /**
    * Interval at which the member exchanges member lists with another member, possibly a dead one, so that the
-   * two sides of a partition find each other again. 0 turns it off. Default 30 times the period.
+   * two sides of a partition find each other again. 0 turns the exchange off. Default 30 times the period.
    */
   readonly syncEveryMs?: number;
   /** Time for which members that died or left are remembered. Default: one day. */
   readonly deadRetentionMs?: number;
-  /** Maximum number of known members, including dead ones. Further ones are ignored. 1 to 1 000 000. Default 10 000. */
+  /**
+   * Maximum number of known members, including dead ones. Further members are ignored. 1 to 1 000 000. Default 10 000.
+   */
   readonly membersMax?: number;
 }
 
