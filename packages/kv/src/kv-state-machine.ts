@@ -59,7 +59,7 @@ export interface KvListener {
   onRestore?(): void;
   /** Called with the result of a command from {@link encodeTagged}, after the other callbacks. */
   onResult?(origin: number, request: number, result: KvResult): void;
-  /** Called when a lease is granted or revoked. For a revocation, `undefined` is passed. */
+  /** Called when a lease is granted or revoked. For a revocation, `ttlSeconds` is `undefined`. */
   onLease?(id: bigint, ttlSeconds: number | undefined): void;
   /** Called after each command that sets metadata. */
   onMetadata?(): void;

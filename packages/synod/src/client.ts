@@ -25,7 +25,10 @@ export type { CallOptions, Calls } from './machine/machine.js';
 
 /** Options of {@link connect}. */
 export interface ConnectOptions {
-  /** WebSocket class, such as that of the package `ws`. Default: that of the platform, which Node.js has since 22. */
+  /**
+   * The WebSocket class to use, for example from the package `ws`. Default: the global `WebSocket`, which Node.js has
+   * from version 22.
+   */
   readonly WebSocket?: new (
     url: never,
   ) => ClientSocket;
@@ -62,8 +65,8 @@ export type ClientOf<M> =
  * Connects to a node that offers commands and views. The client reconnects whenever the connection is lost, until it is
  * closed.
  *
- * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes. The next one is used when
- * a node is lost, or has been silent or without a leader for six seconds.
+ * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes. The client switches to the
+ * next address when the connection is lost, or when the node has been silent or without a leader for six seconds.
  * @param options - WebSocket class.
  * @throws InvalidArgumentError when there is no address or the platform has no WebSocket.
  *

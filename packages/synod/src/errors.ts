@@ -8,8 +8,8 @@ export class CommandFailedError extends SynodError {
 
   /**
    * @param command - Name of the command.
-   * @param reason - What it threw, as text.
-   * @param cause - What it threw, if the command ran on this node.
+   * @param reason - What the handler threw, as text.
+   * @param cause - What the handler threw, if the command ran on this node.
    */
   constructor(command: string, reason: string, cause?: unknown) {
     super({ code: 'COMMAND_FAILED', message: `${command} failed: ${reason}`, cause });

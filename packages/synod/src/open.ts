@@ -41,14 +41,14 @@ export interface OpenOptions<State, Commands, Views = unknown> {
   /** Directory for the data of this node. It is created if it does not exist. */
   readonly directory: string;
   /**
-   * Addresses of the founding members of the cluster, including this one, such as `{ n1: 'ws://10.0.0.1:7000' }`. All
+   * Addresses of the founding members of the cluster, including this node, such as `{ n1: 'ws://10.0.0.1:7000' }`. All
    * of them must be running at the first start. After that, a majority is enough. Default: this node alone. Not needed
    * with `join`.
    */
   readonly peers?: Readonly<Record<NodeId, string>>;
   /**
-   * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks it for
-   * the other members, and is added as a learner. Later starts use the stored addresses.
+   * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks that
+   * member for the member list, and is added as a learner. Later starts use the stored addresses.
    */
   readonly join?: string;
   /**
@@ -96,12 +96,13 @@ const joinMs = 15_000;
 const addMs = 3000;
 
 /**
- * Opens a node of a cluster. It takes part as soon as it has connected to enough others; calls wait for that.
+ * Opens a node of a cluster. It takes part as soon as it has connected to enough others; calls wait until then.
  *
  * @param options - Machine, id, directory and addresses.
- * @throws InvalidArgumentError when an option is wrong, TransportListenError when the port is in use, StorageLockedError
- * when another process uses the directory, IdentityMismatchError when it belongs to another node or cluster, and a
- * SynodError with the code `JOIN_FAILED` when the address in `join` does not answer within 15 seconds.
+ * @throws InvalidArgumentError when an option is wrong, TransportListenError when the port is in use,
+ * StorageLockedError when another process uses the directory, IdentityMismatchError when the directory belongs to
+ * another node or cluster, and a SynodError with the code `JOIN_FAILED` when the address in `join` does not answer
+ * within 15 seconds.
  *
  * @example The founding members of a cluster.
  * ```ts
@@ -196,7 +197,7 @@ interface Settings {
   readonly id: NodeId;
   readonly engine: EngineKind;
   readonly cluster: string;
-  /** Known addresses, with that of this node. */
+  /** Known addresses, including this node's own. */
   readonly addresses: Readonly<Record<NodeId, string>>;
   /** Address of a member of the cluster. */
   readonly join: string | undefined;

@@ -20,7 +20,7 @@ export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsM
   return timeoutMs === undefined ? callTimeoutMs : parseInteger(timeoutMs, 'timeoutMs', 1, most);
 }
 
-/** Checks an optional signal, of this realm or another. */
+/** Checks an optional abort signal, which may come from another realm. */
 export function parseSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
   return signal === undefined
     ? undefined

@@ -1,12 +1,12 @@
 /**
- * Messages between a node and its clients, as MessagePack lists. The first element is the number of the call or
- * subscription, which the client chooses.
+ * Messages between a node and its clients, as MessagePack lists. The first element is a client-chosen number that
+ * identifies the call or subscription.
  */
 import { DecodeError } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 
 /**
- * Maximum time limit of a call in milliseconds. Results are kept for ten minutes, and a retry must arrive while the
+ * Longest allowed call timeout, in milliseconds. Results are kept for ten minutes, and a retry must arrive while the
  * result of the first attempt is still kept.
  */
 export const callTimeoutMsMax = 5 * 60_000;
@@ -25,16 +25,16 @@ export type CallMessage = readonly [
 /** Watches a view. */
 export type WatchMessage = readonly [number: number, type: 'watch', view: string];
 
-/** Message of a client. */
+/** A message from a client to a node. */
 export type ClientMessage =
   | CallMessage
   | WatchMessage
   /** Ends a call or subscription. */
   | readonly [number: number, type: 'end']
-  /** Asks whether the node can answer calls, which also shows that the connection works. */
+  /** Asks whether the node can answer calls. The reply also shows that the connection works. */
   | readonly [number: number, type: 'ping'];
 
-/** Message of a node. */
+/** A message from a node to a client. */
 export type ServerMessage =
   | readonly [number: number, type: 'value', value: unknown]
   | readonly [

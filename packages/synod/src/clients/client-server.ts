@@ -70,7 +70,7 @@ export interface ServedNode {
   readonly watch: (select: Select, signal: AbortSignal) => AsyncIterable<unknown>;
 }
 
-/** Maximum size of a message in bytes, as for commands. */
+/** Maximum size of a message in bytes. Commands have the same limit. */
 const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum number of open calls and subscriptions of one client. */
 const openMax = 1000;
@@ -81,9 +81,9 @@ const openMax = 1000;
 const unsentBytesMax = 128 * 1024 * 1024;
 /** Memory that an unsent message needs besides its content, in bytes. */
 const messageBytes = 1024;
-/** Time in which a connection must send its request, and in which it must be authorized, in milliseconds. */
+/** Time limit in milliseconds for each of two steps: receiving a connection's HTTP request, and authorizing it. */
 const handshakeMs = 10_000;
-/** Time between two checks whether the clients are still connected, in milliseconds. */
+/** Interval between pings that check whether the clients are still connected, in milliseconds. */
 const pingMs = 30_000;
 /** Error codes that a node returns while it shuts down. The client retries the call on another connection. */
 const closingCodes: readonly string[] = ['CLOSED', 'OUTCOME_UNKNOWN'];

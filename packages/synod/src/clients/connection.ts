@@ -1,5 +1,5 @@
 /**
- * Connection of a client to a node. If the connection is lost, it reconnects and resends the pending calls and
+ * Connection of a client to a node. If the connection is lost, the client reconnects and resends the pending calls and
  * subscriptions. Each call has an idempotency key, so it is still executed once.
  */
 
@@ -36,9 +36,12 @@ interface OpenRequest {
 /** Delay before the first attempt to reconnect, in milliseconds. It doubles with each failure. */
 const againMs = 100;
 const againMsMax = 5000;
-/** Time between two checks whether the connection still works, in milliseconds. */
+/** Interval between pings that check whether the connection still works, in milliseconds. */
 const pingMs = 2000;
-/** Initial number of ping intervals without a sign of life from the node, after which the next address is tried. */
+/**
+ * Initial limit on the number of ping intervals for which a node may be silent. At the limit, the client tries the next
+ * address.
+ */
 const silentPingsMin = 3;
 const silentPingsMax = 30;
 
@@ -55,7 +58,7 @@ export class ClientConnection {
   #last = 0;
   /** The socket, once it is open. */
   #socket: ClientSocket | undefined;
-  /** Number of connections that were lost, which selects the address. */
+  /** Number of connections lost so far. Determines which address is tried next. */
   #losses = 0;
   /** Number of connections that were lost since a ping was last answered. Determines the reconnect delay. */
   #attempts = 0;
@@ -92,7 +95,7 @@ export class ClientConnection {
   /** Calls a command. */
   async call(command: string, given: unknown, options: CallOptions = {}): Promise<unknown> {
     const { timeoutMs, signal } = parseCallOptions(options, callTimeoutMsMax);
-    // Validate the input before sending it. The node would respond to an invalid one by closing the connection, and
+    // Validate the input before sending it. The node would respond to invalid input by closing the connection, and
     // would do so again at every retry.
     const input = copyPlain(given, `the input of ${command}`);
     checkInputSize(command, input);

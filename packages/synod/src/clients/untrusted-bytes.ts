@@ -1,7 +1,7 @@
 /**
  * Checks MessagePack from a client before it is decoded. The decoder has extensions, such as references and bundled
- * strings, that can expand a short message to gigabytes. Only those that plain data needs are accepted. The formats are
- * those of the MessagePack specification, section "Formats".
+ * strings, that can expand a short message to gigabytes. Only the extensions needed for plain data are accepted. The
+ * formats are those of the MessagePack specification, section "Formats".
  */
 
 import { DecodeError } from '@synod/core';
@@ -13,7 +13,7 @@ const types = { undefined: 0, bigint: 0x42, record: 0x72, set: 0x73, bytes: 0x74
 /**
  * Checks the tokens of a message, in linear time.
  *
- * @throws DecodeError for another extension, and RangeError when the message ends within a header.
+ * @throws DecodeError for an extension that is not allowed, and RangeError when the message ends within a header.
  */
 export function checkExtensions(bytes: Buffer): void {
   let position = 0;
@@ -26,7 +26,7 @@ export function checkExtensions(bytes: Buffer): void {
     if (isAllowed(type, format, length, bytes[position + length] ?? 0)) return length;
     throw new DecodeError(`a message contains the extension ${type}, which is not plain data`);
   };
-  /** Reads the rest of a header, and returns the number of bytes to the next one. */
+  /** Reads the rest of a header, and returns the number of bytes until the next header. */
   const lengthOf = (format: number): number => {
     if (format >= 0xa0 && format <= 0xbf) return format - 0xa0; // fixstr
     if (format <= 0xc3 || format >= 0xe0) return 0;

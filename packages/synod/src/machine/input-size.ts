@@ -9,8 +9,9 @@ import { plainSize } from '../state/plain-data.js';
  */
 const inputBytesMax = 2_000_000;
 /**
- * Maximum size of a decoded input, as measured by `plainSize`. It needs its own limit: the encoding stores the keys of
- * objects with the same shape only once, but copying or hashing the input reads the keys of every object.
+ * Maximum size of a decoded input, as measured by `plainSize`. The decoded size needs its own limit: the encoding
+ * stores the keys of objects with the same shape only once, but copying or hashing the input reads the keys of every
+ * object.
  */
 const decodedBytesMax = 16 * inputBytesMax;
 

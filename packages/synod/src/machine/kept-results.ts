@@ -11,7 +11,7 @@ interface KeptResult {
 }
 
 /**
- * Prefix of the idempotency keys of remote clients, so that a client can neither use nor block the keys of the
+ * Prefix added to the idempotency keys of remote clients, so that a client can neither use nor block the keys of the
  * application.
  */
 export const clientKeyPrefix = '\0';
@@ -56,7 +56,7 @@ export class KeptResults {
     this.#count(key, kept, 1);
   }
 
-  /** Deletes the results that are too old, when the uptime has advanced. */
+  /** Deletes expired results. Called when the uptime has advanced. */
   expire(fromMs: number, toMs: number): void {
     // Expire results only once a second. Creating an iterator is costly, because it must first skip all entries that
     // were recently deleted from the Map.

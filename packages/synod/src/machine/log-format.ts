@@ -1,6 +1,6 @@
 /**
- * Format of the commands in the log. The node that is called writes the request; the leader prepends a timestamp. All
- * calls of one turn of the event loop are in one request, so they share one entry of the log.
+ * Format of the commands in the log. The node that receives the call encodes the request; the leader prepends a
+ * timestamp. All calls of one turn of the event loop are in one request, so they share one entry of the log.
  */
 import { ByteReader, ByteWriter, DecodeError, type NodeId } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
@@ -16,7 +16,7 @@ export interface Command {
   readonly key: string | undefined;
 }
 
-/** A command with its number in the session. */
+/** A command and its sequence number within the session. */
 export interface NumberedCommand extends Command {
   readonly number: number;
 }
@@ -35,16 +35,16 @@ export type LogRequest =
       readonly version: number;
     }
   /**
-   * Migrates the state to a newer version of the machine. The leader has tested the migration on the state after
-   * `index` handler calls, so the migration is skipped if any handler has run since.
+   * Migrates the state to a newer version of the machine. The leader has tested the migration on the state as it was
+   * after `index` handler calls. The migration is skipped if any handler has run since.
    */
   | { readonly type: 'upgrade'; readonly version: number; readonly index: number }
-  /** Executes a command without a session. Only its idempotency key ensures that it is executed once. */
+  /** Executes a command without a session. Duplicates are detected only by the command's idempotency key. */
   | { readonly type: 'direct'; readonly command: Command }
   /** Executes each of the commands once, in their order. */
   | {
       readonly type: 'calls';
-      /** Number of the session. */
+      /** The session id. */
       readonly session: number;
       /** Number of the oldest call that is still waiting for its result. */
       readonly lowest: number;

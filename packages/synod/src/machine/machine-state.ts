@@ -26,7 +26,7 @@ import { type Handler, type MachineVersion, Versions } from './versions.js';
 export interface Stamp {
   /** Milliseconds since 1970. */
   readonly nowMs: number;
-  /** Milliseconds for which the cluster has had a leader. Timers are measured by this. */
+  /** Milliseconds for which the cluster has had a leader. Timers use this value as their clock. */
   readonly uptimeMs: number;
   /** Whether handlers are checked for determinism. */
   readonly isChecked: boolean;
@@ -48,7 +48,7 @@ interface TimerRecord {
   readonly dueMs: number;
 }
 
-/** The replicated data. Other modules can add their own. */
+/** The replicated data. Other modules can add their own fields. */
 interface Root extends Record<string, unknown> {
   state: Record<string, unknown>;
   /** Version of the machine that the state belongs to. */
@@ -58,7 +58,7 @@ interface Root extends Record<string, unknown> {
   nowMs: number;
   uptimeMs: number;
   timers: Map<string, TimerRecord>;
-  /** See `StateTree.digest`; only current in snapshots. */
+  /** See `StateTree.digest`. This field is up to date only in snapshots. */
   digest: number;
   /** Data of the runtime, such as sessions. */
   runtime: Record<string, unknown>;
@@ -78,7 +78,7 @@ export class MachineState {
 
   /**
    * @param machine - The machine.
-   * @param timerFailed - Called when the handler of a timer threw. Its changes are dropped.
+   * @param timerFailed - Called when the handler of a timer threw. That handler's changes are dropped.
    * @throws PlainDataError when the initial state is not plain data.
    */
   constructor(machine: Machine<unknown, unknown>, timerFailed: (error: SynodError) => void) {
@@ -135,7 +135,8 @@ export class MachineState {
    *
    * @param select - A synchronous function that returns plain data.
    * @returns A copy of its result.
-   * @throws StateAccessError when it changes the state, PlainDataError, and whatever it throws.
+   * @throws StateAccessError when `select` changes the state; PlainDataError when its result is not plain data; and any
+   * error that `select` throws.
    */
   read<Value>(select: (state: never) => Value): Value {
     const transaction = new Transaction(true);
@@ -208,7 +209,7 @@ export class MachineState {
   /**
    * Migrates the state to a newer version, whose handlers run from now on.
    *
-   * @throws VersionMissingError when this node does not have it.
+   * @throws VersionMissingError when this node does not have that version.
    */
   upgrade(version: number): void {
     if (version <= this.version) return;
@@ -317,7 +318,7 @@ class CommandRun {
     this.#timers = timers;
   }
 
-  /** Begins a run of the handler, which adds its timers to a list. */
+  /** Begins one run of the handler. The timer changes of this run are collected in a list. */
   begin(changes: TimerChange[]): this {
     this.#changes = changes;
     this.#random = undefined;

@@ -35,8 +35,8 @@ export interface HandlerContext {
    */
   readonly index: number;
   /**
-   * Returns a pseudorandom number from 0 (included) to 1 (excluded). It can be predicted: pass secrets such as session
-   * tokens as input instead.
+   * Returns a pseudorandom number from 0 (included) to 1 (excluded). The numbers are predictable. Generate secrets such
+   * as session tokens outside the handler, and pass them as input.
    */
   random(): number;
 }
@@ -85,7 +85,7 @@ export type CommandInput<Handler> = Handler extends (
   ? Input
   : never;
 
-/** Validators of the inputs of commands by name, from any library that implements Standard Schema. */
+/** Input validators, by command name. They can come from any library that implements Standard Schema. */
 export type CommandSchemas<Commands> = {
   readonly [Name in keyof Commands]?: StandardSchema<CommandInput<Commands[Name]>>;
 };
@@ -97,12 +97,12 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
   /** Handlers of timers. Each changes the state. */
   readonly timers?: TimerHandlers<State, Timers>;
   /**
-   * Handlers of commands. Each changes the state in place and returns a result. If it throws, the state is as before,
-   * and only the call fails.
+   * Handlers of commands. Each changes the state in place and returns a result. If a handler throws, its changes are
+   * discarded, and only the call fails.
    */
   readonly commands: Commands &
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;
-  /** Validators of inputs. They run on the node that is called, before the command is sent. */
+  /** Validators of inputs. They run on the node that receives the call, before the command is sent. */
   readonly schemas?: CommandSchemas<NoInfer<Commands>>;
   /** Named parts of the state that web pages and other clients can watch. See the option `serve` of `open`. */
   readonly views?: { readonly [Name in keyof Views]: (state: State) => Views[Name] };
@@ -112,13 +112,13 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
    */
   readonly version?: number;
   /**
-   * The machine before this version. It runs until all nodes of the cluster have the new one. Keep it afterwards:
-   * a node needs it as long as any log contains commands of that version.
+   * The previous version of the machine. It stays active until all nodes have the new version. Do not remove it right
+   * after the upgrade: nodes need it as long as any log contains its commands.
    */
   readonly previous?: Machine<Old, unknown>;
   /**
-   * Converts the state of the previous version. Must be deterministic. Default: the old state, with the initial values of
-   * new keys.
+   * Converts the state of the previous version. Must be deterministic. Default: keeps the old state, and adds any new
+   * keys with their initial values.
    */
   readonly migrate?: (old: Old) => State;
 }
@@ -137,7 +137,7 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly views: { readonly [Name in keyof Views]: (state: never) => Views[Name] };
   /** Number of this version. */
   readonly version: number;
-  /** The machine before this version. */
+  /** The previous version of the machine. */
   readonly previous: Machine<unknown, unknown> | undefined;
   /** Converts the state of the previous version. */
   readonly migrate: ((old: never) => State) | undefined;
@@ -173,7 +173,7 @@ export type Calls<Commands> = {
 
 /**
  * Defines a state machine. Its handlers run on every node and must be deterministic: use the context instead of clocks
- * and random numbers, and no variables outside of the state.
+ * and random numbers, and do not use variables outside of the state.
  *
  * @param definition - Initial state, commands and timers.
  * @throws InvalidArgumentError when a part is missing or of a wrong type.

@@ -24,7 +24,7 @@ export interface Played<State, Commands> {
   /** A copy of the state. */
   readonly state: State;
   /**
-   * Lets time pass. Timers fire at their time, in their order.
+   * Advances the virtual time. Timers that become due fire in order, each at its due time.
    *
    * @param ms - Milliseconds, 0 or more.
    */
@@ -32,8 +32,8 @@ export interface Played<State, Commands> {
 }
 
 /**
- * Runs a machine in memory. Time passes only by `advance`, and starts at 2000-01-01. Handlers are checked: clocks and
- * random numbers of the platform throw, and each handler runs twice to compare its effects.
+ * Runs a machine in memory. Time passes only by `advance`, and starts at 2000-01-01. Handlers are checked: using the
+ * platform's clock or random numbers throws an error, and each handler runs twice to compare its effects.
  *
  * @param machine - The machine.
  *

@@ -14,11 +14,14 @@ import type { Machine } from './machine.js';
 import { MachineState, type Outcome } from './machine-state.js';
 import { type Answer, Sessions } from './sessions.js';
 
-/** Receives what happens to the calls of all nodes. Its methods must not throw. */
+/** Receives events about the calls made on any node. Its methods must not throw. */
 export interface MachineListener {
   /** A node opened a session. */
   opened(node: NodeId, token: string, session: number): void;
-  /** A call was executed, or refused because its session was replaced (`undefined`). */
+  /**
+   * A call was executed or refused. The outcome is `undefined` if the call was refused because its session had been
+   * replaced.
+   */
   answered(session: number, call: number, outcome: Outcome | undefined): void;
   /** The state was replaced by a snapshot, which may contain the outcomes of pending calls. */
   restored(): void;
@@ -45,7 +48,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     this.#kept = new KeptResults(this.state.tree, this.state.runtime);
   }
 
-  /** Applies an entry, and returns the outcome of a command without a session. */
+  /** Applies an entry. If the entry is a command without a session, returns its outcome. */
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     try {
       const { stamp, request } = decodeEntry(entry);
@@ -83,12 +86,12 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     });
   }
 
-  /** Returns the answers of a session; `undefined` if it was replaced by another one. */
+  /** Returns the answers of a session; `undefined` if a newer session has replaced that session. */
   answersOf(session: number): ReadonlyMap<unknown, Answer> | undefined {
     return this.#sessions.answersOf(session);
   }
 
-  /** Returns the newest version that all of these nodes have; 0 if one has not taken part yet. */
+  /** Returns the newest version that all of these nodes have; 0 if any of them has not taken part yet. */
   versionOf(nodes: readonly NodeId[]): number {
     return this.#sessions.versionOf(nodes);
   }

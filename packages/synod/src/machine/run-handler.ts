@@ -83,7 +83,7 @@ function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
 /**
  * Creates the function `random` of a context.
  *
- * @param seed - A number that is different for each handler that runs, and the same on all nodes.
+ * @param seed - A number that is different for each handler call, and the same on all nodes.
  */
 export function seededRandom(seed: number): () => number {
   let random: Random | undefined;

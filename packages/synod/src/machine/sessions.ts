@@ -1,7 +1,7 @@
 /**
  * Sessions, which ensure that a command is executed once however often it is proposed (Raft dissertation §6.3). They
  * are part of the replicated state. A node has one session at a time. Because many calls can be in flight, a session
- * stores the results of all calls from the oldest one that its node is still waiting for.
+ * stores the results of its node's oldest unanswered call and of all later calls.
  */
 
 import type { NodeId } from '@synod/core';
@@ -18,13 +18,15 @@ export type Answer = { readonly result: unknown } | { readonly code: string };
 interface Session extends Record<string, unknown> {
   /** Random string that identifies the process that opened the session. */
   readonly token: string;
-  /** Answers by number of the call. */
+  /** Answers by call number. */
   readonly answers: Map<Key, Answer>;
   /** Calls below this number have been answered, and are never executed again. */
   lowest: number;
 }
 
-/** Size of the answers of a session, in bytes, above which its calls are refused. */
+/**
+ * Limit on the total size of a session's stored answers, in bytes. Above the limit, the session's calls are refused.
+ */
 const answerBytesMax = 64 * 1024 * 1024;
 
 /** The session that a process opens. */
@@ -37,7 +39,7 @@ interface OpenRequest {
 /** The sessions of all nodes. */
 export class Sessions {
   readonly #tree: StateTree;
-  /** Numbers of the sessions by node. The number of a session is the index of the entry that opened it. */
+  /** Session ids by node. A session's id is the log index of the entry that opened the session. */
   readonly #nodes: Map<Key, number>;
   readonly #sessions: Map<Key, Session>;
   /** Newest version of the machine that each node has. */
@@ -61,7 +63,7 @@ export class Sessions {
       for (const answer of answers.values()) this.#count(id, answer, 1);
   }
 
-  /** Opens the session of a node unless the same process has opened it already. Returns its number. */
+  /** Opens the session of a node unless the same process has opened it already. Returns the session id. */
   open({ node, token, version }: OpenRequest, index: number): number {
     const current = this.#nodes.get(node) ?? 0;
     if (this.#sessions.get(current)?.token === token) return current;
@@ -73,7 +75,7 @@ export class Sessions {
     return index;
   }
 
-  /** Returns the newest version that all of these nodes have; 0 if one has not opened a session yet. */
+  /** Returns the newest version that all of these nodes have; 0 if any of them has not opened a session yet. */
   versionOf(nodes: readonly NodeId[]): number {
     return Math.min(...nodes.map((node) => this.#versions.get(node) ?? 0));
   }
@@ -82,7 +84,7 @@ export class Sessions {
    * Deletes the stored results that the session's node has already received.
    *
    * @param id - The session.
-   * @param lowest - The lowest number of a call that has no answer yet.
+   * @param lowest - Sequence number of the oldest unanswered call.
    * @returns Whether the session exists.
    */
   received(id: number, lowest: number): boolean {

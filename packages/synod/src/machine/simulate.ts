@@ -56,7 +56,7 @@ interface Request {
   readonly name: string;
   readonly input: unknown;
   readonly key: string;
-  /** Time that the leader gives to the command, in milliseconds. */
+  /** Timestamp that the leader assigns to the command, in milliseconds. */
   readonly atMs: number;
 }
 
@@ -65,8 +65,9 @@ const stepMsMax = 2000;
 
 /**
  * Runs clients and a cluster with crashes, partitions, lost messages and restored snapshots, many times faster than
- * real time. After every command, all nodes must have the same state, and each command must have been executed once.
- * A command may throw, but not a TypeError or ReferenceError, and must pass the checks for determinism and plain data.
+ * real time. After every command, all nodes must have the same state, and each command must have been executed once. A
+ * command may throw any error except a TypeError or ReferenceError. It must also pass the checks for determinism and
+ * plain data.
  *
  * @param machine - The machine.
  * @param options - What clients call, and what must always be true.

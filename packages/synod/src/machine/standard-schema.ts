@@ -20,11 +20,11 @@ export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
-/** One problem of a value. */
+/** One validation error. */
 export interface SchemaIssue {
   /** Description. */
   readonly message: string;
-  /** Keys that lead to the problem. */
+  /** Path to the invalid field, as a list of keys. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 

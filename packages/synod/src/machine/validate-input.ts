@@ -1,4 +1,4 @@
-/** Validates the input of a command with the schema that the machine has for it. */
+/** Validates a command's input against the machine's schema for that command. */
 import { describeThrown } from '@synod/core';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';

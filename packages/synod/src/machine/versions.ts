@@ -17,11 +17,11 @@ export interface MachineVersion {
 }
 
 /**
- * This node does not have the version of the machine that a command needs, so it stops. Code `VERSION_MISSING`. Start it
- * with a machine that has this version.
+ * This node does not have the version of the machine that a command needs, so the node stops. Code `VERSION_MISSING`.
+ * Restart the node with a machine that has this version.
  */
 class VersionMissingError extends SynodError {
-  /** @param message - The version, and those that this node has. */
+  /** @param message - Names the missing version and the available ones. */
   constructor(message: string) {
     super({ code: 'VERSION_MISSING', message });
   }
@@ -82,7 +82,7 @@ export class Versions {
     return migrated;
   }
 
-  /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, it runs twice. */
+  /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, the migration runs twice. */
   migrationProblem(state: unknown, from: number, to: number, isChecked: boolean): string | undefined {
     try {
       const migrated = this.migrate(state, from, to);

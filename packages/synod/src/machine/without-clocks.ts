@@ -22,7 +22,7 @@ const refusedEffects = {
 };
 
 /**
- * Runs a function during which the clock, `Math.random`, timers and `fetch` throw.
+ * Runs a function. While it runs, any use of the clock, `Math.random`, timers or `fetch` throws an error.
  *
  * @param run - A synchronous function.
  */

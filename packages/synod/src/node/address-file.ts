@@ -1,6 +1,6 @@
 /**
  * Keeps the addresses of the members in a file beside the log. A node may stop before it learns that the entry with the
- * addresses is committed. Without this file, it could not find the other nodes after a restart.
+ * addresses is committed. Without this file, the node could not find the other nodes after a restart.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -25,7 +25,7 @@ export interface JoinRequest {
   readonly id: NodeId;
   /** Incarnation of its storage. */
   readonly incarnation: Incarnation;
-  /** Its address for the other nodes. */
+  /** Address at which the other nodes can reach the joining node. */
   readonly address: string;
 }
 
@@ -132,7 +132,7 @@ export interface JoinRequestParts {
   readonly cluster: string;
   readonly engine: EngineKind;
   readonly token: string | undefined;
-  /** Returns the incarnation that this node has recorded for another one. */
+  /** Returns the incarnation that this node has recorded for a peer. */
   known(id: NodeId): Incarnation | undefined;
   /** Adds a node as a learner. */
   add(id: NodeId, address: string): Promise<JoinedMembers>;

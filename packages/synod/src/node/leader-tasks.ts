@@ -23,7 +23,7 @@ export interface LeaderParts {
  * cluster would restart all timers.
  */
 const tickEveryMs = 1000;
-/** Time between two checks whether all members have a newer version, in milliseconds. */
+/** Interval at which the leader checks whether all members have a newer version, in milliseconds. */
 const upgradeCheckMs = 200;
 /** Time after which a migration that failed is tried again, in milliseconds. */
 const upgradeAgainMs = 30_000;
@@ -40,9 +40,9 @@ export class LeaderTasks {
   readonly #replica: Replica<unknown>;
   readonly #machine: ReplicatedMachine;
   readonly #time: LeaderTime;
-  /** The scheduled `tick` request, and the due time of the machine's timer for which it was scheduled. */
+  /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
-  /** Cancels the next check whether the machine can be upgraded. */
+  /** Cancels the next upgrade check. */
   #stopUpgrade: (() => void) | undefined;
   #isMigrating = false;
   /** Why the last migration was not possible. */
@@ -106,8 +106,8 @@ export class LeaderTasks {
 
   /**
    * Upgrades the machine if all members have a newer version. A migration that throws would stop all nodes, so the
-   * leader tries it first. The state must not change between the trial and the upgrade, so other requests are refused
-   * meanwhile and retried by their senders.
+   * leader first does a trial run. The state must not change between the trial and the upgrade, so other requests are
+   * refused meanwhile and retried by their senders.
    */
   async #upgrade(): Promise<void> {
     const { state } = this.#machine;

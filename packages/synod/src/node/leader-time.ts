@@ -48,7 +48,7 @@ export class LeaderTime {
 
   /**
    * Resynchronizes with the log if a command of an earlier leader has advanced the time. A node can be elected before
-   * it has applied its log, as after every restart of the whole cluster.
+   * it has applied its log. This happens after every restart of the whole cluster.
    *
    * @returns Whether the clock was resynchronized.
    */
@@ -70,7 +70,7 @@ export class LeaderTime {
     };
   }
 
-  /** Returns the delay after which {@link LeaderTime.stamp} has reached an uptime, in milliseconds. */
+  /** Returns the number of milliseconds until {@link LeaderTime.stamp} reaches the given uptime. */
   until(uptimeMs: number): number {
     const elapsedMs = this.#clock.now() - this.#startMs;
     // Timers of the platform can fire up to a millisecond early.

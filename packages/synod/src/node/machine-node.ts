@@ -60,7 +60,7 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly tickMs?: number;
   /**
    * Number of commands between two snapshots. After a snapshot, the log retains a tenth of this number of entries.
-   * Default: as for the engine.
+   * Default: the engine's default.
    */
   readonly snapshotEntries?: number;
   /** Addresses of the nodes. `undefined` if the transport needs none. */
@@ -68,7 +68,10 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly onEvent?: HostEventListener | undefined;
 }
 
-/** A value that a subscription has read, and its encoding, by which it is compared with the last one. */
+/**
+ * A value that a subscription has read, and its encoding. Encodings are compared to detect whether the value has
+ * changed.
+ */
 interface Selected<Value> {
   readonly value: Value;
   readonly bytes: Uint8Array;
@@ -99,7 +102,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #leader: NodeId | undefined;
   /** Present while this node leads. */
   #tasks: LeaderTasks | undefined;
-  /** Values of the views since the last change. All clients share them. */
+  /** Cached view values, valid until the state changes. All clients share them. */
   #views: Map<unknown, Selected<unknown>> | undefined;
   #failure: SynodError | undefined;
   #isMember = true;
@@ -309,7 +312,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#calls.call({ name, input, key }, timeoutMs, signal);
   }
 
-  /** Waits for an asynchronous schema, within the limits of the call. */
+  /** Waits for an asynchronous schema, subject to the call's timeout and abort signal. */
   async #callWhenValid(
     name: string,
     valid: Promise<unknown>,

@@ -136,7 +136,7 @@ export class MemberService implements Members {
     return (await this.#execute(() => ({ type: 'set', ...update }), options)).members;
   }
 
-  /** Makes a request to the leader until it is complete. */
+  /** Repeats a request to the leader until the change is complete. */
   async #execute(
     requestFor: (isRepeated: boolean, leader: NodeId) => MemberRequest,
     options: MemberOptions = {},

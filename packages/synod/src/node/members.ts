@@ -14,8 +14,8 @@ export interface ClusterMember {
 /** Options of a change of members. */
 export interface MemberOptions {
   /**
-   * Time limit in milliseconds. Default 30 000. A new node may need more to receive a large state. After an error, make
-   * the same call again to continue.
+   * Time limit in milliseconds. Default 30 000. A new node may need more time to receive a large state. After an error,
+   * make the same call again to continue.
    */
   readonly timeoutMs?: number;
 }
@@ -41,13 +41,13 @@ export interface Members {
    */
   promote(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
   /**
-   * Removes a node. It need not be running. Close it afterwards if it is.
+   * Removes a node. The node need not be running. If it is running, close it after the removal.
    *
    * @param id - The node.
    */
   remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
   /**
-   * Replaces a node that was lost by a new one, which takes over the old node's role after catching up.
+   * Replaces a lost node with a new one. The new node takes over the old node's role after catching up.
    *
    * @param lost - The node to remove.
    * @param id - The new node, opened with `join`.

@@ -1,4 +1,6 @@
-/** Reports problems that need an operator as warnings of the process. Otherwise such a node looks like a working one. */
+/**
+ * Emits process warnings for problems that need an operator. Without a warning, the affected node would appear to work.
+ */
 import type { NodeId } from '@synod/core';
 import type { HostEvent } from '@synod/replica';
 import type { TransportEvent } from '@synod/transport-ws';

@@ -6,8 +6,9 @@ import type { MemberOptions, Members } from './members.js';
 /** Options of {@link Node.read}. */
 export interface ReadOptions extends Omit<CallOptions, 'key'> {
   /**
-   * Accepts an answer from the state of this node if it is at most this old, in milliseconds. It always reflects the
-   * earlier calls of this node. Default 0: the answer reflects every command that was answered on any node.
+   * Maximum staleness in milliseconds. The read uses this node's local state if that state is fresh enough. The answer
+   * always reflects earlier calls made on this node. Default 0: the answer reflects every command that was answered on
+   * any node.
    */
   readonly staleMs?: number;
 }
@@ -20,15 +21,16 @@ export interface Node<State, Commands> {
   readonly leader: NodeId | undefined;
   /**
    * Version of the machine whose handlers run on this node. During a rolling upgrade it is the old version, until all
-   * members have the new one. After a start, it is up to date once a read or a call has succeeded.
+   * members have the new one. After the node starts, this value is up to date once a read or a call has succeeded.
    */
   readonly version: number;
   /**
    * Calls commands. Each call is executed once, by whichever node leads, and resolves when it is durable on a majority
-   * of nodes. If it fails, `effect` of the error is `none` if the command never takes effect, and otherwise `unknown`.
+   * of nodes. When a call fails, check the error's `effect`: `none` means that the command never takes effect, and
+   * `unknown` means that it may.
    */
   readonly commands: Calls<Commands>;
-  /** The members of the cluster, and their changes. */
+  /** Lists and changes the members of the cluster. */
   readonly members: Members;
   /** Never resolves. Rejects when this node can no longer take part, for example because its disk failed. */
   readonly failed: Promise<never>;

@@ -1,6 +1,7 @@
 /**
  * Calls of this node that have no answer yet. All calls of one turn are sent in one request. A call is resent to the
- * leader after an election, after a refusal, and when no answer arrives, until it is applied on this node or times out.
+ * leader after an election, after a refusal, and when no answer arrives. Resending stops when the call is applied on
+ * this node or times out.
  */
 
 import { type Clock, type NodeId, SynodError } from '@synod/core';
@@ -22,7 +23,8 @@ export interface CallParts {
   /** Newest version of the machine that this node has. */
   readonly version: number;
   /**
-   * Sends a request to the leader. The number identifies the attempt if it is refused. Returns where it was sent, or `undefined` if there is no leader or no connection.
+   * Sends a request to the leader. The attempt number is used to match a refusal to the request. Returns the node to
+   * which the request was sent, or `undefined` if there is no leader or no connection.
    */
   send(attempt: number, request: Uint8Array): NodeId | undefined;
   /** Explains what the cluster is waiting for. */
@@ -41,7 +43,7 @@ interface OpenCall {
   attempts: readonly number[];
   /** Number of attempts so far. */
   count: number;
-  /** Node to which the last attempt was sent; `undefined` if it was refused. */
+  /** Node to which the last attempt was sent; `undefined` if that attempt was refused. */
   sentTo: NodeId | undefined;
   /** Time at which the call is sent again. */
   againMs: number;
@@ -52,7 +54,7 @@ interface OpenCall {
 /** Calls that were sent together. */
 interface Batch {
   readonly numbers: readonly number[];
-  /** Number of them without an answer. */
+  /** Number of calls in the batch that have no answer yet. */
   open: number;
 }
 
@@ -61,13 +63,13 @@ const openBytesMax = 128 * 1024 * 1024;
 const callBytes = 512;
 /** Maximum number of calls in one request. */
 const batchCallsMax = 128;
-/** Size in bytes above which a request is divided. */
+/** Size in bytes above which a request is split. */
 const batchBytesMax = 128 * 1024;
 /** Time between two checks of all calls, in milliseconds. */
 const checkMs = 50;
 /** Time after which a call is sent to the same leader again; it doubles with each attempt. In milliseconds. */
 const againMs = 500;
-/** Errors that another attempt would not change. */
+/** Error codes for which a retry would not help. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
 /** Error that stands in for a refusal when a request cannot be sent, because there is no leader or no connection. */
@@ -188,7 +190,7 @@ export class OpenCalls {
   /**
    * The state was replaced by a snapshot. Settles the calls whose answers are in it.
    *
-   * @param answersOf - Returns the answers of a session; `undefined` if it was replaced.
+   * @param answersOf - Returns the answers of a session; `undefined` if that session was replaced.
    */
   restored(answersOf: (session: number) => ReadonlyMap<unknown, Answer> | undefined): void {
     const session = this.#session;
@@ -267,7 +269,7 @@ export class OpenCalls {
       return;
     }
     const attempt = ++this.#attempts;
-    // Record the batch before sending it, so that even an immediate refusal finds it.
+    // Record the batch before sending it, so that even an immediate refusal can be matched to the batch.
     this.#batches.set(attempt, { numbers, open: open.length });
     for (const call of open) call.attempts = [...call.attempts, attempt];
     const sentTo = this.#parts.send(attempt, request);

@@ -6,7 +6,7 @@ import type { Clock, LogIndex, Membership, NodeId, PeerAddress } from '@synod/co
 
 /** Members with their addresses. */
 export interface KnownMembers {
-  /** Index of the entry with the members. */
+  /** Log index of the membership entry. */
   readonly index: LogIndex;
   /** The members. */
   readonly members: readonly { readonly id: NodeId; readonly address?: string | undefined }[];
@@ -46,7 +46,7 @@ export class PeerAddresses {
 
   /**
    * @param self - This node.
-   * @param configured - Addresses from the options, with that of this node if it is known.
+   * @param configured - Addresses from the options, including this node's own address if known.
    * @param users - Transport and file.
    * @param clock - The clock.
    */
@@ -57,7 +57,10 @@ export class PeerAddresses {
     this.#clock = clock;
   }
 
-  /** Whether the log contains a different address of this node than the options, so that the others cannot reach it. */
+  /**
+   * Whether this node's address in the log differs from its configured address. If so, the other nodes cannot reach
+   * this node.
+   */
   get hasMoved(): boolean {
     const logged = this.#membership?.members.find(({ id }) => id === this.#self)?.address;
     return logged !== undefined && logged !== this.#configured.get(this.#self);
@@ -83,7 +86,7 @@ export class PeerAddresses {
     this.#update();
   }
 
-  /** Stops the timer, and starts no other. */
+  /** Stops the timer and prevents it from being restarted. */
   close(): void {
     this.#isClosed = true;
     this.#cancel?.();

@@ -1,8 +1,8 @@
 /**
  * Sends requests from any node to the leader, over the transport that the consensus engine uses. Requests can be lost
- * or arrive twice: sessions ensure that each command is executed once. The leader responds to a request with calls only
- * to refuse it. On success, the sender sees the results when it applies the commands. {@link RequestChannel.ask} is for
- * the few messages that need an answer, such as membership changes.
+ * or arrive twice: sessions ensure that each command is executed once. If a request contains calls, the leader responds
+ * only when it refuses the request. On success, the sender sees the results when it applies the commands.
+ * {@link RequestChannel.ask} is for the few messages that need an answer, such as membership changes.
  */
 import {
   ByteReader,
@@ -32,7 +32,7 @@ const types = { request: 0, refusal: 1, question: 2, answer: 3, failure: 4 } as 
 export interface RequestHandler {
   /** Another node sent a request, because it considers this node the leader. The number identifies the attempt. */
   requested(from: NodeId, attempt: number, request: Uint8Array): void;
-  /** Another node refused a request of this node. */
+  /** Another node refused a request from this node. */
   refused(attempt: number, error: SynodError): void;
 }
 
@@ -140,7 +140,7 @@ export class RequestChannel implements Transport {
    * @param question - Plain data.
    * @param timeoutMs - Time limit.
    * @returns Its answer.
-   * @throws SynodError when it could not be reached, did not answer in time, or failed.
+   * @throws SynodError when the node could not be reached, did not answer in time, or failed.
    */
   ask(to: NodeId, question: unknown, timeoutMs: number): Promise<unknown> {
     const number = ++this.#lastQuestion;

@@ -41,7 +41,7 @@ export interface TestCluster<State, Commands> {
    * @param id - Its id.
    * @param machine - Another version of the machine, as in a rolling upgrade. Default: the one that the cluster was
    * opened with.
-   * @returns The node. The object of the stopped one stays closed.
+   * @returns A new node object. The object from before the restart stays closed.
    */
   start<NewState = State, NewCommands = Commands>(
     id: NodeId,
@@ -55,7 +55,8 @@ export interface TestCluster<State, Commands> {
    */
   join(id: NodeId): Promise<Node<State, Commands>>;
   /**
-   * Deletes the data of a stopped node, as when its disk is lost. It cannot take part any more, and must be replaced.
+   * Deletes the data of a stopped node, as when its disk is lost. The node cannot take part any more, and must be
+   * replaced.
    *
    * @param id - Its id.
    */
@@ -132,7 +133,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
 
   async open(): Promise<void> {
     const nodes = await Promise.all(this.#ids.map((id) => this.#start(id)));
-    // Without this, the first election would start after its timeout.
+    // Without this, the first election would start only after an election timeout.
     nodes[0]?.campaign();
     await Promise.all(nodes.map((node) => node.ready()));
   }

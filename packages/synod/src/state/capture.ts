@@ -1,7 +1,7 @@
 /**
  * A point-in-time view of the state, so that commands can continue while a snapshot is written. Before each change of a
- * key, its old value is kept. The keys of a container are copied only when one is deleted: until then, the container
- * itself has them in the right order, followed by those that were added.
+ * key, its old value is kept. The keys of a container are copied only when a key is deleted. Until then, the container
+ * itself lists the original keys in order, followed by any added keys.
  */
 import { hasKey, type Key, type Keyed, valueAt } from './container.js';
 
@@ -13,7 +13,7 @@ interface Kept {
   readonly values: Map<Key, unknown>;
   /** Number of keys that were added. */
   added: number;
-  /** The old keys, once one of them was deleted. */
+  /** The original list of keys. Set when the first key is deleted. */
   keys: readonly Key[] | undefined;
 }
 
@@ -42,7 +42,7 @@ export class Capture {
   }
 
   /**
-   * Returns an object as it was: itself if it has not changed, otherwise a copy.
+   * Returns an object as it was at the time of the capture: the object itself if it has not changed, otherwise a copy.
    *
    * @param container - The object.
    * @param keysMax - Number of keys above which a changed object is not copied, and the result is `undefined`.

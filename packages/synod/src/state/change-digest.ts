@@ -1,10 +1,10 @@
 /**
  * Digest of all changes of a state since its cluster was founded. Replicas that apply the same commands must have the
- * same digest. It differs if a handler is not deterministic, or if the nodes run different code.
+ * same digest. The digests differ if a handler is not deterministic, or if the nodes run different code.
  */
 import { isContainer, type Key } from './container.js';
 
-/** Number of elements at each end of a changed array that are compared. */
+/** Number of elements at each end of a changed array that are included in the digest. */
 const elementsMax = 16;
 
 /** Length above which a text is encoded first, because reading four bytes at a time is then faster. */

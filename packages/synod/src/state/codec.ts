@@ -29,8 +29,8 @@ export function encode(value: unknown): Uint8Array {
 /**
  * Decodes a value.
  *
- * @param bytes - Ends with the bytes from {@link encode}.
- * @param start - Position at which these begin.
+ * @param bytes - A buffer that ends with the bytes from {@link encode}.
+ * @param start - Offset at which the encoded value begins.
  * @throws DecodeError when they are damaged.
  */
 export function decode(bytes: Uint8Array, start = 0): unknown {

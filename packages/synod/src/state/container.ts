@@ -22,7 +22,7 @@ export function isContainer(value: unknown): value is Container {
   );
 }
 
-/** Returns whether a value of the state is a date or byte array, of which a handler gets a copy. */
+/** Returns whether a value of the state is a date or byte array. Handlers receive copies of such values. */
 export function isCopied(value: unknown): boolean {
   return value instanceof Date || value instanceof Uint8Array;
 }

@@ -1,6 +1,6 @@
 /**
- * The interface between a transaction and its drafts. A draft is a proxy for one container of the state, which records
- * a handler's changes without applying them.
+ * The interface between a transaction and its drafts. A draft is a proxy for one container of the state. It records a
+ * handler's changes without applying them.
  */
 import type { StateTree } from './state-tree.js';
 
@@ -10,7 +10,7 @@ export interface DraftOwner {
    * Returns the value that a handler sees in place of a value of the state. `depth` is the nesting depth of the value.
    */
   view(value: unknown, depth: number): unknown;
-  /** Returns the handler's copy of a date or byte array of the state, if it has changed that copy in place. */
+  /** If the handler has modified its copy of a date or byte array in place, returns that copy. */
   changedCopy(value: unknown): object | undefined;
   /** Throws if the state cannot be read any more. */
   checkReadable(): void;

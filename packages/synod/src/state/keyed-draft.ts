@@ -5,8 +5,8 @@ import { checkKey, checkName } from './plain-data.js';
 import { StateAccessError } from './state-access-error.js';
 
 /**
- * Proxy traps that refuse operations that plain data does not need. Without them, a proxy would change the state
- * directly.
+ * Proxy traps that reject operations not needed for plain data. Without these traps, such operations would change the
+ * state directly.
  */
 export class PlainTraps {
   defineProperty(): never {
@@ -22,7 +22,7 @@ export class PlainTraps {
   }
 }
 
-/** Proxy handler of an object. It has no inherited properties, so every name can be a key. */
+/** Proxy handler of an object. The proxy has no inherited properties, so every name can be a key. */
 export class ObjectTraps extends PlainTraps implements ProxyHandler<object> {
   readonly #changes: KeyedChanges;
 
@@ -63,8 +63,8 @@ export class ObjectTraps extends PlainTraps implements ProxyHandler<object> {
 }
 
 /**
- * Creates the proxy of a map or set. It has the methods of the view and is an `instanceof` Map or Set; native methods
- * that the view does not have throw instead of reading the wrong data.
+ * Creates the proxy of a map or set. The proxy exposes the view's methods and passes an `instanceof` check for Map or
+ * Set. Calling a native method that the view lacks throws an error, instead of reading the wrong data.
  */
 export function viewTraps(target: object, view: MapView | SetView): object {
   return new Proxy(target, new ViewTraps(view));
@@ -97,7 +97,7 @@ class ViewTraps extends PlainTraps implements ProxyHandler<object> {
   }
 }
 
-/** Methods of a `Map` on pending changes. */
+/** Implements the methods of `Map` on top of the pending changes. */
 export class MapView {
   readonly #changes: KeyedChanges;
 
@@ -155,7 +155,7 @@ export class MapView {
   }
 }
 
-/** Methods of a `Set` on pending changes. */
+/** Implements the methods of `Set` on top of the pending changes. */
 export class SetView {
   readonly #changes: KeyedChanges;
 

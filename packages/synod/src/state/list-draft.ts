@@ -50,7 +50,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     // Hide `__proto__`. Otherwise a handler that uses its input as an index could be made to pollute a global
     // prototype.
     if (name === '__proto__') return undefined;
-    // The other methods of arrays read and write through this proxy.
+    // The other array methods read and write through this proxy.
     return Reflect.get(Array.prototype, name);
   }
 
@@ -94,7 +94,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     return { value: this.#view(this.#list[position]), writable: true, enumerable: true, configurable: true };
   }
 
-  /** Runs a method of arrays on the copy and returns its result. */
+  /** Runs an array method on the copy and returns its result. */
   run(change: (list: unknown[]) => unknown): unknown {
     return this.#view(change(this.#writable()));
   }

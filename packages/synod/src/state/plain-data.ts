@@ -35,8 +35,8 @@ export function copyPlain(value: unknown, subject: string, depth = 0): unknown {
 }
 
 /**
- * Estimates the size of plain data in bytes, with the same result on every node. Its encoding is at most three times
- * as large.
+ * Estimates the size of plain data in bytes, with the same result on every node. The encoded size is at most three
+ * times this estimate.
  */
 export function plainSize(value: unknown): number {
   if (typeof value === 'string' || value instanceof Uint8Array) return 8 + value.length;

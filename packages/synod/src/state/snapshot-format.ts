@@ -16,7 +16,7 @@ const types = { object: 0, map: 1, set: 2, list: 3 } as const;
 
 /** Approximate size at which a piece is complete, in bytes. */
 const pieceBytes = 32 * 1024;
-/** Maximum number of keys of a record that is one token. */
+/** Maximum number of keys that a record may have and still be written as a single token. */
 const recordKeysMax = 32;
 
 /** A container that is being written. */
@@ -121,7 +121,7 @@ function sizeOf(value: unknown): number {
   return value instanceof Uint8Array ? value.length + 5 : 9;
 }
 
-/** Reads the pieces of {@link writeState}, which may be cut at any byte. */
+/** Reads the output of {@link writeState}. The input may be split into chunks at any byte. */
 export class StateReader {
   /** Bytes of the incomplete piece. */
   readonly #rest = new ByteWriter();

@@ -1,4 +1,4 @@
-/** Error for a use of the state that is not possible. */
+/** The error for an invalid access to the state. */
 import { SynodError } from '@synod/core';
 
 /** The state was changed by a query, or used after its handler had returned. Code `STATE_ACCESS`. */

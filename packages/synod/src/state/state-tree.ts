@@ -12,7 +12,7 @@ import { StateReader, writeState } from './snapshot-format.js';
  */
 const capturesMax = 4;
 
-/** Key of the root under which a snapshot has the digest. */
+/** Key under which a snapshot stores the digest in the root object. */
 const digestKey = 'digest';
 
 /** A tree of plain data. Once a tree has been built, all changes must go through these methods. */
@@ -50,13 +50,13 @@ export class StateTree {
   }
 
   /**
-   * Writes the current state. It may change while the pieces are read.
+   * Writes the current state. The state may change while the pieces are read.
    *
    * @param root - The root of the tree.
    */
   snapshot(root: Keyed): Iterable<Uint8Array> {
-    // Store the digest in the root, so that a restored tree can continue from it. This write bypasses `set`, because it
-    // must not change the digest itself.
+    // Store the digest in the root, so that a restored tree can continue with the same digest. This write bypasses
+    // `set`, because it must not change the digest itself.
     for (const earlier of this.#captures) earlier.keep(root, digestKey, false);
     setKey(root, digestKey, this.#digest.value);
     const capture = new Capture();
