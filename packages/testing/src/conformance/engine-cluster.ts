@@ -101,7 +101,7 @@ export class EngineCluster<Message extends EngineMessage> {
     return this.#cut.has(`${from}>${to}`) || this.down.has(from) || this.down.has(to);
   }
 
-  /** Passes an input to one node and executes its effects. */
+  /** Passes an input to one node and executes the resulting effects. */
   step(id: NodeId, input: EngineInput<Message>): void {
     if (this.down.has(id)) return;
     this.node(id).engine.step(input);

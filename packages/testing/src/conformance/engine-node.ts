@@ -111,12 +111,12 @@ export class EngineNode<Message extends EngineMessage> {
     return this.engine.status().term;
   }
 
-  /** Ids of the voters in effect; outgoing voters after a slash, learners in parentheses. */
+  /** The current members as text: voter ids, with outgoing voters after a slash and learners in parentheses. */
   get members(): string {
     return describeMembers(this.engine.status().membership);
   }
 
-  /** Returns the index at which a proposal of this node was applied, if it was. */
+  /** Returns the index at which a proposal of this node was applied, or `undefined` if it has not been applied. */
   answered(proposal: number): LogIndex | undefined {
     return this.applied.find((entry) => entry.proposal === proposal)?.index;
   }

@@ -2,7 +2,7 @@
  * Fault injection runs for engines: random loss, duplication and reordering of messages, one-way partitions, crashes
  * that lose unsaved work, slow disks, and optionally membership changes, leadership transfers and leases. After every
  * step the safety properties must hold (Raft figure 3; Paxos Made Simple §2.1), and every read must see what was
- * applied before it was requested. Each run can be reproduced from its seed.
+ * applied before the read was requested. Each run can be reproduced from its seed.
  */
 import {
   type EngineMessage,
@@ -36,7 +36,7 @@ export interface FaultInjection<Message extends EngineMessage> {
 
 /** The nodes of a run. */
 export interface FaultedNodes {
-  /** The first members. */
+  /** The founding members. */
   readonly ids: readonly NodeId[];
   /** Nodes that may become members. */
   readonly spare: readonly NodeId[];

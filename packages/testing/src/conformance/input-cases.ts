@@ -170,7 +170,7 @@ function toleratesDamage<Message extends EngineMessage>(engine: EngineUnderTest<
     for (let changes = random.integer(1, 4); changes > 0; changes--)
       bytes[random.integer(0, bytes.length)] = random.integer(0, 256);
     const message = read(engine, bytes);
-    // A snapshot offer may be stepped only after the snapshot was transferred, which did not happen here.
+    // A snapshot offer may be passed to the engine only after the snapshot was transferred, which did not happen here.
     if (message === undefined || engine.codec.offeredSnapshot(message) !== undefined) continue;
     const cluster = ledCluster(engine);
     const victim = cluster.node('n2').engine;

@@ -7,9 +7,11 @@ export interface StorageDisk {
   open(): Promise<NodeStorage>;
   /** Kills the process that has the storage open: writes that are not durable may be lost. */
   crash(): void | Promise<void>;
-  /** Makes every sync fail until the next open. Without this function, the cases that need it are skipped. */
+  /**
+   * Makes every sync fail until the next open. Without this function, the cases that need failing syncs are skipped.
+   */
   failSyncs?(): void;
-  /** Makes the disk full. Without this function, the cases that need it are skipped. */
+  /** Makes the disk full. Without this function, the cases that need a full disk are skipped. */
   fill?(): void;
   /** Makes space on the disk again. */
   empty?(): void;

@@ -32,7 +32,7 @@ export function ledCluster<Message extends EngineMessage>(
   return cluster;
 }
 
-/** Advances the time until there is exactly one leader, and returns it. */
+/** Advances the time until there is exactly one leader, and returns that leader. */
 export function awaitLeader<Message extends EngineMessage>(cluster: EngineCluster<Message>): NodeId {
   for (let ticks = 0; ticks < 500; ticks++) {
     const [leader] = cluster.leaders();

@@ -27,7 +27,7 @@ export class DriveContents {
     return folder;
   }
 
-  /** Returns the directory of a path, and the name in it. */
+  /** Splits a path into its directory and its file name. */
   locate(path: string): { readonly folder: DriveFolder; readonly name: string } {
     const end = path.lastIndexOf('/');
     return { folder: this.folder(end === -1 ? '.' : path.slice(0, end)), name: path.slice(end + 1) };

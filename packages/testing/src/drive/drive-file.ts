@@ -1,7 +1,7 @@
 /**
  * One file on a simulated drive. It is stored twice: as processes see it, and as it would be after a power loss. The
- * two differ by the changes that were not synced yet. In a crash, each of them may be kept, lost, or partly kept. Any
- * subset of a write's blocks may survive, as on a disk with a write cache.
+ * two differ by the changes that were not synced yet. In a crash, each of these changes may be kept, lost, or partly
+ * kept. Any subset of a write's blocks may survive, as on a disk with a write cache.
  */
 import type { Random } from '@synod/core';
 
@@ -90,7 +90,8 @@ export class DriveFile {
 
   /**
    * Simulates a failed sync. As on Linux, data that could not be written is then considered clean: it can still be
-   * read, but is on the disk at most partly (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
+   * read, but some or all of it is missing from the disk (Rebello et al., "Can Applications Recover from fsync
+   * Failures?", 2020).
    */
   failSync(random: Random, blockBytes: number): void {
     for (const change of this.#changes.splice(0)) tear(this.#durable, change, random, blockBytes);

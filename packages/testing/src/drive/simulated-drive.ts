@@ -1,7 +1,8 @@
 /**
  * An in-memory drive that loses unsynced data like a real one, for tests of storage code that uses the `FileSystem`
  * interface. The drive survives the simulated processes: each process calls `boot()` to get a file system. After the
- * process has ended or the power was lost, its operations have no effect, and the next process sees the remaining data.
+ * process has ended or the power was lost, that file system's operations have no effect, and the next process sees the
+ * remaining data.
  */
 import { type FileSystem, InvalidArgumentError, Random } from '@synod/core';
 import { DriveContents, driveError } from './drive-contents.js';
@@ -111,15 +112,16 @@ export class SimulatedDrive {
    * Makes all operations fail after a given number of further operations, as if the power was lost. Then call {@link
    * SimulatedDrive.crash}.
    *
-   * @param operations - Number of further operations to start; the last one has no effect. `Infinity` cancels it.
+   * @param operations - Number of further operations to start; the last one has no effect. `Infinity` cancels a
+   * scheduled failure.
    */
   crashAfter(operations: number): void {
     this.#crashAt = this.#operations + operations;
   }
 
   /**
-   * Makes an operation fail from its n-th next call on. A write that fails with `ENOSPC` may be written partly; a
-   * failed sync leaves unknown data.
+   * Makes an operation fail, starting with the n-th call from now. A write that fails with `ENOSPC` may be written
+   * partly; a failed sync leaves unknown data.
    *
    * @param operation - The operation.
    * @param nth - The first call that fails, from 1.
@@ -179,7 +181,7 @@ export class SimulatedDrive {
   }
 
   /**
-   * Replaces the bytes of a file durably, without an operation of the process.
+   * Replaces the bytes of a file durably, bypassing the simulated process.
    *
    * @param path - Path of the file.
    * @param bytes - The new content.
@@ -189,7 +191,7 @@ export class SimulatedDrive {
   }
 
   /**
-   * Removes a file durably, without an operation of the process.
+   * Removes a file durably, bypassing the simulated process.
    *
    * @param path - Path of the file.
    */

@@ -151,8 +151,8 @@ function clusterAction<Message extends EngineMessage>(verb: string): ClusterActi
 }
 
 /**
- * Makes a node the leader without reporting the steps. First, the election timeouts of voters that follow another
- * leader expire, so that they accept the candidate.
+ * Makes a node the leader without reporting the steps. If a voter follows another leader, its election timeout is made
+ * to expire first, so that the voter accepts the candidate.
  */
 function elect<Message extends EngineMessage>(
   cluster: ScenarioCluster<Message>,

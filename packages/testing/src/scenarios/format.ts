@@ -140,7 +140,7 @@ function describeLogEvent(event: EngineEvent): string {
   }
 }
 
-/** Describes an event without a specific description: its name and fields. */
+/** Fallback for event types that have no description of their own. Lists the event's name and fields. */
 function describeOtherEvent({ type, ...fields }: EngineEvent): string {
   const text = Object.entries(fields).map(([name, value]) => `${name} ${formatValue(value)}`);
   return `${type}: ${text.join(', ')}`;

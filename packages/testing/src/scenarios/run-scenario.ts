@@ -1,4 +1,4 @@
-/** Runs a scenario with a real engine and returns its text with the actual results. */
+/** Runs a scenario with a real engine and returns the scenario's text with the actual results filled in. */
 import type { EngineMessage } from '@synod/core';
 import { DirectiveRunner } from './directives.js';
 import { ScenarioCluster } from './scenario-cluster.js';

@@ -127,7 +127,7 @@ export class ScenarioCluster<Message extends EngineMessage> implements ScenarioE
     else this.network.send(envelope);
   }
 
-  /** Drops a message. Nodes are not informed, except that the sender of a snapshot learns that it was not delivered. */
+  /** Drops a message. Nodes are not informed, except that the sender of a snapshot learns that the transfer failed. */
   lose(envelope: Envelope<Message>): void {
     this.#lose(envelope);
     this.nodes.get(envelope.message.from)?.settle();

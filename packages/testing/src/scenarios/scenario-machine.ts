@@ -31,7 +31,7 @@ export class ScenarioMachine {
     this.membership = membership;
   }
 
-  /** Removes and returns the pending work. With `entriesMax`, only the next entries up to this number. */
+  /** Removes and returns the pending work. If `entriesMax` is given, takes at most that many entries. */
   takeWork(entriesMax = Number.POSITIVE_INFINITY): readonly MachineWork[] {
     const [next, ...rest] = this.waiting;
     if (next === undefined) return [];

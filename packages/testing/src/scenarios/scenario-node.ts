@@ -212,7 +212,7 @@ export class ScenarioNode<Message extends EngineMessage> {
     this.settle();
   }
 
-  /** Executes the pending work of the state machine. With `entriesMax`, only the next entries up to this number. */
+  /** Executes the pending work of the state machine. If `entriesMax` is given, applies at most that many entries. */
   applyAll(entriesMax?: number): void {
     for (const work of this.machine.takeWork(entriesMax)) {
       if (work.type === 'restore') {

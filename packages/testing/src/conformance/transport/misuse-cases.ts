@@ -90,7 +90,7 @@ function assertRefusal(
   const group: unknown = 'group' in given ? given.group : 9;
   let thrown: unknown;
   try {
-    // Call it like an untyped caller would.
+    // Call `send` without type checks, as a JavaScript caller would.
     Reflect.apply(from.transport.send, from.transport, ['b', group, payload, lane]);
   } catch (error) {
     thrown = error;
