@@ -1,6 +1,6 @@
 /**
- * The state machine of a node between a start and a stop of its process, with its queue of committed entries and the
- * pending proposals, reads and membership changes.
+ * A node's state machine for the lifetime of one process, with its queue of committed entries and the pending
+ * proposals, reads and membership changes.
  */
 import {
   compareBytes,
@@ -59,7 +59,7 @@ interface PendingRead<Input, Output> {
 /** Number of entries between two comparisons of complete states. */
 const stateCheckEvery = 32;
 
-/** The state machine of a node from a start of its process to the next stop. */
+/** A node's state machine for the lifetime of one process. */
 export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output> {
   readonly machine: Machine;
   /** Index of the last applied entry. */
@@ -201,14 +201,14 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
     return new FingerprintBuilder().bytes(this.#watched.bytes(this)).digest();
   }
 
-  /** Serializes the state for a snapshot that is stored. */
+  /** Serializes the state for a snapshot that will be stored. */
   bytes(): Uint8Array {
     return this.#watched.snapshot({ index: this.index, term: this.term });
   }
 
   #applyEntry(entry: Entry): void {
-    // Skip entries that the installed snapshot covers, since it can be newer than the requested one. `commit` has
-    // checked that all other entries arrive in order.
+    // Skip entries that the installed snapshot covers, since that snapshot can be newer than the requested one.
+    // `commit` has checked that all other entries arrive in order.
     if (entry.index <= this.index) return;
     const { id, disk, ledger } = this.#environment;
     check(

@@ -23,7 +23,10 @@ export class Coverage {
   }
 }
 
-/** Situations that every large batch with all faults must reach, for an engine with leases and membership changes. */
+/**
+ * Situations that every large batch of runs must reach when all faults are enabled. The list assumes an engine with
+ * leases and membership changes.
+ */
 export const expectedSituations: readonly string[] = [
   'leader elected',
   'leader elected with uncommitted entries',

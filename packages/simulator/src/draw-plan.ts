@@ -26,7 +26,7 @@ export function drawPlan(random: Random, ids: NodesOfScript): MembershipPlan {
   return {
     ...plan,
     stopUs: random.chance(0.4) ? pick(random, [second / 5, 4 * second, 1_000 * second]) : undefined,
-    // The shortest delay usually adds the node again within the term in which it was removed.
+    // With the shortest delay, the node is usually added back in the same term in which it was removed.
     backAfterUs: random.chance(0.5) ? pick(random, [1_000, 100_000, second, 8 * second]) : undefined,
   };
 }

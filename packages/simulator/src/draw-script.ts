@@ -28,7 +28,7 @@ import {
 export interface ScriptOptions {
   /**
    * Duration of the fault injection phase in ticks. Default: drawn from 150 to 2000, because many short runs find more
-   * than a few long ones.
+   * bugs than a few long ones.
    */
   readonly ticks?: number;
   /** Kinds of faults that may occur. Default: all. */
@@ -49,7 +49,10 @@ interface FaultProfile {
   readonly triggeredMax: number;
 }
 
-/** The profiles range from many faults at random times to almost only triggered faults. */
+/**
+ * At one extreme, a profile has many faults at random times. At the other, nearly all its faults are triggered by
+ * events.
+ */
 const profiles: readonly FaultProfile[] = [
   { absent: 0.5, rarity: [0.2, 1, 4, 20], triggeredMax: 0 },
   { absent: 0.5, rarity: [1, 4, 20], triggeredMax: 3 },
@@ -152,7 +155,7 @@ function drawConditions(random: Random): Conditions {
 /** Kinds of faults that occur at random times. */
 type PlainKind = PlainFault['type'];
 
-/** Mean time between two faults of one kind, for seeds in which it is frequent. */
+/** Mean time between two faults of one kind, in runs where that kind is frequent. */
 const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
   crash: 4 * second,
   shutdown: 15 * second,
@@ -188,8 +191,8 @@ const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
 };
 
 /**
- * Probability that a run omits a kind of fault, for the kinds that permanently remove a node, are harmless, or take
- * long.
+ * Probability that a run omits a kind of fault. Listed only for the kinds that permanently remove a node, are harmless,
+ * or take long.
  */
 const absence: Partial<Readonly<Record<PlainKind, number>>> = {
   wipe: 0.85,

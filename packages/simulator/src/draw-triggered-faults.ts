@@ -125,7 +125,7 @@ function drawMemberFault(random: Random, ids: NodesOfScript): PlainFault {
 }
 
 /**
- * Draws faults that reveal leases that last too long, for runs with bounded clock drift. They cut a leader off and
+ * Draws faults that expose overly long leases. Used in runs with bounded clock drift. The faults cut a leader off and
  * make other nodes campaign at the same time, in some cases directly after a restart or after a leadership transfer.
  *
  * @param random - A random stream that nothing else uses.
@@ -231,7 +231,7 @@ interface TriggeredRule {
   readonly fault: PlainFault;
 }
 
-/** Draws a duration in the order of magnitude of an election. */
+/** Draws a duration that is roughly as long as an election. */
 function drawDuration(random: Random): number {
   const aboutUs = pick(random, [200 * millisecond, 700 * millisecond, 1_500 * millisecond, 4 * second]);
   return Math.floor(aboutUs * (0.5 + random.float()));
@@ -313,7 +313,7 @@ function drawFreely(random: Random, ids: readonly NodeId[]): TriggeredRule {
   return { when, afterUs, fault: drawFault(random, ids) };
 }
 
-/** Draws any fault. Mostly it affects the node that triggered it. */
+/** Draws a fault of any kind. Its target is usually the node on which the trigger occurred. */
 function drawFault(random: Random, ids: readonly NodeId[]): PlainFault {
   const node: Target = pick(random, ['it', 'it', 'it', 'leader', pick(random, ids)]);
   const forUs = drawDuration(random);

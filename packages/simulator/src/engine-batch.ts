@@ -49,11 +49,11 @@ export interface EngineSimulationReport {
 
 /**
  * Runs an engine and a state machine with a fast model of the runtime, one run for each seed, and stops at the first
- * that violates a rule.
+ * run that violates a rule.
  *
  * @param options - Engine, state machine, seeds, duration and faults.
  * @throws InvalidArgumentError when the range of seeds is invalid, or when the subject has its own storage. Use
- * `simulateOnStorage` in this case, because such a storage is asynchronous.
+ * `simulateOnStorage` in the latter case, because such a storage is asynchronous.
  *
  * @example
  * ```ts

@@ -38,7 +38,7 @@ export class EventQueue {
    * Executes the next event.
    *
    * @param untilUs - Events after this time are not executed.
-   * @returns `false` when there is no event up to this time. The clock is then set to it.
+   * @returns `false` when there is no event up to this time. The clock is then set to `untilUs`.
    */
   runNext(untilUs: number): boolean {
     const atUs = this.#events.nextAt;

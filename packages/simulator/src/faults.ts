@@ -137,13 +137,14 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   #injectInto(fault: Extract<Fault, { readonly node: unknown }>): boolean {
     const node = this.#cluster.nodeAt(fault.node);
     if (node === undefined) return false;
-    // A stopped machine can lose data too, and a process can also crash while it starts or stops.
+    // A stopped machine can also lose data, and a process can also crash while it starts or stops.
     if (fault.type === 'bitRot') return this.#canLose(node) && node.store.corrupt();
     if (node.state !== 'up' && !(node.isInTransition && fault.type === 'crash')) return false;
     switch (fault.type) {
       case 'crash':
         this.#cluster.planDowntime(node.id, fault.downUs);
-        // A crash during a sync is the interesting case, because nothing may have been acknowledged yet.
+        // A crash during a sync is the interesting case, because the node must not have acknowledged the pending writes
+        // yet.
         if (fault.whileSaving && node.store.saving === 0) node.store.nextSync = 'crashes';
         else node.stop('crashed');
         return true;
@@ -232,7 +233,8 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   }
 
   /**
-   * Deletes the disk of a node. Its peers then refuse it, so it never returns. Does nothing if no quorum would remain.
+   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. Does nothing if no quorum would
+   * remain.
    */
   #wipe(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
     if (!this.#canLose(node)) return false;
@@ -243,7 +245,10 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
     return true;
   }
 
-  /** Whether every membership that may still be in effect has a quorum of intact disks without this node. */
+  /**
+   * Whether this node can lose its disk: every membership that may still be in effect must keep a quorum of intact
+   * disks.
+   */
   #canLose(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
     return node.state !== 'lost' && this.#cluster.hasQuorum((other) => other !== node && other.isIntact);
   }
@@ -327,8 +332,9 @@ function withTarget(fault: PlainFault, it: NodeId): PlainFault {
 }
 
 /**
- * Returns the trigger that an event matches, if any: a situation in which a failure is likely to reveal a bug. Faults
- * at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit them every time.
+ * Returns the trigger that an event matches, if any. A trigger is a situation in which a failure is likely to reveal a
+ * bug. Faults at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit
+ * that window every time.
  *
  * @param event - An event of an engine.
  * @param isLeader - Whether the node of this engine is the leader.

@@ -1,6 +1,7 @@
 /**
  * Checks leases: while a leader holds a lease, no other node may be elected, because the new leader could accept a
- * write that the old one does not know (Raft dissertation §6.4.1). Checked at every election and every lease read.
+ * write that the old leader does not know about (Raft dissertation §6.4.1). Checked at every election and every lease
+ * read.
  */
 import type { EngineStatus, NodeId, Term } from '@synod/core';
 import type { Coverage } from './coverage.js';
@@ -10,8 +11,8 @@ import { check } from './violation.js';
 export interface LeaseHolder {
   readonly id: NodeId;
   /**
-   * Whether it leads, and in which term, according to its latest events. Its engine may be ahead, because events are
-   * reported only after the current input.
+   * Whether the node leads, and in which term, according to its latest events. Its engine may be ahead, because events
+   * are reported only after the current input.
    */
   readonly isLeader: boolean;
   readonly term: Term;

@@ -83,7 +83,7 @@ export class Links {
     return this.#endOnce(() => link.cuts--);
   }
 
-  /** Holds back all messages of a link. Returns a function that delivers them at once. */
+  /** Holds back all messages of a link. Returns a function that delivers them all together. */
   clog(from: number, to: number): () => void {
     const link = this.#link(from, to);
     link.clogs++;
@@ -96,14 +96,14 @@ export class Links {
     });
   }
 
-  /** Sets a fault rate. Returns a function that ends it. */
+  /** Sets a fault rate. Returns a function that ends this fault. */
   rate(name: Rate, value: number): () => void {
     const rates = this.#rates[name];
     rates.push(value);
     return this.#endOnce(() => rates.splice(rates.indexOf(value), 1));
   }
 
-  /** Delivers some messages a second time, up to `lateUs` later. Returns a function that ends it. */
+  /** Delivers some messages a second time, up to `lateUs` later. Returns a function that ends this fault. */
   echo(chance: number, lateUs: number): () => void {
     this.#echoLateUs = lateUs;
     return this.rate('echo', chance);
@@ -160,7 +160,7 @@ export class Links {
     for (const rates of Object.values(this.#rates)) rates.length = 0;
   }
 
-  /** Wraps a function that ends one fault, so that it does nothing after `heal`. */
+  /** Wraps a function that ends one fault, so that the function does nothing after `heal`. */
   #endOnce(end: () => void): () => void {
     const healings = this.#healings;
     return () => {

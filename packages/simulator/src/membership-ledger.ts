@@ -90,7 +90,7 @@ export class MembershipLedger {
     for (const { id } of settled.members) if (roleIn(after, id) === undefined) this.#removedIn.set(id, term);
   }
 
-  /** Checks that a snapshot contains the members at its index. */
+  /** Checks that a snapshot contains the membership in effect at the snapshot's index. */
   snapshotTaken(id: NodeId, index: LogIndex, membership: Membership): void {
     const governing = this.at(index);
     check(

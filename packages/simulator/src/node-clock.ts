@@ -14,7 +14,10 @@ export class NodeClock {
     else this.#report();
   }
 
-  /** Reports all missed ticks. Required before a lease is used, because the engine computes its validity from ticks. */
+  /**
+   * Reports all missed ticks. Required before a lease is used, because the engine computes the lease's validity from
+   * ticks.
+   */
   catchUp(): void {
     if (this.#missed === 0) return;
     this.#missed--;

@@ -35,10 +35,10 @@ export class NodeSnapshots<Message extends EngineMessage> {
   readonly #node: SnapshotOwner<Message>;
   readonly #environment: NodeEnvironment<Message>;
   readonly #withSnapshot: (message: Message, meta: SnapshotMeta) => Message;
-  /** While a snapshot is being taken: the node's start count when it began. */
+  /** The node's start count at the time when the snapshot in progress was started. */
   #takingSince: number | undefined;
 
-  /** @param withSnapshot - Returns the same message for another snapshot. */
+  /** @param withSnapshot - Returns a copy of an offer that describes a different snapshot. */
   constructor(
     node: SnapshotOwner<Message>,
     environment: NodeEnvironment<Message>,
@@ -69,7 +69,7 @@ export class NodeSnapshots<Message extends EngineMessage> {
     });
   }
 
-  /** Stores a snapshot from a peer, and then passes its message to the engine. */
+  /** Stores a snapshot from a peer, and then passes the accompanying message to the engine. */
   receive(snapshot: StoredSnapshot, message: Message, done: (stored: boolean) => void): void {
     const node = this.#node;
     node.store.storeSnapshot(snapshot, (outcome) => {
@@ -79,7 +79,7 @@ export class NodeSnapshots<Message extends EngineMessage> {
     });
   }
 
-  /** Sends the newest snapshot to a peer. It can be newer than the one that the engine requested. */
+  /** Sends the newest snapshot to a peer. That snapshot can be newer than the one that the engine requested. */
   offer({ to, meta, message }: SnapshotOffer<Message>): void {
     const node = this.#node;
     node.store.readSnapshot((stored) => {

@@ -9,7 +9,7 @@ import type { MembershipPlan, Target } from './script.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
-/** Time between two attempts of a procedure, and its maximum duration. */
+/** Retry interval and time limit of a procedure. */
 const retryUs = 700_000;
 const procedureUs = 60_000_000;
 
@@ -25,8 +25,8 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
   }
 
   /**
-   * Returns the requested memberships that may still take effect. An engine can delay a change before it writes it to
-   * the log.
+   * Returns the requested memberships that may still take effect. An engine can delay a change before writing it to the
+   * log.
    */
   targets(): readonly Membership[] {
     return [...this.#requested]
@@ -60,7 +60,7 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
     return true;
   }
 
-  /** Replaces a node whose disk is lost: adds another one as a learner and then makes it a voter. */
+  /** Replaces a node whose disk is lost: adds another node as a learner and then makes it a voter. */
   replace(lost: NodeId, by: NodeId): void {
     const admitLagging = false;
     const plans = [
@@ -160,7 +160,7 @@ function removedNodes(before: Membership, after: Membership): readonly NodeId[] 
   return before.members.map(({ id }) => id).filter((id) => !stays(id));
 }
 
-/** Returns the members with all ordinals increased by one, so that they belong to other nodes or are unknown. */
+/** Returns the members with all ordinals increased by one, so that each ordinal is either another node's or unknown. */
 function renumbered(members: readonly Member[]): readonly Member[] {
   return members.map((member) => ({ ...member, ordinal: member.ordinal + 1 }));
 }

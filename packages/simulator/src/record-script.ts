@@ -12,7 +12,7 @@ import type { EngineUnderTest, Subject } from './subject.js';
 export type RecordingOptions = Pick<RecorderOptions<EngineMessage>, 'write' | 'checkEveryUs'>;
 
 /**
- * Runs a script and records all engines from each start to the next stop.
+ * Runs a script and records all engines for as long as they run.
  *
  * @param script - The script.
  * @param subject - Engine, state machine and clients.

@@ -32,8 +32,8 @@ export type RegisterRequest =
     };
 
 /**
- * The result: the value for `get` (empty if the register was never set), whether the value was set for
- * `compareAndSet`, otherwise nothing.
+ * The result of a request. `get` returns the value, which is empty if the register was never set. `compareAndSet`
+ * returns whether it succeeded. Other requests return nothing.
  */
 export type RegisterAnswer = string | boolean | undefined;
 

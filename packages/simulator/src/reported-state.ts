@@ -16,12 +16,12 @@ export class ReportedState {
   readonly #id: NodeId;
   readonly #ledger: SafetyLedger;
   readonly #coverage: Coverage;
-  /** The membership that it uses; `undefined` while the process is stopped. */
+  /** The membership that the node uses; `undefined` while the process is stopped. */
   #membership: Membership | undefined;
   #membershipIndex: LogIndex = 0;
   /**
-   * Whether it has reported a new membership since the last comparison with its log, and the number of changes in the
-   * log at that time.
+   * Whether the node has reported a new membership since the last comparison with its log. The next field holds the
+   * log's membership change count at that comparison.
    */
   #hasNewMembership = false;
   #changesInLog = 0;

@@ -55,11 +55,11 @@ export interface RunOptions<Message extends EngineMessage> {
   readonly onInput?: InputListener<Message>;
 }
 
-/** Number of ticks of the recovery phase within which a leader must be elected. */
+/** Time limit for electing a leader in the recovery phase, in ticks. */
 const leaderTicksMax = 600;
 /** Number of ticks of normal operation after the election in the recovery phase. */
 const workTicks = 200;
-/** Number of ticks of the recovery phase within which all requests must be answered. */
+/** Time limit for answering all requests in the recovery phase, in ticks. */
 const restTicksMax = 4_000;
 
 /**
@@ -68,7 +68,7 @@ const restTicksMax = 4_000;
  * @param script - The script.
  * @param subject - Engine, state machine and clients.
  * @param options - Callbacks.
- * @returns The result. A violation is reported in it and does not throw.
+ * @returns The result. A violation is reported in the result instead of being thrown.
  * @throws InvalidArgumentError when the subject has a storage, because storages are asynchronous.
  */
 export function runScript<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output>(
@@ -243,8 +243,8 @@ function* recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
 }
 
 /**
- * Selects the nodes that keep running in the recovery phase: a minimal set of nodes with intact disks that contains a
- * quorum of every membership that may still decide. Also keeps about half of the non-voters, because learners must
+ * Selects the nodes that keep running in the recovery phase: a minimal set that contains a quorum of every active
+ * membership. Only nodes with intact disks qualify. Also keeps about half of the non-voters, because learners must
  * catch up and removed nodes must not disrupt the group.
  */
 function chooseSurvivors<M extends EngineMessage, S extends StateMachine<O>, I, O>(

@@ -130,14 +130,14 @@ export class SafetyLedger {
     );
   }
 
-  /** Number of times that the latest membership in the log of a node has changed since its start. */
+  /** Number of times that the latest membership in the log of a node has changed since the node started. */
   membershipChanges(id: NodeId): number {
     return this.#logs.get(id)?.memberships.changes ?? 0;
   }
 
   /**
-   * Checks a membership change by a leader: the previous membership must be committed, and also an entry of the
-   * leader's own term, which excludes unfinished changes of earlier leaders (Ongaro, raft-dev, 2015).
+   * Checks a membership change by a leader. The previous membership must be committed. An entry of the leader's own
+   * term must be committed too, which rules out unfinished changes by earlier leaders (Ongaro, raft-dev, 2015).
    */
   changesMembers(id: NodeId, term: Term, commitIndex: LogIndex): void {
     const log = this.#logs.get(id);
@@ -211,7 +211,7 @@ export class SafetyLedger {
     if (isNewest) this.#greatestLeaderTerm = term;
     const highest = this.#committed.get(this.highestCommitted);
     const log = this.#logs.get(id);
-    // A Paxos leader learns the chosen values in phase 1, so its log need not contain them before.
+    // A Paxos leader learns the chosen values in phase 1, so its log need not contain them when it is elected.
     if (!hasJustWon || this.#voteBallot !== undefined) return;
     if (!isNewest || highest === undefined || log === undefined) return;
     const index = this.highestCommitted;
@@ -306,8 +306,8 @@ export class SafetyLedger {
   }
 
   /**
-   * Checks that an entry is on the disks of a quorum. The quorum may be one of the membership at the entry's index, or
-   * of a later membership in any log, because the leader may already have been using that one.
+   * Checks that an entry is on the disks of a quorum. The quorum may come from the membership at the entry's index. It
+   * may also come from a later membership in any log, because the leader may already have been using that membership.
    */
   #checkQuorum(id: NodeId, entry: Entry, holds: (id: NodeId) => boolean): void {
     // In Paxos, a slot is decided by the membership that is in effect after the previous slot.

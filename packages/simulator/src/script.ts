@@ -5,8 +5,8 @@
 import { DecodeError, type NodeId } from '@synod/core';
 
 /**
- * The node that a fault affects: a node id, `leader` for the current leader, or `it` for the node that triggered a
- * triggered fault.
+ * The node that a fault affects: a node id, `leader` for the current leader, or `it` for the node on which the fault's
+ * trigger occurred.
  */
 export type Target = NodeId | 'leader' | 'it';
 
@@ -45,7 +45,7 @@ export interface MembershipPlan {
   readonly leave: readonly Target[];
   /** Whether to add voters before they have caught up. */
   readonly admitLagging: boolean;
-  /** An error in the request, so that it must be refused. Default: none. */
+  /** A deliberate mistake in the request, for which the engine must refuse it. Default: none. */
   readonly flaw?: 'taken ordinal' | 'outgoing voters' | undefined;
   /** How long removed nodes are stopped. By default they continue to run. */
   readonly stopUs?: number | undefined;
@@ -81,7 +81,7 @@ export type PlainFault =
   | { readonly type: 'cut'; readonly from: NodeId; readonly to: NodeId; readonly forUs: number }
   /** The network is partitioned into two sides. */
   | { readonly type: 'partition'; readonly side: readonly NodeId[]; readonly forUs: number }
-  /** The network is partitioned into two sides that only one node connects. */
+  /** The network is partitioned into two sides, and only one node can reach both. */
   | {
       readonly type: 'bridge';
       readonly hub: NodeId;
@@ -122,15 +122,13 @@ export type PlainFault =
   | { readonly type: 'wipe'; readonly node: Target }
   /** An operator makes a node start an election. */
   | { readonly type: 'campaign'; readonly node: Target }
-  /** An operator or a failure detector reports to a node that its leader has failed, correctly or not. */
+  /** An operator or a failure detector tells a node that its leader has failed. The report may be wrong. */
   | { readonly type: 'forgetLeader'; readonly node: Target }
   /** An operator transfers the leadership, to a given node or to the most up-to-date one. */
   | { readonly type: 'transfer'; readonly node: Target; readonly to?: NodeId | undefined }
-  /** An operator requests a membership change, which may be invalid, from a node that may not be the leader. */
+  /** An operator asks any node, not necessarily the leader, for a membership change that may be invalid. */
   | { readonly type: 'changeMembers'; readonly node: Target; readonly plan: MembershipPlan }
-  /**
-   * A node loses its disk permanently. Operators replace it by another node, first as a learner and then as a voter.
-   */
+  /** A node loses its disk permanently. Operators add a replacement as a learner and then promote it to voter. */
   | { readonly type: 'replace'; readonly node: Target; readonly by: NodeId }
   /** Operators change the timeouts of all running nodes. */
   | { readonly type: 'retime'; readonly electionTicks?: number; readonly heartbeatTicks: number }
@@ -145,7 +143,7 @@ export interface TriggeredFault {
   readonly type: 'triggered';
   /** The situation that triggers the fault, on any node. */
   readonly when: Trigger;
-  /** The fault occurs only at every n-th of these situations. */
+  /** The fault fires only at every n-th occurrence of the situation. */
   readonly each: number;
   /** Maximum number of times that the fault occurs. */
   readonly times: number;
@@ -245,8 +243,8 @@ export interface Conditions {
   /** Whether the sender's engine is informed when a link is cut. */
   readonly tellsUnreachable: boolean;
   /**
-   * Maximum difference between the speeds of clocks, as a fraction such as 0.1. If present, no fault exceeds it, and
-   * half of the reads use the leader's lease. By default clock drift is unlimited.
+   * Maximum difference between the speeds of clocks, as a fraction such as 0.1. If set, no fault exceeds this bound,
+   * and half of the reads use the leader's lease. By default clock drift is unlimited.
    */
   readonly clockDriftMax?: number | undefined;
   /** Number of clients. */

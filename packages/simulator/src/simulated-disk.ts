@@ -30,8 +30,8 @@ export class SimulatedDisk {
   #lastIndex: LogIndex = 0;
   #snapshot: StoredSnapshot | undefined;
   /**
-   * The membership at the start of the log, followed by those in its entries. `undefined` stands for the initial
-   * members.
+   * The membership at the start of the log, followed by the memberships in the log's entries. `undefined` stands for
+   * the initial members.
    */
   #memberships: { readonly index: LogIndex; readonly membership: Membership | undefined }[] = [
     { index: 0, membership: undefined },
@@ -161,7 +161,7 @@ export class SimulatedDisk {
 
   /**
    * Discards memberships up to an index. The membership at the new start of the log comes from the log or from the
-   * snapshot that replaces it.
+   * snapshot that replaces the log.
    */
   #discardMemberships(through: LogIndex, bySnapshot: boolean): void {
     const meta = this.#snapshot?.meta;

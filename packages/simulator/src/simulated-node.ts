@@ -97,7 +97,7 @@ export class SimulatedNode<
     this.#executor = this.#newExecutor();
   }
 
-  /** Whether it is the leader, according to its latest event. */
+  /** Whether the node is the leader, according to its latest event. */
   get isLeader(): boolean {
     return this.#reported.isLeader;
   }
@@ -111,7 +111,7 @@ export class SimulatedNode<
     return this.state === 'up' && !this.pause.isActive;
   }
 
-  /** Whether its disk contains everything that it acknowledged. */
+  /** Whether the node's disk contains everything that the node has acknowledged. */
   get isIntact(): boolean {
     return this.state !== 'lost' && !this.store.isCorrupted;
   }
@@ -217,7 +217,7 @@ export class SimulatedNode<
   }
 
   /**
-   * Executes a client's read. With bounded clock drift, half of the reads use the leader's lease; otherwise they use a
+   * Executes a client's read. With bounded clock drift, half of the reads use the leader's lease. All other reads use a
    * quorum.
    */
   read(input: Input, end: (result: CallResult<Output>) => void): void {
@@ -385,7 +385,7 @@ export class SimulatedNode<
     return new AppliedMachine({ ...this.#environment, id, workload, disk, isLeader: () => this.isLeader });
   }
 
-  /** Schedules a callback for this start of the process. It is delayed while the process is paused. */
+  /** Schedules a callback for the current process. The callback is delayed while the process is paused. */
   #later(delayUs: number, run: () => void, otherwise?: () => void): void {
     const { starts } = this;
     const attempt = () => {

@@ -1,8 +1,8 @@
 /**
  * Invariants of votes for separately decided slots (Paxos Made Simple §2.2): a quorum promises a ballot before a value
- * is chosen in it; there is one value for each ballot and slot; no vote is below a promise; and after a quorum has
- * voted for a value, no later ballot has votes for another one. A value is identified by the term of its entry, which
- * is the ballot that first proposed it.
+ * is chosen in that ballot; there is one value for each ballot and slot; no vote is below a promise; and after a quorum
+ * has voted for a value, no later ballot has votes for another value. A value is identified by the term of its entry,
+ * which is the ballot that first proposed it.
  */
 import { type Entry, type LogIndex, type Membership, type NodeId, type Term, votersOf } from '@synod/core';
 import { isQuorum, type QuorumTest } from './membership-ledger.js';
@@ -18,8 +18,8 @@ interface BallotVotes {
 interface SlotRecord {
   readonly ballots: Map<Term, BallotVotes>;
   /**
-   * Nodes for which the value of a reported vote is unknown, because a vote in a later ballot had already replaced it
-   * on disk.
+   * Nodes for which the value of a reported vote is unknown, because a vote in a later ballot had already replaced the
+   * reported vote on disk.
    */
   readonly overtaken: Set<NodeId>;
   /** The applied value, and the lowest ballot in which a quorum of the slot's members voted for it. */
@@ -61,7 +61,7 @@ export class SlotVotes {
 
   /**
    * Checks a node that leads a ballot for the first time: a quorum of a current or earlier membership must have
-   * promised it.
+   * promised the ballot.
    */
   leads(id: NodeId, ballot: Term, memberships: readonly Membership[]): void {
     check(
@@ -109,8 +109,8 @@ export class SlotVotes {
 
   /**
    * Checks an entry when it is applied for the first time: a quorum of its slot's members must have promised a ballot
-   * and voted for the entry in it. Proposers vote in their own ballots without reporting it, and a crash may have lost
-   * such a vote.
+   * and voted for the entry in that ballot. Proposers do not report their votes in their own ballots, and a crash may
+   * have lost such a vote.
    *
    * @param votedIn - Returns the ballot of a node's vote for the entry on its disk; 0 for none.
    */
@@ -207,9 +207,9 @@ export class SlotVotes {
 }
 
 /**
- * Returns a function for the ballot of each node's vote for an entry, according to its disk: 0 for none, and
- * `Infinity` if the slot is decided and the ballot is no longer stored. Returns `undefined` for engines without
- * separate votes for each slot.
+ * Returns a function that reads from a node's disk the ballot in which the node voted for an entry. That function
+ * returns 0 if there is no vote, and `Infinity` if the slot is decided and the ballot is no longer stored. Returns
+ * `undefined` for engines without separate votes for each slot.
  */
 export function ballotsOnDisk(
   voteBallot: VoteBallot | undefined,

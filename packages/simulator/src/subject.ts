@@ -53,11 +53,11 @@ export interface CheckedEngine<Message extends EngineMessage> {
    *
    * @param hardState - The hard state on this disk.
    * @param entry - The entry.
-   * @returns `undefined` if the disk contains the decision of the slot and no longer the ballot of the vote.
+   * @returns `undefined` if the slot is decided and the disk no longer stores the vote's ballot.
    */
   voteBallot?(hardState: Uint8Array | undefined, entry: Entry): Term | undefined;
   /**
-   * Whether nodes that store an entry durably can decide it. Default: a majority of each set of voters in the
+   * Whether the nodes that have durably stored an entry form a quorum. Default: a majority of each set of voters in the
    * membership. With other quorums, use scripts without a recovery phase, because that phase keeps only a bare majority
    * of the nodes running.
    *

@@ -33,7 +33,7 @@ export type InvariantName =
   | 'voted by a quorum'
   /** After a value is chosen in a slot, all votes in later ballots are for this value (Paxos Made Simple §2.2, P2b). */
   | 'one value chosen'
-  /** The votes and acknowledgements in a message are durable before it is sent. */
+  /** The votes and acknowledgements in a message are durable before the message is sent. */
   | 'durable before promised'
   /** Committed entries are on the disks of a quorum of the membership in effect at their index. */
   | 'committed is durable'
@@ -45,13 +45,13 @@ export type InvariantName =
   /** After a restart, a storage recovers all acknowledged writes, followed by at most a prefix of the pending ones. */
   | 'acknowledged writes recovered'
   /**
-   * A storage acknowledges writes in order, fails only when its disk does, and refuses only corrupted data, with the
-   * specified error.
+   * A storage acknowledges writes in order and fails only when its disk fails. It refuses to open only if data is
+   * corrupted, and then with the specified error.
    */
   | 'storage contract'
   /** While a leader holds a lease, no other node is elected or leads a later term. */
   | 'one lease'
-  /** A read reflects everything that clients had observed before it began. */
+  /** A read reflects everything that clients had observed before the read began. */
   | 'read freshness'
   /** A proposal is answered with the result of its own command. */
   | 'own result'

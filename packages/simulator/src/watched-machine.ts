@@ -70,7 +70,8 @@ export class WatchedMachine<Machine extends StateMachine<Output>, Output> {
   }
 
   /**
-   * Serializes the state for a snapshot that is stored. For lazy snapshots, also checks later that they do not change.
+   * Serializes the state for a snapshot that will be stored. For lazy snapshots, also checks later that they do not
+   * change.
    */
   snapshot(at: LogPosition): Uint8Array {
     const expected = this.bytes(at);
@@ -100,8 +101,8 @@ export class WatchedMachine<Machine extends StateMachine<Output>, Output> {
   }
 
   /**
-   * Calls the state machine and converts its errors to violations. Created at the first use, so that an invalid state
-   * machine ends the run with a violation.
+   * Calls the state machine and converts its errors to violations. The checking wrapper is created on first use, so
+   * that an invalid state machine ends the run with a violation.
    */
   #guard<Value>(run: (machine: CheckedStateMachine<Output>) => Value): Value {
     try {

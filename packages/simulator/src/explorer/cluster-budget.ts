@@ -32,7 +32,7 @@ export interface ClusterBudget {
   readonly saves?: 'atOnce' | 'later';
 }
 
-/** Offsets of the remaining budget in a state, after the nodes. */
+/** Offsets of the remaining budget counters within a state. The counters follow the node states. */
 export const budgetOffsets = {
   commands: 0,
   campaigns: 1,

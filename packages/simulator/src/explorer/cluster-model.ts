@@ -1,6 +1,6 @@
 /**
- * A cluster of real engines as a model for the explorer. Covers, within a budget, every order in which messages are
- * delivered, lost or duplicated, saves complete, nodes crash, campaign, accept commands and send heartbeats.
+ * A cluster of real engines as a model for the explorer. Within a budget, the model covers every ordering of these
+ * events: message deliveries, losses and duplications, completed saves, crashes, campaigns, proposals and heartbeats.
  *
  * The result of an input depends only on the node that receives it. Therefore each distinct node state and message is
  * stored once and identified by a number, a cluster state is a short list of numbers, and the result of an input to a
@@ -265,7 +265,9 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
     return state.filter((number, at) => at < this.#messagesFrom || this.#parts.message(number).to !== node);
   }
 
-  /** Returns the state after a change of one node, with the messages that it sent. */
+  /**
+   * Returns the cluster state after one node has changed. The messages that the node sent are added to those in flight.
+   */
   #after(
     state: ClusterState,
     place: number,

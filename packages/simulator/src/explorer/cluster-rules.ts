@@ -1,5 +1,5 @@
 /**
- * Invariants that must hold in every state of a cluster (Raft, figure 3), including its past leaders, votes and
+ * Invariants that must hold in every state of a cluster (Raft, figure 3). They also cover past leaders, votes and
  * applied entries.
  */
 import type { EngineMessage, Entry, LogPosition } from '@synod/core';

@@ -72,10 +72,11 @@ export interface Model<State, Action> {
 
 /** Limits of an exploration. */
 export interface ExploreOptions {
-  /** Maximum number of unique states. An exploration that reaches it is incomplete. Default 50 000 000. */
+  /** Maximum number of unique states. An exploration that reaches this limit is incomplete. Default 50 000 000. */
   readonly statesMax?: number;
   /**
-   * Maximum number of actions from an initial state. An exploration that reaches it is incomplete. Default: no limit.
+   * Maximum number of actions from an initial state. An exploration that reaches this limit is incomplete. Default: no
+   * limit.
    */
   readonly depthMax?: number;
   /**
@@ -155,8 +156,8 @@ export function explore<State, Action>(
 }
 
 /**
- * Searches for a counterexample to an `eventually` property: a path to a terminal state on which the property never
- * holds.
+ * Searches for a counterexample to an `eventually` property: a path that reaches a terminal state without ever
+ * satisfying the property.
  */
 function findUnfulfilled<State, Action>(
   model: Model<State, Action>,

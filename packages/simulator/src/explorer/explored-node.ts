@@ -53,11 +53,11 @@ export interface ExploredNode<Message extends EngineMessage> {
   readonly saves: readonly PendingSave<Message>[];
   /** Last index that was applied since the last start. */
   readonly machineIndex: LogIndex;
-  /** All terms that it ever led, in ascending order. */
+  /** All terms that the node ever led, in ascending order. */
   readonly led: readonly Term[];
   /** All its past votes, by term. */
   readonly votes: ReadonlyMap<Term, NodeId>;
-  /** The longest sequence of entries that it ever applied. */
+  /** The longest sequence of entries that the node ever applied. */
   readonly applied: readonly Entry[];
 }
 
@@ -147,7 +147,7 @@ type PersistentState<Message extends EngineMessage> = Pick<
 >;
 
 /**
- * Starts a node. The first write after a start is durable immediately: a crash before it would leave the disk
+ * Starts a node. The first write after a start is durable immediately: a crash before that write would leave the disk
  * unchanged.
  */
 function started<Message extends EngineMessage>(
@@ -325,7 +325,10 @@ class Turn<Message extends EngineMessage> {
     );
   }
 
-  /** Checks that the state on which a message relies is durable, and that it does not contradict an earlier vote. */
+  /**
+   * Checks that the state on which a message relies is durable, and that the message does not contradict an earlier
+   * vote.
+   */
   #send(message: Message): void {
     this.#sent.push(message);
     const { id } = this.#before;

@@ -61,7 +61,7 @@ export class VisitedStates {
     return path.reverse();
   }
 
-  /** Returns the slot of a hash, or the empty slot for it. */
+  /** Returns the slot that contains a hash, or the empty slot where the hash would be inserted. */
   #slotOf(low: number, high: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;

@@ -1,6 +1,6 @@
 /**
- * Checks the calls of the runtime to the state machines of one group: all replicas apply the same commands in order,
- * each command once; a command is skipped by all replicas or by none; and no method is called after `close()`.
+ * Checks how the runtime calls the state machines of one group: all replicas apply the same commands in order, each
+ * command once; a command is skipped by all replicas or by none; and no method is called after `close()`.
  */
 import {
   compareBytes,
@@ -56,7 +56,7 @@ export interface ReplicaWatch {
   readonly fail: (rule: RuntimeRule, message: string) => void;
 }
 
-/** Wraps a state machine and checks the calls of the runtime to it. */
+/** Wraps a state machine and checks how the runtime calls it. */
 export class WatchedStateMachine<Result> implements StateMachine<Result> {
   readonly readsCommandsInPlace: boolean;
   readonly hasLazySnapshots: boolean;

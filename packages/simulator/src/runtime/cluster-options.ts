@@ -28,7 +28,10 @@ export interface ClusterOptions {
   readonly clockDrift: number;
 }
 
-/** Draws the options that are the same on all nodes. With `nodes`, that many founders run one group. */
+/**
+ * Draws the options that are the same on all nodes. If `nodes` is given, the cluster has that many founding members and
+ * a single group.
+ */
 export function drawClusterOptions(random: Random, nodes?: number): ClusterOptions {
   const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
   const hasLeases = random.chance(0.4);

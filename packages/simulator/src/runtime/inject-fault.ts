@@ -310,7 +310,8 @@ async function changeTiming<Message extends EngineMessage, State extends StateMa
   options.timing = timing;
   const leader = cluster.leaderOf(group)?.replica.id;
   const others = nodes.filter(({ id }) => id !== leader);
-  // An isolated leader trusts its lease while the others restart, so they must still respect the old lease duration.
+  // An isolated leader trusts its lease while the others restart, so the restarted nodes must still respect the old
+  // lease duration.
   const isolated = hasLeases && random.chance(0.5) ? cluster.node(leader ?? '') : undefined;
   const isolation = isolated === undefined ? undefined : isolate(cluster, isolated, durationMs);
   // The leader is restarted last, so that the leadership moves only once.
@@ -340,8 +341,8 @@ async function startWrongly<Message extends EngineMessage, State extends StateMa
 }
 
 /**
- * Starts a node with an empty disk, and then with its own. Its peers must refuse the empty one, because the node has
- * lost its votes.
+ * Starts a node with an empty disk, and then with its original disk. The peers must refuse the node while it has the
+ * empty disk, because it has lost its votes.
  */
 async function startOnEmptyDisk<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
   cluster,
@@ -366,7 +367,7 @@ async function startOnEmptyDisk<Message extends EngineMessage, State extends Sta
   await node.start();
 }
 
-/** Starts two nodes with each other's disk, which they must refuse, and then with their own. */
+/** Swaps the disks of two nodes, which must then refuse to start. Afterwards, starts them with their own disks. */
 async function swapDisks<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
   cluster,
   node,

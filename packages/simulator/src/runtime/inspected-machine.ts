@@ -1,7 +1,7 @@
 /**
  * Detects bugs in a user's state machine that would be too expensive to detect in production: states that differ
- * between replicas, lazy snapshots and shared command bytes that change, and results that change after they were
- * returned.
+ * between replicas, lazy snapshots that change, shared command bytes that are modified, and results that change after
+ * they were returned.
  */
 import {
   compareBytes,
@@ -69,7 +69,8 @@ export class InspectedMachine<Machine extends StateMachine<Output>, Output> impl
           contract,
           `${node}: apply() changed the bytes of the command at index ${index}, which other code shares`,
         );
-      // Overwrite the command with different bytes on each node, so that a state that still refers to it differs.
+      // Overwrite the command with different bytes on each node. If the state still refers to the command, the nodes'
+      // states will differ.
       given.fill(node.charCodeAt(node.length - 1));
     }
     this.#readLate(index);
@@ -157,8 +158,8 @@ export function stateDigest(machine: StateMachine<unknown>): string | undefined 
 }
 
 /**
- * Returns the whole state as bytes; `undefined` if `snapshot` throws or does not return bytes, which the runtime
- * reports.
+ * Returns the whole state as bytes; `undefined` if `snapshot` throws or does not return bytes. The runtime reports
+ * those errors.
  */
 function bytesOf(machine: StateMachine<unknown>): Uint8Array | undefined {
   try {

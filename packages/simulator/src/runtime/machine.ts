@@ -1,7 +1,7 @@
 /**
  * A simulated computer: a disk that survives the processes, a clock with its own rate, and at most one process. Every
- * event of a process is scheduled with {@link Machine.later}. It is dropped if the process has ended, and delayed while
- * the process is paused. So the code under test needs no support for crashes.
+ * event of a process is scheduled with {@link Machine.later}. An event is dropped if the process has ended, and delayed
+ * while the process is paused. So the code under test needs no support for crashes.
  */
 import type { Clock, Defer, NodeId, Random } from '@synod/core';
 import { type DriveOperation, SimulatedDrive } from '@synod/testing';
@@ -93,7 +93,7 @@ export class Machine {
     disk.machine = this;
   }
 
-  /** Starts a process. Events of earlier processes do not reach it. Returns its number. */
+  /** Starts a process and returns its number. The new process receives no events of earlier processes. */
   begin(): number {
     this.#pausedUntilUs = 0;
     this.#held = [];

@@ -101,7 +101,7 @@ function describeMembers<Message extends EngineMessage, State extends StateMachi
   return `\n${lines.join('\n')}`;
 }
 
-/** Checks that all members of a group have the state of its leader. */
+/** Checks that all members of a group have the same state as the leader. */
 function checkStates<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
   cluster: RuntimeCluster<Message, State, Result>,
 ): void {
@@ -140,7 +140,7 @@ export async function checkSleep<Message extends EngineMessage, State extends St
     }
     return undefined;
   };
-  // A failed snapshot is retried after up to 10 s, and its group cannot become quiescent before.
+  // A failed snapshot is retried after up to 10 s, and its group cannot become quiescent until then.
   const patienceMs = 15_000 + 20 * quiesceAfterTicks * tickMs;
   for (let waitedMs = 0; awake() !== undefined; waitedMs += lookMs) {
     if (waitedMs > patienceMs)

@@ -118,9 +118,9 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
   }
 
   /**
-   * Starts each node with itself as the only founding member and writes to it, as if the list of peers had been
-   * forgotten. When the nodes are then started with the right list, they must refuse it, because their logs contradict
-   * each other. An operator then replaces their disks by empty ones.
+   * Starts each node with itself as the only founding member and proposes commands to it, as if the list of peers had
+   * been forgotten. When the nodes are then started with the right list, they must refuse that list, because their logs
+   * contradict each other. An operator then replaces their disks by empty ones.
    */
   async #startAllAlone(): Promise<void> {
     const { world, founders } = this.#cluster;
@@ -135,8 +135,8 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
   }
 
   /**
-   * Starts the first node with itself as the only founding member, and the others with the right list. They must not
-   * count it as one of their voters. An operator then replaces all disks by empty ones.
+   * Starts the first node with itself as the only founding member, and the others with the right list. The others must
+   * not count the first node as one of their voters. An operator then replaces all disks by empty ones.
    */
   async #startOneAlone(): Promise<void> {
     const { world, founders } = this.#cluster;

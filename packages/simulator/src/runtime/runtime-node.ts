@@ -48,7 +48,7 @@ export interface OpenReplica<Machine, Result> {
   readonly replica: Replica<Result>;
   readonly machine: Machine;
   readonly watch: ReplicaWatch;
-  /** Number of calls that it has not answered yet. */
+  /** Number of calls that the replica has not answered yet. */
   calls: number;
 }
 
@@ -74,18 +74,18 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   readonly id: NodeId;
   readonly machine: Machine;
   readonly groups = new Map<GroupId, OpenReplica<State, Result>>();
-  /** Functions that reject the calls without an answer. */
+  /** Functions that reject the calls that are still unanswered. */
   readonly calls = new Set<() => void>();
   /** Number of calls of `close` that have not ended. */
   closing = 0;
-  /** Whether it was started with wrong options, which it or its peers should refuse. */
+  /** Whether the node was started with wrong options, which the node itself or its peers should refuse. */
   isMisconfigured = false;
   /** Command that an operator has mistakenly told this node to skip. */
   #wrongSkip: { readonly group: GroupId; readonly at: LogPosition } | undefined;
   #timing: ClusterTiming | undefined;
-  /** Whether its disk is briefly full when it receives the next snapshot. */
+  /** Whether the node's disk will be briefly full when the next snapshot arrives. */
   #isFullAtSnapshot = false;
-  /** Whether it runs with itself as the only founding member. */
+  /** Whether the node runs with itself as the only founding member. */
   #isAlone = false;
   #state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   #host: ReplicaHost | undefined;
@@ -232,7 +232,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     await this.start();
   }
 
-  /** Resolves with the sender when the node next starts to receive a snapshot. */
+  /** Resolves when the node next starts to receive a snapshot. The result is the snapshot's sender. */
   nextTransfer(): Promise<NodeId> {
     return new Promise((resolve) => this.#transferListeners.push(resolve));
   }
@@ -292,7 +292,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     if (host === undefined || this.groups.has(group)) return;
     const { workloads, commands, options, throwing, world } = this.#parts;
     const workload = workloads[group];
-    // With itself as the only member, the node applies other commands than the cluster.
+    // As the only member of its own cluster, the node applies different commands from those of the main cluster.
     const ofGroup = this.#isAlone ? new AppliedCommands() : commands[group];
     if (workload === undefined || ofGroup === undefined) return;
     const { process } = this.machine;
@@ -389,7 +389,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
 
   /**
    * Handles the failure of one replica while its host keeps running. An operator restarts the node. If every node
-   * throws on the same command, all nodes then skip it.
+   * throws on the same command, all nodes then skip that command.
    */
   #replicaFailed(group: GroupId, error: unknown): void {
     const { world, throwing } = this.#parts;
@@ -447,7 +447,9 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     for (const unanswered of calls) this.#parts.world.after(100, unanswered);
   }
 
-  /** Makes the disk full while a snapshot arrives. The node must then receive it again without a long delay. */
+  /**
+   * Makes the disk full while a snapshot arrives. The node must then receive the snapshot again without a long delay.
+   */
   #fillBriefly(): void {
     const { world } = this.#parts;
     const { drive } = this.machine;

@@ -85,7 +85,10 @@ export interface RuntimeScript {
   readonly durationMs: number;
   /** Whether one node or every node is first started with itself as the only founding member. */
   readonly startsAlone: boolean;
-  /** Number of founding members, which then run one group. Default: both are drawn from the seed. */
+  /**
+   * Number of founding members. If set, the cluster has a single group. By default, the numbers of members and groups
+   * are drawn from the seed.
+   */
   readonly nodes?: number;
   /** The faults, in order of time. */
   readonly faults: readonly RuntimeFault[];
@@ -95,7 +98,7 @@ export interface RuntimeScript {
 export interface RuntimeScriptOptions {
   /** Virtual milliseconds with faults. Default: 5000 to 30 000, drawn from the seed. */
   readonly durationMs?: number | undefined;
-  /** Number of founding members, which then run one group. Default: 1 to 5 members with 1 to 3 groups. */
+  /** Number of founding members. If set, the cluster has a single group. Default: 1 to 5 members with 1 to 3 groups. */
   readonly nodes?: number | undefined;
   /** Faults that may be drawn. Default: all of {@link runtimeFaultKinds}. */
   readonly faults?: readonly RuntimeFaultKind[] | undefined;

@@ -87,8 +87,8 @@ export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
    *
    * @param node - Id of the node.
    * @param run - Function that runs on the node. It may use only `replica` and `machine`.
-   * @returns The result of `run`. Rejects with its error, or with {@link NoAnswerError} when the node is down or its
-   * process ended before it answered.
+   * @returns The result of `run`. Rejects with the error that `run` throws, or with {@link NoAnswerError} when the node
+   * is down or its process ended before it answered.
    */
   readonly call: <Value>(
     node: NodeId,

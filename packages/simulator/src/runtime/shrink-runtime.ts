@@ -1,6 +1,6 @@
 /**
  * Reduces a run that violates a rule: first searches for a short run of another seed that violates the same rule, then
- * removes time and faults as long as the rule is still violated.
+ * shortens the run and removes faults as long as the rule is still violated.
  */
 import type { RuntimeReport } from './run-runtime.js';
 import {

@@ -148,7 +148,7 @@ class Connection {
     });
   }
 
-  /** Processes the decision of `to` whether to accept `from`. */
+  /** Processes `to`'s decision to accept or refuse `from`. */
   #answerHello(from: End, to: End, refusal: HelloRefusal | undefined): void {
     if (!this.#isOpen || to.handler === undefined) return;
     this.#carry(this.#outgoing(to), 'protocol', 100, () => {

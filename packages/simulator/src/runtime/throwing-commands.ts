@@ -1,7 +1,8 @@
 /**
  * Commands on which state machines throw, and the reaction of the operators. If a command throws on every replica, also
  * after a restart, all nodes are restarted with `skipCommands`. If it throws once on one replica, as when memory runs
- * out, the node is only restarted. If an operator makes this node skip the command by mistake, the node must refuse.
+ * out, that node is restarted without skipping the command. If an operator makes this node skip the command by mistake,
+ * the node must refuse.
  */
 import type { GroupId, LogIndex, LogPosition, NodeId } from '@synod/core';
 

@@ -1,4 +1,6 @@
-/** Clients that send the requests of a user's workload to the real runtime, and retry until they are answered. */
+/**
+ * Clients that send the requests of a user's workload to the real runtime, and retry each request until it is answered.
+ */
 import { isSynodError, type LogIndex, type NodeId, type StateMachine } from '@synod/core';
 import { pick } from '../drawing.js';
 import type { ClientOperation, Workload } from '../subject.js';

@@ -132,7 +132,7 @@ export class World {
     this.say('', () => `FOUND ${rule}: ${message}`);
   }
 
-  /** Marks the current event as without effect, so that the next one can run without waiting for promises. */
+  /** Marks the current event as having had no effect, so that the next one can run without waiting for promises. */
   pass(): void {
     this.#isPassed = true;
   }

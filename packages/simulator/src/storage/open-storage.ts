@@ -29,7 +29,8 @@ export interface StorageOpening {
 export type OpenStorage = (opening: StorageOpening) => Promise<NodeStorage>;
 
 /**
- * Returns the real write-ahead log with small segments and snapshots, so that new ones are made often.
+ * Returns the real write-ahead log with small segments and snapshots, so that new segments and snapshots are created
+ * often.
  *
  * @param open - Opens the log. Default: `openWal` of `@synod/storage-wal`.
  */

@@ -1,7 +1,7 @@
 /**
  * A real storage on a simulated disk, as the store of a node. Compares the storage with a copy of its acknowledged
- * writes: at every start it must recover all of them, then a prefix of the pending writes, and nothing else. If bits
- * on the disk were flipped, it may refuse to open instead, with the specified error.
+ * writes: at every start it must recover all of them, then a prefix of the pending writes, and nothing else. If bits on
+ * the disk were flipped, the storage may refuse to open instead, with the specified error.
  */
 import {
   type DurableWrite,
@@ -31,7 +31,7 @@ const group = 0;
 const callUs = 20;
 /** Fraction of crashes that end only the process, so that its written data survives in the machine's page cache. */
 const processCrashShare = 0.3;
-/** On a full disk, files may still grow by less than this number of bytes. */
+/** Exclusive upper bound on the free space that remains when a disk is made full, in bytes. */
 const freeBytesMax = 100;
 
 /** Stores the durable state of a node in a real storage. */

@@ -18,7 +18,7 @@ import { promiseSettler } from './settle-promises.js';
 export interface DrainOptions {
   /**
    * Returns a promise that resolves when all other promises that can settle without new events have settled. Default:
-   * uses `process.nextTick`, or `setImmediate` or `setTimeout` if it does not exist.
+   * uses the first available of `process.nextTick`, `setImmediate` and `setTimeout`.
    */
   readonly drain?: () => Promise<void>;
 }
@@ -29,7 +29,7 @@ export interface DrainOptions {
  * @param script - The script.
  * @param subject - Engine, state machine, clients and storage. Without a storage it runs as with `runScript`.
  * @param options - Callbacks, and how to wait for promises.
- * @returns The result. A violation is reported in it and does not throw.
+ * @returns The result. A violation is reported in the result instead of being thrown.
  *
  * @example
  * ```ts

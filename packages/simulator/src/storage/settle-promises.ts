@@ -13,7 +13,7 @@ const settlesPerTurn = 1000;
 export type Settle = (callback: () => void) => void;
 
 /**
- * Returns the fastest way of the platform to run code after all promises: `process.nextTick` on Node.js, which runs after
+ * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
  * all microtasks, otherwise `setImmediate` or `setTimeout`.
  *
  * @throws InvalidArgumentError when the platform has none of them.
@@ -25,8 +25,8 @@ export function promiseSettler(): Settle {
   const settledAlready = Promise.resolve();
   let settled = 0;
   return (callback) => {
-    // Call `nextTick` from a microtask, so that its callback runs after all microtasks. If it were called directly, the
-    // callback would run before them.
+    // Call `nextTick` from a microtask, so that its callback runs after all microtasks. If `nextTick` were called
+    // directly, the callback would run before them.
     if (++settled % settlesPerTurn === 0) turn(callback);
     else void settledAlready.then(() => nextTick(callback));
   };

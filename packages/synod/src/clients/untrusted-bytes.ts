@@ -44,7 +44,7 @@ export function checkExtensions(bytes: Buffer): void {
 }
 
 function isAllowed(type: number, format: number, length: number, next: number): boolean {
-  // These are followed by an array with their keys.
+  // Records and sets are followed by an array that lists their keys.
   if (type === types.record || type === types.set)
     return format === 0xd4 && (next >> 4 === 9 || next === 0xdc || next === 0xdd);
   if (type === types.bigint) return length <= bigintBytesMax + 8; // with a word for the sign
