@@ -93,7 +93,7 @@ function logarithmOfTail(y: number): number {
   return -(y * y) / 2 - halfLogarithmOfTwoPi - naturalLogarithm(fraction);
 }
 
-/** XX|y| below 3, by the Taylor series of the density. */
+/** Integrates the normal density from 0 to y by its Taylor series. Requires |y| < 3. The result has the sign of y. */
 function centralArea(y: number): number {
   let power = y;
   let sum = y;
