@@ -5,13 +5,13 @@ import type { Model } from './model.js';
 import { checkInterval, type Operation } from './operation.js';
 import { type Limits, PartitionScheduler, type TimeLimit } from './partition-scheduler.js';
 
-/** Limits of a check. When one is reached, the verdict is `unknown`. */
+/** Limits of a check. When a limit is reached, the verdict is `unknown`. */
 export interface CheckOptions {
   /** Approximate maximum number of operations to try, over all partitions, 1 or more. Default: no limit. */
   readonly stepsMax?: number;
   /**
-   * Approximate maximum memory of all searches together, in bytes, 1 or more. When it is exceeded, the largest search
-   * is abandoned and the others continue. Default 512 MiB.
+   * Approximate maximum memory of all searches together, in bytes, 1 or more. When this limit is exceeded, the largest
+   * search is abandoned and the others continue. Default 512 MiB.
    */
   readonly memoryBytesMax?: number;
   /** Time limit, checked at least a few hundred times per second. Default: none. */

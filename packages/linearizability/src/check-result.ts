@@ -4,7 +4,8 @@ import type { Operation } from './operation.js';
 /**
  * Verdict on a history or on one of its partitions.
  *
- * - `linearizable`: an order exists that explains every answer; {@link PartitionReport.linearization} is one.
+ * - `linearizable`: an order exists that explains every answer; {@link PartitionReport.linearization} contains such an
+ *   order.
  * - `not linearizable`: no such order exists.
  * - `unknown`: the search ended before it found the answer. Must not be treated as a pass.
  */
@@ -51,8 +52,9 @@ export interface Failure<Input, Output> {
    */
   readonly operation: Operation<Input, Output>;
   /**
-   * Whether `operation` is known to be the first. `false` when finding the first would have taken much longer than the
-   * verdict. The verdict is still correct, but a later operation could be the first that cannot be explained.
+   * Whether `operation` is known to be the first unexplained operation. `false` when finding that operation would have
+   * taken much longer than reaching the verdict. The verdict is still correct, but a later operation could be the first
+   * that cannot be explained.
    */
   readonly isFirst: boolean;
 }

@@ -1,6 +1,6 @@
 /**
  * Configuration of the search (Lowe, "Testing for linearizability", 2017, section 4): which operations have taken
- * effect, and the resulting state. It also stores the path that led to it, so that steps can be undone.
+ * effect, and the resulting state. The steps that led to the configuration are stored too, so that steps can be undone.
  *
  * Closed operations have a known answer; open operations have an unknown outcome. With the closed operations sorted by
  * the time of their answers, the frontier is the position of the first one that has not taken effect. An operation
@@ -49,8 +49,7 @@ export class Configuration<State, Input, Output> {
   readonly open: OpenOperations;
 
   /**
-   * Number of closed operations, sorted by the time of their answers, that precede the first one that has not taken
-   * effect.
+   * Position of the first closed operation that has not taken effect, with operations sorted by answer time.
    */
   frontier = 0;
   /** Number of the current state. */
@@ -79,7 +78,7 @@ export class Configuration<State, Input, Output> {
   /** How each operation took effect. */
   readonly placements: Uint8Array;
 
-  // The state, the frontier and so on before each step of the path, for undoing it.
+  // The state, the frontier and so on before each step of the path, saved so that the step can be undone.
   readonly #states: Int32Array;
   readonly #frontiers: Int32Array;
   readonly #overwritten: Int32Array;
@@ -137,8 +136,8 @@ export class Configuration<State, Input, Output> {
   }
 
   /**
-   * Returns the moment at which {@link Configuration.first} was answered. Only operations called before it can take
-   * effect.
+   * Returns the moment at which {@link Configuration.first} was answered. Only operations called before this moment can
+   * take effect.
    */
   frontierMoment(): number {
     return this.closed.returnedAt[this.first()] ?? Number.POSITIVE_INFINITY;
@@ -171,7 +170,7 @@ export class Configuration<State, Input, Output> {
   /**
    * Returns whether the last step is redundant if an operation of the given kind follows. This is the case if the last
    * step was an open operation with the behaviour `depends`, and the following operation leads to the same state with
-   * or without it.
+   * or without that step.
    */
   hasNoEffect(kind: number): boolean {
     const last = this.depth - 1;

@@ -59,8 +59,7 @@ export class History<Input, Output> {
   /**
    * Records a call.
    *
-   * @param process - The caller. If it calls again before its previous call has ended, the rendered timeline shows it
-   *   in two rows.
+   * @param process - The caller. A process with two overlapping calls gets two rows in the rendered timeline.
    * @param input - Arguments of the operation.
    * @param at - Time of the call, in any unit; all times of a history must come from the same clock.
    * @returns Id of the call, with which to record its end.

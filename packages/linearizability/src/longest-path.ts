@@ -36,7 +36,10 @@ export class LongestPath {
     return this.#placements.subarray(0, this.#length);
   }
 
-  /** Records that the search has reached a frontier after `depth` steps, `answered` of them with closed operations. */
+  /**
+   * Records that the search has reached a frontier after `depth` steps. `answered` is the number of closed operations
+   * among these steps.
+   */
   reach(frontier: number, answered: number, depth: number): void {
     if (frontier < this.#frontier || (frontier === this.#frontier && answered <= this.#answered)) return;
     this.#frontier = frontier;

@@ -6,7 +6,9 @@
 import { anyState, type Configuration } from './configuration.js';
 import { none } from './real-time-order.js';
 
-/** Base number of answers to look ahead. Twice the maximum number of concurrent operations is added to it. */
+/**
+ * Base number of answers to look ahead. The search adds twice the maximum number of concurrent operations to this base.
+ */
 const leastAnswers = 16;
 
 /**

@@ -98,8 +98,8 @@ export interface Model<State, Input, Output> {
    * @param state - Current state.
    * @param input - Arguments of an operation that does not fit every state.
    * @param output - Answer of this operation.
-   * @param before - Arguments of all operations that may take effect before it: in any order, repeatedly, or not at
-   * all.
+   * @param before - Arguments of all operations that may take effect before this operation. They may do so in any
+   * order, repeatedly, or not at all.
    */
   mayFitLater?(state: State, input: Input, output: Output, before: readonly Input[]): boolean;
 

@@ -22,7 +22,7 @@ export interface Operation<Input, Output> {
   /**
    * Time of the answer, not before `calledAt`. `Infinity` when the outcome is unknown (a timeout, a crash): the
    * operation may take effect at any time after its call, or never. If one operation is answered at the same time at
-   * which another is called, they overlap.
+   * which another is called, the two operations count as concurrent.
    */
   readonly returnedAt: number;
 }

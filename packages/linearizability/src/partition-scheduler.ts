@@ -14,7 +14,7 @@ import { Transitions } from './transitions.js';
 export interface TimeLimit {
   /** Returns the current time, such as `() => performance.now()`. */
   readonly now: () => number;
-  /** Time on that clock at which the check ends. */
+  /** Time on the clock `now` at which the check ends. */
   readonly endsAt: number;
 }
 

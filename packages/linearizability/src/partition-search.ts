@@ -7,7 +7,7 @@
  * 1. A read-only operation takes effect as soon as its answer matches the state.
  * 2. Of two operations of the same kind (equal input and output), the one that was called and answered no later than
  *    the other goes first.
- * 3. A change that no operation observes before it is overwritten can be placed anywhere before the overwrite. So the
+ * 3. If a change is overwritten without having been observed, it can be placed anywhere before the overwrite. So the
  *    search postpones such a change until its answer is the earliest one left to explain. Then the change is placed
  *    directly before the last overwriting operation, or before the next one.
  * 4. Rule 3 covers all unobserved changes. So a change that the search chooses in any other way must be observed before
@@ -65,7 +65,7 @@ export class PartitionSearch<State, Input, Output> {
   readonly #backtracksBeforeLookAhead: number;
 
   #tryNext = tryBeforeLastOverwrite;
-  /** The closed operation that was tried last; `closed.count` before the first. */
+  /** The closed operation that was tried last; `closed.count` if none was tried yet. */
   #triedClosed = 0;
   /** The group of open operations to try next. */
   #nextGroup = 0;
@@ -282,8 +282,8 @@ export class PartitionSearch<State, Input, Output> {
   }
 
   /**
-   * Returns whether an open operation changes the state or allows more operations to be placed before an overwriting
-   * one.
+   * Returns whether an open operation changes the state or lets the search place more operations before an overwriting
+   * operation.
    */
   #makesDifference(kind: number): boolean {
     const configuration = this.#configuration;
@@ -298,7 +298,10 @@ export class PartitionSearch<State, Input, Output> {
     return fits && configuration.unobserved === 0 && !configuration.canPrecedeLastOverwrite(number);
   }
 
-  /** Undoes all steps up to and including the last one with alternatives. Returns `false` if there was none. */
+  /**
+   * Undoes all steps up to and including the last step that had alternatives. Returns `false` if there was no such
+   * step.
+   */
   #backtrack(): boolean {
     const configuration = this.#configuration;
     this.#backtracks += 1;

@@ -1,13 +1,13 @@
 /**
  * A model as a transition table: states and kinds of operations are numbered, and the model is called once for each
- * pair of them. Numbers are assigned by exact comparison of keys, so equal numbers mean equal states.
+ * combination of state and kind. Numbers are assigned by exact comparison of keys, so equal numbers mean equal states.
  */
 import { describeContent, InvalidArgumentError, invariant } from '@synod/core';
 import type { Behaviour, Model, StateKey } from './model.js';
 import type { Operation } from './operation.js';
 import { structuralKey } from './operation-kind.js';
 
-/** Stands for the next state when the operation does not fit the current one. */
+/** Stands for the next state when the operation does not fit the current state. */
 export const refused = -1;
 
 /** Number of the initial state. */
@@ -23,7 +23,7 @@ export class Transitions<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #examples: Operation<Input, Output>[] = [];
   readonly #behaviours: Behaviour[] = [];
-  /** Resulting state of each kind of operation that overwrites, to check that it is always the same. */
+  /** The state that each kind of overwriting operation produces. Kept to check that this state never varies. */
   readonly #left = new Map<number, number>();
   readonly #kinds = new Map<string, number>();
   readonly #states: { readonly state: State }[] = [];

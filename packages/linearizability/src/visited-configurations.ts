@@ -106,7 +106,7 @@ export class VisitedConfigurations {
     return this.#entryCount++;
   }
 
-  /** Adds a use to the list of an entry, and removes the uses that it supersedes. */
+  /** Adds a use to the list of an entry, and removes the uses that the new use supersedes. */
   #addUse(entry: number, overwrittenAt: number, open: Int32Array): boolean {
     const head = entry * this.#entryWords;
     let before = -1;

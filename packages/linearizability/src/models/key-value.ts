@@ -124,8 +124,8 @@ function observedValue(input: KeyValueInput, output: KeyValueOutput): KeyValueOu
 }
 
 /**
- * Returns the value that an operation sets if it changes anything, independently of the previous value; `undefined` for
- * a get or an append.
+ * Returns the value that an operation writes if it succeeds. Returns `undefined` for a get, which writes nothing, and
+ * for an append, whose result depends on the previous value.
  */
 function valueSetBy(input: KeyValueInput, absent: Value): Value | undefined {
   switch (input.type) {

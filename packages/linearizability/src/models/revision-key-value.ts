@@ -29,7 +29,7 @@ export interface RevisionCompareAndSet {
   readonly type: 'compareAndSet';
   /** The key. */
   readonly key: string;
-  /** Revision of the last change of the key that the caller expects; 0 if the key must not exist. */
+  /** Expected revision of the key's last change; 0 if the key must not exist. */
   readonly expectedModRevision: number;
   /** New value. */
   readonly value: string;
@@ -40,11 +40,14 @@ export type RevisionKeyValueInput = RevisionKeyRequest | RevisionPut | RevisionC
 
 /** Answer of an operation. Fields that the client did not receive are left out and are not checked. */
 export interface RevisionKeyValueOutput {
-  /** Revision of the store after the operation. If the operation changed something, this is its own revision. */
+  /**
+   * Revision of the store after the operation. If the operation changed something, this is the revision that the
+   * operation created.
+   */
   readonly revision?: number;
   /** Get: the value, or `null` if the key does not exist. */
   readonly value?: string | null;
-  /** Get: revision of the last change of the key, or 0 if it does not exist. */
+  /** Get: revision of the last change of the key, or 0 if the key does not exist. */
   readonly modRevision?: number;
   /** Delete and compare-and-set: whether the operation changed anything. */
   readonly done?: boolean;
@@ -67,8 +70,8 @@ export interface RevisionKeyValueState {
 }
 
 /**
- * Creates a model of a key-value store with revisions. Each change copies the map of keys, so it is meant for up to a
- * few hundred keys.
+ * Creates a model of a key-value store with revisions. Each change copies the map of keys, so the model is meant for up
+ * to a few hundred keys.
  *
  * @param firstRevision - Revision of the empty store. Default 1, as in etcd.
  * @returns The model, for {@link checkHistory}.

@@ -25,8 +25,8 @@ export interface PictureOptions<Input, Output> {
    */
   readonly partition?: PartitionReport<Input, Output>;
   /**
-   * Approximate maximum number of operations to draw, 1 or more: those around the failure, or the last ones. Default
-   * 200.
+   * Approximate maximum number of operations to draw, 1 or more. The operations around the failure are drawn, or the
+   * last operations if nothing fails. Default 200.
    */
   readonly operationsMax?: number;
 }
@@ -41,7 +41,7 @@ const titleCharactersMax = 2000;
 /**
  * Draws one partition of a checked history. Each process has a row, and each operation is a bar from its call to its
  * answer. The numbers show the longest linearization that was found, with its states at the top. If linearization
- * fails, the operation whose answer cannot be explained is red, and so is a line at the time of its answer.
+ * fails, the operation whose answer cannot be explained is red, and a red line marks the time of that answer.
  *
  * @typeParam State - State of one partition of the model.
  * @typeParam Input - Arguments of an operation.

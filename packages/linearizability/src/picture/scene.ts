@@ -13,7 +13,7 @@ export interface DrawnOperation {
   readonly label: string;
   readonly calledAt: number;
   readonly returnedAt: number;
-  /** Position in the linearization, from 1; `undefined` if the operation is not in it. */
+  /** Position in the linearization, from 1; `undefined` if the operation is not in the linearization. */
   readonly place: number | undefined;
   /** State after the operation, if it is in the linearization. */
   readonly stateAfter: string | undefined;

@@ -78,8 +78,8 @@ function momentsOf(operations: readonly DrawnOperation[]): Moment[] {
 }
 
 /**
- * Returns, for each moment, the operations that take effect between it and the next one. Each takes effect as early as
- * the order allows.
+ * Returns, for each moment, the operations that take effect between that moment and the next. Each operation takes
+ * effect as early as the order allows.
  */
 function pointsByMoment(operations: readonly DrawnOperation[], moments: readonly Moment[]): number[][] {
   const points: number[][] = moments.map(() => []);
