@@ -42,8 +42,9 @@ const tickMs = 100;
 const healthTimeoutMs = 1000;
 
 /**
- * Implements etcd's v3 API on a replica. Every node of the group must run one. It opens no port: pass its `services`
- * to {@link ClientProtocols}, or use {@link startEtcd}, which does both.
+ * Implements etcd's v3 API on a replica. Every node of the group must run an instance. The server opens no port: pass
+ * its `services` to {@link ClientProtocols}. Alternatively, {@link startEtcd} creates the servers and opens their
+ * ports.
  */
 export class EtcdServer {
   /** The handlers of all methods. */
@@ -146,15 +147,15 @@ export class EtcdServer {
   /**
    * Applies a command of `@synod/kv` at most once, from any node, without checking permissions.
    *
-   * @throws CommandRefusedError when the store refuses it, or another SynodError whose `effect` says whether it may
-   * have been applied.
+   * @throws CommandRefusedError when the store refuses the command, or another SynodError whose `effect` says whether
+   * the command may have been applied.
    */
   propose(command: Uint8Array, options?: WriteOptions): Promise<KvResult> {
     return this.#backend.kv.write(() => command, options);
   }
 
   /**
-   * Checks that a token has root access. Use it to protect other APIs that expose the same store.
+   * Checks that a token has root access. Use this method to protect other APIs that expose the same store.
    *
    * @param token - A token from `Authenticate`, with or without the prefix `Bearer `.
    * @throws RpcError when authentication is enabled and the token's user does not have the role `root`.
@@ -175,7 +176,8 @@ export class EtcdServer {
 
   /**
    * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command
-   * is applied, so a client cannot bypass authentication through a node that has not yet learned that it is enabled.
+   * is applied, so a client cannot bypass authentication through a node that has not yet learned that authentication is
+   * enabled.
    */
   proposeAsRoot(
     token: string | undefined,
@@ -210,8 +212,8 @@ export class EtcdServer {
   }
 
   /**
-   * Handles an event of the replica. Calls back into the replica are deferred, because it emits events in the middle of
-   * a step.
+   * Handles an event of the replica. Any call to the replica is deferred, because the replica emits events in the
+   * middle of a step.
    */
   #handleEvent({ event }: HostEvent): void {
     if (event.type === 'termChanged') this.#backend.term = event.to;
@@ -221,8 +223,8 @@ export class EtcdServer {
       this.#expiry.reset();
       queueMicrotask(() => {
         this.#expiry.tick(performance.now());
-        // Serializable reads need one read barrier after startup. Run it now, so that they work even if the quorum is
-        // lost before the first request.
+        // Serializable reads need one read barrier after startup. Request the barrier now, so that these reads work
+        // even if the quorum is lost before the first request.
         if (event.leader !== undefined) this.#backend.kv.readable().catch(() => {});
       });
     }

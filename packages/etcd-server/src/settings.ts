@@ -12,7 +12,7 @@ export interface EtcdSettings {
   readonly quotaBytes: number;
   /** How much history automatic compaction keeps. Default: no automatic compaction. */
   readonly autoCompaction: AutoCompaction | undefined;
-  /** Whether to remove the store's size limit on history, so that only compaction discards it. Default `true`. */
+  /** Whether to remove the store's size limit on history, so that only compaction discards history. Default `true`. */
   readonly keepsHistory: boolean;
   /**
    * Election timeout in milliseconds. Default 1000. As in etcd, the minimum lease TTL is 1.5 times this value, and
@@ -99,7 +99,7 @@ export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings
 }
 
 /**
- * Derives the limits of the other components from the server's.
+ * Derives the limits of the other components from the server's request size limit.
  *
  * @param requestBytesMax - See {@link EtcdSettings.requestBytesMax}.
  */

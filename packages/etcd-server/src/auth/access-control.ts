@@ -48,7 +48,7 @@ export class AccessControl {
     try {
       await attempt();
     } catch {
-      // This node may not have applied the change that allows the call yet.
+      // This node may not yet have applied the change that allows the call.
       await this.#kv.barrier(caller.timeoutMs);
       await attempt();
     }

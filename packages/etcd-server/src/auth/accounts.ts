@@ -36,7 +36,10 @@ export const root = 'root';
 
 const names = { enabled: 'auth/enabled', secret: 'auth/secret', user: 'auth/user/', role: 'auth/role/' };
 
-/** Returns whether a command of the store may enable authentication. `false` is certain, but `true` is not. */
+/**
+ * Returns whether a command of the store may enable authentication. False positives are possible, but false negatives
+ * are not.
+ */
 export function mayEnableAuth({ buffer, byteOffset, length }: Uint8Array): boolean {
   return Buffer.from(buffer, byteOffset, length).includes(names.enabled);
 }

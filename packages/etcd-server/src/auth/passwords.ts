@@ -5,7 +5,7 @@ type Bcrypt = typeof import('@node-rs/bcrypt');
 
 const waitingMax = 256;
 
-/** Computes one hash at a time, because bcrypt shares Node's thread pool with the writes of the log. */
+/** Computes one hash at a time, because bcrypt shares Node's thread pool with the write-ahead log. */
 export class Passwords {
   readonly #cost: number;
   #last: Promise<unknown> = Promise.resolve();

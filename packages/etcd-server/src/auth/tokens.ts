@@ -54,7 +54,7 @@ export class Tokens {
       .sign(keys.signing);
   }
 
-  /** Verifies the signature of a token, and remembers a valid one for {@link userOf}. */
+  /** Verifies the signature of a token, and caches a valid token for {@link userOf}. */
   async verify(token: string, accounts: Accounts): Promise<void> {
     if (this.#verified.has(token)) return;
     const keys = this.#keys(accounts);

@@ -1,6 +1,6 @@
 /**
  * Reads and writes the replicated store from any node. A follower forwards a command to the leader, and gets the result
- * when it applies the command itself.
+ * when that command is applied locally.
  *
  * Every command carries the version that the store's metadata had when the command was created, and is applied only if
  * that version is still current. This has two uses:
@@ -29,13 +29,16 @@ export interface WriteOptions {
   readonly timeoutMs?: number | undefined;
   /** Whether the command may use the reserved space when the disk is full, as deletions do. Default `false`. */
   readonly freesSpace?: boolean;
-  /** Refuses the command with `NO_SPACE` if the store is larger than this when it is applied. Default: no limit. */
+  /**
+   * Refuses the command with `NO_SPACE` if the store is larger than this limit when the command is applied. Default: no
+   * limit.
+   */
   readonly quotaBytes?: number | undefined;
 }
 
 /**
- * Receives the log index or the error of each attempt to write. It is called in the asynchronous context of the
- * request.
+ * Receives the log index or the error of each attempt to write. The listener is called in the asynchronous context of
+ * the request.
  */
 export type ProposalListener = (proposal: Promise<{ readonly index: number } | number>) => void;
 
@@ -146,9 +149,9 @@ export class ReplicatedKv {
   }
 
   /**
-   * Resolves when the local state can be read, even if it is stale. Rejects if it has diverged. After startup, it first
-   * waits for one read barrier, because a node that is still replaying its log may not know that authentication is
-   * enabled.
+   * Resolves when the local state can be read, even if it is stale. Rejects if the state has diverged. After startup,
+   * first waits for one read barrier, because a node that is still replaying its log may not know that authentication
+   * is enabled.
    */
   readable(timeoutMs?: number): Promise<unknown> {
     return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
@@ -177,7 +180,7 @@ export class ReplicatedKv {
     throw new ClosedError('the etcd server');
   }
 
-  /** Whether the alarm `CORRUPT` is active, under which the store refuses all changes to keys and leases. */
+  /** Whether the alarm `CORRUPT` is active. During this alarm, the store refuses all changes to keys and leases. */
   get isCorrupt(): boolean {
     return this.machine.alarms.some(({ type }) => type === 'CORRUPT');
   }

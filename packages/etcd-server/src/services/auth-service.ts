@@ -78,7 +78,7 @@ function userHandlers(store: AuthStore): Handlers<'User'> {
       const hash = await store.hashOf(request, call);
       return await store.change(call, (accounts) => {
         const { password, roles } = userOf(accounts, request.name);
-        // As in etcd, a user that was created without a password never gets one.
+        // As in etcd, a user that was created without a password can never be given a password.
         return [accountChanges.user(request.name, { password: password === '' ? '' : hash, roles })];
       });
     },

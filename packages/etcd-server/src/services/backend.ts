@@ -24,7 +24,10 @@ export interface EtcdMember {
   readonly isLearner: boolean;
 }
 
-/** Lists and changes the members. The program that owns the transport implements it; changes must work on any node. */
+/**
+ * Lists and changes the members. The program that owns the transport implements this interface; changes must work on
+ * any node.
+ */
 export interface EtcdMembers {
   /** An unsigned 64-bit id, the same on all nodes. */
   readonly clusterId: bigint;
@@ -127,7 +130,7 @@ export class Backend {
     return this.machine.stats().totalBytes + additionalBytes > this.settings.quotaBytes;
   }
 
-  /** Activates an alarm for a member, by default this one. */
+  /** Activates an alarm for a member, by default for the local member. */
   async raiseAlarm(type: 'NOSPACE' | 'CORRUPT', member = this.#memberId): Promise<void> {
     if (this.machine.alarms.some((alarm) => alarm.type === type && alarm.member === member)) return;
     await this.kv.write(() => encodeSetAlarm({ member, type }, true), { freesSpace: true });

@@ -77,7 +77,8 @@ export class CallGate {
 }
 
 /**
- * Returns handlers for a port that opens before its server exists. Until then, calls fail with `no leader`.
+ * Returns handlers for a port that opens before its server exists. Until the server exists, calls fail with
+ * `no leader`.
  *
  * @param server - Returns the server, once it exists.
  * @param intercept - Observes each call.

@@ -43,7 +43,8 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
     async Txn(request, call) {
       const transaction = transactionOf(request, settings.transactionOperationsMax);
       const operations = [...request.success, ...request.failure];
-      // etcd treats a transaction without operations as serializable, although its client did not ask for that.
+      // etcd treats a transaction without operations as serializable, even if the client did not request a serializable
+      // read.
       const isSerializable =
         operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable);
       const { revision, succeeded, responses } =
@@ -74,7 +75,10 @@ export function transact(
   );
 }
 
-/** Returns whether a user may write all keys of a lease, as is required to revoke it or to attach a key to it. */
+/**
+ * Returns whether a user may write all keys of a lease. This permission is needed to revoke the lease or to attach a
+ * key to it.
+ */
 export function canWriteLease(rights: Rights, lease: bigint, machine: KvStateMachine): boolean {
   return lease === 0n || machine.leaseKeys(lease).every((key) => rights.canWrite({ key }));
 }

@@ -24,7 +24,7 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     }),
     async LeaseRevoke({ ID }, call) {
       if (ID === 0n) throw etcdError('leaseNotFound');
-      // The permission depends on the attached keys, so this node must know the current ones.
+      // The permission depends on the attached keys, so this node must know which keys are attached now.
       if (backend.access.accounts.isEnabled) await backend.kv.barrier(call.timeoutMs);
       const result = await backend.write(
         call,
@@ -54,7 +54,7 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
   };
 }
 
-/** Grants a lease, with a random id if the request has none. Returns its id and its TTL in seconds. */
+/** Grants a lease, with a random id if the request has none. Returns the lease's id and its TTL in seconds. */
 export async function grantLease(
   backend: Backend,
   call: Call,

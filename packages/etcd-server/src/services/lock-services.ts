@@ -23,7 +23,7 @@ import { keyOf } from './kv-messages.js';
 import { transact } from './kv-service.js';
 import { grantLease } from './lease-service.js';
 
-/** TTL of the lease that is created for a request without one, as in etcd. */
+/** TTL of the lease that is created when a request names no lease, as in etcd. */
 const defaultTtlSeconds = 60;
 
 /** Creates the handlers of `Lock`. */
@@ -128,7 +128,7 @@ function nextChange({ feed }: Backend, keys: readonly Uint8Array[], signal: Abor
   });
 }
 
-/** Streams the owner's key whenever it changes. A client that reads too slowly gets only the latest one. */
+/** Streams the owner's key whenever it changes. A client that reads too slowly gets only the latest version. */
 function observe(backend: Backend): EtcdServices['Election']['Observe'] {
   return (sink, call) => {
     let subscriber: Subscriber | undefined;

@@ -15,7 +15,10 @@ export class ReadPacer {
   #spentMs = 0;
   #pause: Promise<void> | undefined;
 
-  /** Runs a query when it is its turn, unless the call has ended by then. `bytesOf` returns the size of a result. */
+  /**
+   * Runs a query once the time budget allows, unless the call has ended by then. `bytesOf` returns the size of a
+   * result.
+   */
   async run<Result>(
     call: Pick<Call, 'signal'>,
     query: () => Result,

@@ -15,7 +15,7 @@ const queuedBytesMax = 256 * 2 ** 20;
 /** Time budget per event-loop iteration for sending past events to lagging watches, in milliseconds. */
 const turnMsMax = 5;
 /**
- * The status codes that refuse a single watch instead of ending the stream. Each maps to the name that etcd uses for it
+ * The status codes that refuse a single watch instead of ending the stream. Each code maps to the name that etcd writes
  * in the cancel reason.
  */
 const refusals: Readonly<Record<number, string>> = {

@@ -33,7 +33,7 @@ export const signature = { magic: 0xed0cdaed, version: 2 } as const;
  * key.
  */
 export const leaf = { isBucket: 0, position: 4, keyBytes: 8, valueBytes: 12 } as const;
-/** Offsets in an element of a branch. Its key is the first key of the child. */
+/** Offsets in an element of a branch. The element's key is the first key of its child node. */
 export const branch = { position: 0, keyBytes: 4, child: 8 } as const;
 /** Size of both kinds of elements. */
 export const elementBytes = 16;

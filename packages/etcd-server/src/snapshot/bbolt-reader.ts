@@ -44,7 +44,7 @@ export class BboltReader {
     return this.#buckets.has(name);
   }
 
-  /** Returns the entries of a bucket in the order of their keys; none if it does not exist. */
+  /** Returns the entries of a bucket in the order of their keys; none if the bucket does not exist. */
   entries(name: string): Iterable<Entry> {
     const bucket = this.#buckets.get(name);
     if (bucket === undefined) return [];
@@ -59,7 +59,7 @@ export class BboltReader {
 
   /**
    * Reads a meta page. Unlike bbolt, the reader does not fall back to the other meta page if one is damaged, because
-   * that page could refer to older data.
+   * the other page could refer to older data.
    */
   #meta(offset: number): Buffer {
     const page = this.#file.read(offset, meta.bytes);

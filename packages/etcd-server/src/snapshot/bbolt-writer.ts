@@ -33,7 +33,7 @@ interface TreeNode {
 
 const pageBytes = 4096;
 const freeListId = 2;
-/** The writer yields to the event loop after this many pages, which take about a millisecond. */
+/** The writer yields to the event loop after this many pages. Processing them takes about a millisecond. */
 const pagesPerTurn = 32;
 
 /** Returns the size and the content of a file. Rejects when the signal is aborted. */

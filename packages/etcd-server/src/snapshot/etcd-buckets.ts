@@ -118,7 +118,7 @@ export function contentsOf(database: BboltReader): KvContents {
   };
 }
 
-/** Finds the last revision, and the existing keys whose lease is missing. etcd treats them as having no lease. */
+/** Finds the last revision, and the existing keys whose lease is missing. etcd treats such keys as having no lease. */
 function survey(
   database: BboltReader,
   leases: ReadonlySet<bigint>,
@@ -136,7 +136,8 @@ function survey(
 function* readVersions(database: BboltReader): Generator<KeyValue> {
   for (const [key, value] of database.entries('key')) {
     const kv = decode('KeyValue', value);
-    // `etcdutl snapshot restore --bump-revision` leaves an empty entry, at the revision that it marks as compacted.
+    // `etcdutl snapshot restore --bump-revision` leaves an empty entry, at the revision that the command marks as
+    // compacted.
     if (value.length === 0) continue;
     yield key.length > revisionBytes ? { ...kv, version: 0, modRevision: Number(key.readBigUInt64BE()) } : kv;
   }

@@ -59,7 +59,7 @@ async function* withChecksum(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buff
  * Loads a snapshot of etcd into a new store. Blocks the event loop while it loads.
  *
  * @param path - A file from `etcdctl snapshot save`.
- * @throws {@link EtcdSnapshotError} when it is missing or damaged, or has no checksum.
+ * @throws {@link EtcdSnapshotError} when the file is missing or damaged, or has no checksum.
  */
 export function readEtcdSnapshot(path: string): Promise<KvStateMachine> {
   return withFile(path, async (file) => {

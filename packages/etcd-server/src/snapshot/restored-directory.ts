@@ -42,8 +42,8 @@ const wordBytes = 8;
  * Reads a directory that `etcdctl snapshot restore` has created. Nothing is changed.
  *
  * @param directory - The data directory.
- * @returns undefined if it has no data of etcd.
- * @throws {@link EtcdSnapshotError} when etcd has run in it, or it is damaged.
+ * @returns undefined if the directory contains no etcd data.
+ * @throws {@link EtcdSnapshotError} when etcd has run in the directory, or the data is damaged.
  */
 export async function readRestoredEtcdDirectory(
   directory: string,
@@ -71,7 +71,7 @@ function namesIn(directory: string): Promise<string[]> {
   });
 }
 
-/** Returns the members that a log adds, or none if it contains anything else. */
+/** Returns the members that a log adds, or no members if the log contains anything but these additions. */
 function membersOfUnusedLog(log: ByteFile): RestoredMember[] {
   const members: RestoredMember[] = [];
   let term = 0;

@@ -13,8 +13,8 @@ const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const batchMax = { keys: 128, bytes: 1024 * 1024 };
 
 /**
- * Loads the data of a running etcd into a new store, through a snapshot in the temporary directory. It contains every
- * write that was acknowledged before the call.
+ * Loads the data of a running etcd into a new store, through a snapshot in the temporary directory. The store contains
+ * every write that was acknowledged before the call.
  *
  * @param endpoint - The etcd.
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
@@ -85,7 +85,7 @@ async function copyLeases(machine: KvStateMachine, etcd: EtcdConnection): Promis
       .catch(ignoring(status.failedPrecondition));
   for (const kv of keys.sort((left, right) => left.createRevision - right.createRevision)) {
     if (ungranted.delete(kv.lease)) await grant(kv.lease);
-    // If the lease has expired meanwhile, the key would have been deleted with it.
+    // Skip the key if its lease has expired meanwhile, because the expiry would have deleted the key anyway.
     await put(etcd, [kv]).catch(ignoring(status.notFound));
   }
   for (const id of ungranted) await grant(id);

@@ -6,8 +6,8 @@ import { createEtcdSnapshot } from './etcd-snapshot.js';
 
 const blobBytes = 32 * 1024;
 /**
- * Maximum number of concurrent snapshots. Each one takes CPU time, and keeps the key versions that it needs in memory
- * even if they are compacted meanwhile.
+ * Maximum number of concurrent snapshots. Each one takes CPU time, and holds its key versions in memory even if a
+ * compaction discards them meanwhile.
  */
 const snapshotsMax = 4;
 const stallMs = 60_000;

@@ -69,8 +69,8 @@ export class ChangeFeed {
 }
 
 /**
- * Returns the items whose intervals contain changed keys, each with a function that returns its changes in their
- * original order. The lists are created on demand, because together they may not fit into memory.
+ * Returns the items whose intervals contain changed keys. Each item comes with a function that returns the matching
+ * changes in their original order. The lists are created on demand, because together they may not fit into memory.
  */
 export function matchChanges<Item extends Subscriber>(
   index: IntervalIndex<Item>,

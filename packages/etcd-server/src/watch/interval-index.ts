@@ -1,6 +1,6 @@
 /**
  * Finds the intervals that contain a key. Each interval is stored under the prefix that all its keys share, so a search
- * needs one lookup per distinct prefix length, however many keys and prefixes are watched.
+ * needs one lookup per distinct prefix length. The number of watched keys and prefixes does not matter.
  */
 import type { KeyInterval } from '@synod/kv';
 

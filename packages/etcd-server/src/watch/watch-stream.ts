@@ -17,7 +17,7 @@ export interface WatchContext {
   readonly feed: ChangeFeed;
   /** Limits the queued responses of all streams. */
   readonly queues: BufferBudget;
-  /** Size from which responses are fragmented, for watches that allow it. */
+  /** Size from which responses are fragmented, for watches that allow fragmentation. */
   readonly fragmentBytes: number;
   header(revision?: number): ResponseHeader;
   /** Arranges a later call of the stream's `catchUp`. */
@@ -31,7 +31,7 @@ interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragmen
   readonly wants: Readonly<Record<Change['type'], boolean>>;
   /** The next revision to send. Events of earlier revisions were already sent or were not requested. */
   nextRevision: number;
-  /** Whether it had no event since the last progress interval. */
+  /** Whether the watch has had no event since the last progress interval. */
   isIdle: boolean;
 }
 
@@ -50,7 +50,7 @@ const filterTypes = { noPut: 0, noDelete: 1 };
 const deleteEvent = 1;
 /**
  * Maximum size of the response queue, and of one batch read from the history. The events of one watch in a single
- * revision can exceed it.
+ * revision can exceed this limit.
  */
 const queueBytesMax = 512 * 1024;
 const changesPerStepMax = 5000;
@@ -125,7 +125,7 @@ export class WatchStream implements Holder {
     this.#send({ header: this.#context.header(), watchId, canceled: true, compactRevision });
   }
 
-  /** Sends the current revision, as soon as all events up to it were sent. */
+  /** Sends the current revision, as soon as all events up to that revision have been sent. */
   requestProgress(): void {
     this.#isProgressRequested = this.#unsynced.size > 0;
     if (this.#isProgressRequested) return;
@@ -186,7 +186,7 @@ export class WatchStream implements Holder {
     this.#clearQueue();
   }
 
-  /** Ends the stream to free its queue. The client resumes its watches on a new one. */
+  /** Ends the stream to free its queue. The client resumes its watches on a new stream. */
   reset(): void {
     this.#sink.end(tooManyResponses);
   }
@@ -284,7 +284,10 @@ export class WatchStream implements Holder {
   }
 }
 
-/** Appends the events of a revision, and returns their size. Filtered changes count too, because they take time. */
+/**
+ * Appends the events of a revision, and returns their size. Filtered changes count too, because filtering them takes
+ * time.
+ */
 function addEvents(events: Event[], watch: Watch, revision: number, changes: readonly Change[]): number {
   let bytes = changes.length;
   for (const event of eventsOf(watch, revision, changes)) {

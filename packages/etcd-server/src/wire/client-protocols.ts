@@ -90,7 +90,7 @@ export class ClientProtocols {
     for (const call of this.#host.streams) call.end(serverStopped);
   }
 
-  /** Closes all connections except those of HTTP/1.1, which belong to the attached servers. */
+  /** Closes all connections except HTTP/1.1 connections, which belong to the attached servers. */
   close(): void {
     this.#http2.close();
     for (const socket of this.#undecided) socket.destroy();

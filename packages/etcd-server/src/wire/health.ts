@@ -9,8 +9,8 @@ const serviceUnknown = 3;
 const pollMs = 250;
 
 /**
- * Returns the handlers. Every service reports the same status as the server as a whole, which the health protocol
- * denotes by an empty service name.
+ * Returns the handlers. Every service reports the same status as the server as a whole. In the health protocol, an
+ * empty service name stands for the whole server.
  */
 export function healthService(isServing: () => boolean): StandardServices['Health'] {
   const statusOf = (service: string): number => {

@@ -74,7 +74,9 @@ const staticTable: readonly Field[] = [
   ['www-authenticate'],
 ];
 
-/** Length of the Huffman code of each byte (Appendix B). The code is canonical, so the lengths determine it. */
+/**
+ * Length of the Huffman code of each byte (Appendix B). The code is canonical, so the lengths determine all code words.
+ */
 const codeLengths = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28,
   28, 28, 28, 28, 28, 6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7,

@@ -39,7 +39,7 @@ export const defaultWindowBytes = 65_535;
 /** Limits on unsent bytes. At `fullBytes` streams stop sending; at `pauseBytes` the connection also stops reading. */
 const fullBytes = 256 * 1024;
 const pauseBytes = 4 * fullBytes;
-/** Sets the size of the peer's header table to 0 (RFC 7541 §6.3), which is valid whatever its settings are. */
+/** Sets the size of the peer's header table to 0 (RFC 7541 §6.3), which is valid whatever the peer's settings are. */
 const noHeaderTable = Uint8Array.of(0x20);
 
 const pingDelayMs = 20;
@@ -77,7 +77,9 @@ export class FrameWriter {
       : Math.min(this.window, payloadBytesMax);
   }
 
-  /** Queues a frame. It is sent after the pending promise callbacks, together with the frames that they add. */
+  /**
+   * Queues a frame. It is sent after the pending promise callbacks, together with the frames that these callbacks add.
+   */
   write(type: number, frameFlags: number, id: number, payload: Uint8Array): void {
     if (this.#bytes === 0) process.nextTick(() => this.flush());
     this.#frames.push({ type, flags: frameFlags, id, payload });
@@ -99,9 +101,9 @@ export class FrameWriter {
   }
 
   /**
-   * Answers a ping after a short delay, or when the next one arrives. To estimate the bandwidth, gRPC clients send a
-   * ping after every response unless one is outstanding. Immediate answers would double the number of system calls when
-   * a client sends one request at a time.
+   * Answers a ping after a short delay, or when the next ping arrives. To estimate the bandwidth, gRPC clients send a
+   * ping after every response unless a ping is outstanding. Immediate answers would double the number of system calls
+   * when a client sends one request at a time.
    */
   acknowledgePing(payload: Uint8Array): void {
     const answer = (): void => {

@@ -17,7 +17,7 @@ export interface Http2Options {
   readonly streamsMax?: number | undefined;
   /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB, which is enough for about 120,000 calls. */
   readonly streamsBytesMax?: number | undefined;
-  /** Called before each gRPC call. Refuses it by throwing an {@link RpcError}. */
+  /** Called before each gRPC call. To refuse the call, throw an {@link RpcError}. */
   readonly authorize?:
     | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
     | undefined;
@@ -42,7 +42,7 @@ const streamBytes = 4096;
 const lingerMs = 100;
 const keepAliveMs = 30_000;
 
-/** Serves gRPC. Clients of other HTTP/2 requests are told to use HTTP/1.1. */
+/** Serves gRPC. Any other HTTP/2 request is refused, and the client is told to use HTTP/1.1. */
 export class Http2Server {
   readonly #host: CallHost;
   readonly #routes: ReadonlyMap<string, Route>;

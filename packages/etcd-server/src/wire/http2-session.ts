@@ -2,7 +2,7 @@
  * The server side of an HTTP/2 connection (RFC 9113), without push and priorities.
  *
  * `node:http2` cannot be used: etcd's Go client sends a whole URL as `:authority` in its maintenance calls, and Node
- * resets such requests without an option to accept them.
+ * resets such requests. It has no option to accept them.
  */
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
@@ -195,7 +195,7 @@ export class Http2Session implements StreamOwner {
     check(parts.push(part) <= blockFramesMax, errorCodes.excessiveLoad);
     if (!(frameFlags & flags.endHeaders)) return;
     this.#block = undefined;
-    // Every block is decoded, even that of a refused stream, because it can change the header table.
+    // Every block is decoded, even that of a refused stream, because any block can change the header table.
     const { headers, bytes } = this.#decoder.decode(parts.length === 1 ? part : Buffer.concat(parts));
     check(id % 2 === 1);
     if (id > this.#lastId) {
@@ -256,7 +256,10 @@ export class Http2Session implements StreamOwner {
     for (const stream of this.#streams.values()) stream.resume();
   }
 
-  /** Returns an open stream, or undefined for a closed one, whose frames may still have been in flight. */
+  /**
+   * Returns an open stream, or undefined for a closed stream. A frame for a closed stream is not an error, because it
+   * may have been in flight when the stream closed.
+   */
   #streamOf(id: number): Http2Stream | undefined {
     check(id % 2 === 1 && id <= this.#lastId);
     return this.#streams.get(id);

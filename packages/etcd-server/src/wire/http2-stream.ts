@@ -22,9 +22,12 @@ export class Http2Stream extends EventEmitter {
   headersSent = false;
   isRequestComplete = false;
   isClosed = false;
-  /** Size of the queued messages. One that is partly sent counts in full, because all of it stays in memory. */
+  /** Size of the queued messages. A partly sent message counts in full, because all of it stays in memory. */
   writableLength = 0;
-  /** The flow-control window minus the initial window, which the peer can change at any time. */
+  /**
+   * The flow-control window minus the initial window. Only the difference is stored, because the peer can change the
+   * initial window at any time.
+   */
   credit = 0;
   /** Received bytes for which no window update has been sent yet. */
   consumedBytes = 0;

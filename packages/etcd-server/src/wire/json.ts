@@ -11,7 +11,7 @@ import {
   setField,
 } from './schema.js';
 
-/** Text under construction. Long texts move to buffers, because the heap and the length of a string are limited. */
+/** Text under construction. Long texts move to buffers, because both heap size and string length are limited. */
 interface Output {
   text: string;
   readonly earlier: Buffer[];
@@ -147,8 +147,8 @@ export class JsonScanner {
   #isInString = false;
 
   /**
-   * Returns the length of the first object, or 0 if it is incomplete. After 0, call it again with the new bytes
-   * appended to the old ones.
+   * Returns the length of the first object, or 0 if it is incomplete. After a result of 0, call this method again with
+   * the new bytes appended to the old ones.
    */
   objectLength(bytes: Uint8Array): number {
     let offset = this.#offset;

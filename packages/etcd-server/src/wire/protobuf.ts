@@ -1,6 +1,6 @@
 /**
- * The protobuf encoding of messages. The reader and writer of protobuf.js handle the wire format. Its message classes
- * are not used: they take long to load, and their 64-bit integers would need a second pass to convert.
+ * The protobuf encoding of messages. The reader and writer of protobuf.js handle the wire format. That library's
+ * message classes are not used: they take long to load, and their 64-bit integers would need a second pass to convert.
  */
 import protobuf from 'protobufjs/minimal.js';
 import type { Messages } from './messages.js';

@@ -54,7 +54,7 @@ export interface Call {
 /** Handles a call with one request and one response. Errors other than {@link RpcError} get the status `unknown`. */
 export type Unary<Request, Response> = (request: Request, call: Call) => Response | Promise<Response>;
 
-/** Starts a call with a stream of responses, and one request or a stream of them. */
+/** Starts a server-streaming or bidirectional call. */
 export type Streaming<Request, Response> = (sink: Sink<Response>, call: Call) => StreamListener<Request>;
 
 /** The responses of a streaming call. Both methods do nothing once the call has ended. */
@@ -67,7 +67,7 @@ export interface Sink<Response> {
 
 /** Receives the events of a streaming call. An exception or a rejection ends the call with that error. */
 export interface StreamListener<Request> {
-  /** Handles a request. The next one waits until the returned promise has settled and the sink is not full. */
+  /** Handles a request. The next request waits until the returned promise has settled and the sink is not full. */
   onMessage(request: Request): void | Promise<void>;
   /** Called after the last request has been handled. The call stays open until {@link Sink.end}. */
   onHalfClose?(): void;

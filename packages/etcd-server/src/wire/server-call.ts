@@ -44,7 +44,9 @@ const canceled = new RpcError(status.canceled, 'context canceled');
 const deadlineExceeded = new RpcError(status.deadlineExceeded, 'context deadline exceeded');
 const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too many requests');
 
-/** Limit on the queued request bytes of one stream. A stream may exceed it by the maximum size of one message. */
+/**
+ * Limit on the queued request bytes of one stream. A stream may exceed this limit by the maximum size of one message.
+ */
 const backlogBytesMax = 16 * 1024 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -184,14 +186,17 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       if (this.#isEnded) return;
       this.#isFull = false;
       // Deliver waiting requests before calling `onDrain`. Otherwise a handler that always refills the sink would never
-      // receive them.
+      // receive those requests.
       this.#process();
       if (!this.#isFull && !this.#isEnded) this.#guarded(() => this.#listener?.onDrain?.());
     });
     this.#listener = (this.route.handler as Streaming<object, object>)(this, this);
   }
 
-  /** Starts the deadline timer. Only calls that can wait indefinitely need it: streams, and those that use `signal`. */
+  /**
+   * Starts the deadline timer. Only calls that can wait indefinitely need the timer: streaming calls, and calls that
+   * use `signal`.
+   */
   #startDeadline(): void {
     if (this.#deadline !== undefined || this.#isEnded) return;
     const { timeoutMs } = this;

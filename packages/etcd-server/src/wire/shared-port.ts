@@ -7,8 +7,8 @@ import * as tls from 'node:tls';
 const preface = 'PRI ';
 
 /**
- * The ALPN protocol list in its wire format, in order of preference. Clients that offer both, such as browsers and
- * curl, get HTTP/1.1; gRPC clients offer only h2.
+ * The ALPN protocol list in its wire format, in order of preference. Clients that offer both protocols, such as
+ * browsers and curl, get HTTP/1.1; gRPC clients offer only h2.
  */
 const ALPNProtocols = Buffer.from('\x08http/1.1\x02h2');
 
