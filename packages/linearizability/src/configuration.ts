@@ -89,7 +89,7 @@ export class Configuration<State, Input, Output> {
   // at index `closed.count` is the sentinel.
   readonly #nextCall: Int32Array;
   readonly #previousCall: Int32Array;
-  // For each group of open operations, the first one that has not taken effect.
+  // For each group of open operations, the first operation that has not taken effect.
   readonly #openHeads: Int32Array;
 
   constructor(
