@@ -5,6 +5,8 @@
  * - A node that has the command on its own list agrees.
  * - A node that has applied the command objects. The state of the asking node would diverge, so the asking node stops
  *   instead of skipping.
+ * - A node whose restored snapshot covers the command cannot tell whether it was applied. If so many nodes give this
+ *   answer that no majority can agree, the asking node stops.
  * - Other nodes do not answer yet.
  *
  * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered.
@@ -14,6 +16,7 @@
 import {
   type ByteReader,
   ByteWriter,
+  DecodeError,
   type GroupId,
   InvalidArgumentError,
   type LogIndex,
@@ -29,6 +32,9 @@ import { payloadKinds } from './payload.js';
 
 /** Number of ticks between two questions to a node that has not answered. */
 const askTicks = 20;
+
+/** Encoding of the answers. */
+const answers = { applied: 0, agrees: 1, inSnapshot: 2 } as const;
 
 /** Components that a skip agreement needs. */
 export interface SkipParts {
@@ -50,6 +56,8 @@ interface Question {
   readonly at: LogPosition;
   readonly membership: Membership;
   readonly agreeing: Set<NodeId>;
+  /** Nodes whose snapshot covers the command. */
+  readonly inSnapshot: Set<NodeId>;
   isDecided: boolean;
 }
 
@@ -85,7 +93,13 @@ export class SkipAgreement {
 
   /** Asks the other nodes, because the state machine has reached a command to skip. */
   ask(at: LogPosition, membership: Membership): void {
-    const question = { at, membership, agreeing: new Set([this.#parts.id]), isDecided: false };
+    const question = {
+      at,
+      membership,
+      agreeing: new Set([this.#parts.id]),
+      inSnapshot: new Set<NodeId>(),
+      isDecided: false,
+    };
     this.#questions.set(at.index, question);
     this.#count(question);
     this.#send(question);
@@ -103,9 +117,11 @@ export class SkipAgreement {
     const isDecided = reader.boolean();
     reader.end();
     const { applied, failed } = this.#parts;
-    const agrees = this.#terms.get(at.index) === at.term;
-    if (!agrees && !applied.hasApplied(at.index)) return;
-    if (agrees || !isDecided) return this.#answer(from, at, agrees);
+    if (this.#terms.get(at.index) === at.term) return this.#answer(from, at, answers.agrees);
+    if (applied.index < at.index) return;
+    const hasApplied = applied.hasApplied(at.index);
+    if (!isDecided) return this.#answer(from, at, hasApplied ? answers.applied : answers.inSnapshot);
+    if (!hasApplied) return;
     const message =
       `${from} and a majority skip the command at index ${at.index} (term ${at.term}), but this node has applied it: ` +
       'start all nodes with the same skipCommands';
@@ -115,12 +131,14 @@ export class SkipAgreement {
   /** Processes an answer from a peer. */
   answer(from: NodeId, reader: ByteReader): void {
     const index = reader.varint();
-    const agrees = reader.boolean();
+    const answer = reader.u8();
     reader.end();
+    if (answer > answers.inSnapshot)
+      throw new DecodeError(`${answer} is not an answer about a command to skip`);
     const question = this.#questions.get(index);
     if (question === undefined) return;
-    if (agrees) {
-      question.agreeing.add(from);
+    if (answer !== answers.applied) {
+      (answer === answers.agrees ? question.agreeing : question.inSnapshot).add(from);
       return this.#count(question);
     }
     if (question.isDecided) return;
@@ -131,9 +149,18 @@ export class SkipAgreement {
   }
 
   #count(question: Question): void {
-    const { agreeing, membership, at } = question;
-    const vote = new MajorityQuorum(membership).voteResult((id) => (agreeing.has(id) ? true : undefined));
-    if (question.isDecided || vote !== 'won') return;
+    const { agreeing, inSnapshot, membership, at } = question;
+    const vote = new MajorityQuorum(membership).voteResult(
+      (id) => agreeing.has(id) || (inSnapshot.has(id) ? false : undefined),
+    );
+    if (question.isDecided) return;
+    if (vote === 'lost' && at.index > this.#parts.applied.index) {
+      const message =
+        `the snapshots of ${[...inSnapshot].join(', ')} cover the command at index ${at.index}, and it is not in their skipCommands. ` +
+        'If they applied it, start this node without skipCommands. If they skipped it, start them with skipCommands again';
+      return this.#parts.failed(new InvalidArgumentError(message));
+    }
+    if (vote !== 'won') return;
     question.isDecided = true;
     this.#parts.agreed(at.index);
   }
@@ -151,11 +178,11 @@ export class SkipAgreement {
     }
   }
 
-  #answer(to: NodeId, { index }: LogPosition, agrees: boolean): void {
+  #answer(to: NodeId, { index }: LogPosition, answer: number): void {
     const writer = new ByteWriter();
     writer.u8(payloadKinds.skipAnswer);
     writer.varint(index);
-    writer.boolean(agrees);
+    writer.u8(answer);
     this.#parts.transport.send(to, this.#parts.group, writer.take());
   }
 }

@@ -187,8 +187,8 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
   inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
     file: 'replica/skip-agreement.ts',
-    from: "if (question.isDecided || vote !== 'won') return;",
-    to: "if (question.isDecided || vote === 'lost') return;",
+    from: "if (vote !== 'won') return;",
+    to: "if (vote === 'lost') return;",
   }),
   inRuntime('query-error-escapes', 'lets the exception of a query end the process', {
     file: 'replica/reads.ts',

@@ -70,6 +70,14 @@ describe('the real runtime in virtual time', () => {
     expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
   });
 
+  it('recovers if one node is told to skip a command that the snapshots of the others cover', async () => {
+    const script = drawRuntimeScript(100_428, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    const lines: string[] = [];
+    const { finding } = await runRuntimeOn(script, 'raft', { log: (line) => lines.push(line) });
+    expect(finding).toBeUndefined();
+    expect(lines.some((line) => line.includes('cover the command at index'))).toBe(true);
+  });
+
   it('gives the same run for the same seed, whatever ran before it', async () => {
     const script = drawRuntimeScript(7, { durationMs: 3000 });
     const first = await runRuntimeOn(script, 'raft');
