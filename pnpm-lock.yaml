@@ -257,10 +257,10 @@ importers:
         version: 6.1.1
       socket.io:
         specifier: 4.8.4
-        version: 4.8.4
+        version: 4.8.4(bufferutil@4.3.0)
       socket.io-client:
         specifier: 4.8.4
-        version: 4.8.4
+        version: 4.8.4(bufferutil@4.3.0)
       synod:
         specifier: workspace:*
         version: link:../../packages/synod
@@ -269,7 +269,7 @@ importers:
         version: 6.29.1
       ws:
         specifier: 8.23.0
-        version: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
       xxhash-wasm:
         specifier: 1.1.0
         version: 1.1.0
@@ -342,7 +342,7 @@ importers:
         version: 1.6.4(@algolia/client-search@5.64.0)(@types/node@20.19.43)(fuse.js@7.3.0)(lightningcss@1.33.0)(postcss@8.5.33)(search-insights@2.17.3)(typescript@5.9.3)
       ws:
         specifier: 8.23.0
-        version: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
 
   packages/balanced-fetch:
     dependencies:
@@ -551,7 +551,7 @@ importers:
         version: 2.1.4
       ws:
         specifier: 8.23.0
-        version: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@synod/linearizability':
         specifier: workspace:^
@@ -601,7 +601,7 @@ importers:
         version: link:../integrity
       ws:
         specifier: 8.23.0
-        version: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@synod/testing':
         specifier: workspace:^
@@ -609,6 +609,10 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+    optionalDependencies:
+      bufferutil:
+        specifier: 4.3.0
+        version: 4.3.0
 
 packages:
 
@@ -2942,6 +2946,10 @@ packages:
 
   buffer@6.0.3:
     resolution: {integrity: sha512-FTiCpNxtwiZZHEZbcbTIcZjERVICn9yq/pDFkTl95/AxzD1naBctN7YO68riM/gLSDY7sdrMby8hofADYuuqOA==}
+
+  bufferutil@4.3.0:
+    resolution: {integrity: sha512-EwE0k1whEPu7R2PN5r6HW0MCNTYTeEc2comaQz5CcigOGapqNUfvdW2gdj48GhUOsFw+3jSo8Ofg42jRhlMMSg==}
+    engines: {node: '>=6.14.2'}
 
   bundle-require@5.1.0:
     resolution: {integrity: sha512-3WrrOuZiyaaZPWiEt4G3+IffISVC9HYlWueJEBWED4ZH4aIAC2PnkdnuRrR94M+w6yGWn4AglWtJtBI8YqvgoA==}
@@ -7321,6 +7329,11 @@ snapshots:
       base64-js: 1.5.1
       ieee754: 1.2.1
 
+  bufferutil@4.3.0:
+    dependencies:
+      node-gyp-build: 4.8.4
+    optional: true
+
   bundle-require@5.1.0(esbuild@0.27.7):
     dependencies:
       esbuild: 0.27.7
@@ -7573,12 +7586,12 @@ snapshots:
     dependencies:
       once: 1.4.0
 
-  engine.io-client@6.6.8:
+  engine.io-client@6.6.8(bufferutil@4.3.0):
     dependencies:
       '@socket.io/component-emitter': 3.1.2
       debug: 4.4.3
       engine.io-parser: 5.2.3
-      ws: 8.21.3
+      ws: 8.21.3(bufferutil@4.3.0)
       xmlhttprequest-ssl: 2.1.2
     transitivePeerDependencies:
       - bufferutil
@@ -7587,7 +7600,7 @@ snapshots:
 
   engine.io-parser@5.2.3: {}
 
-  engine.io@6.6.13:
+  engine.io@6.6.13(bufferutil@4.3.0):
     dependencies:
       '@types/cors': 2.8.19
       '@types/node': 20.19.43
@@ -7597,7 +7610,7 @@ snapshots:
       cors: 2.8.6
       debug: 4.4.3
       engine.io-parser: 5.2.3
-      ws: 8.23.0
+      ws: 8.23.0(bufferutil@4.3.0)
     transitivePeerDependencies:
       - bufferutil
       - supports-color
@@ -9167,20 +9180,20 @@ snapshots:
 
   smol-toml@1.9.1: {}
 
-  socket.io-adapter@2.5.9:
+  socket.io-adapter@2.5.9(bufferutil@4.3.0):
     dependencies:
       debug: 4.4.3
-      ws: 8.23.0
+      ws: 8.23.0(bufferutil@4.3.0)
     transitivePeerDependencies:
       - bufferutil
       - supports-color
       - utf-8-validate
 
-  socket.io-client@4.8.4:
+  socket.io-client@4.8.4(bufferutil@4.3.0):
     dependencies:
       '@socket.io/component-emitter': 3.1.2
       debug: 4.4.3
-      engine.io-client: 6.6.8
+      engine.io-client: 6.6.8(bufferutil@4.3.0)
       socket.io-parser: 4.2.7
     transitivePeerDependencies:
       - bufferutil
@@ -9194,13 +9207,13 @@ snapshots:
     transitivePeerDependencies:
       - supports-color
 
-  socket.io@4.8.4:
+  socket.io@4.8.4(bufferutil@4.3.0):
     dependencies:
       accepts: 1.3.8
       cors: 2.8.6
       debug: 4.4.3
-      engine.io: 6.6.13
-      socket.io-adapter: 2.5.9
+      engine.io: 6.6.13(bufferutil@4.3.0)
+      socket.io-adapter: 2.5.9(bufferutil@4.3.0)
       socket.io-parser: 4.2.7
     transitivePeerDependencies:
       - bufferutil
@@ -9827,9 +9840,13 @@ snapshots:
 
   wrappy@1.0.2: {}
 
-  ws@8.21.3: {}
+  ws@8.21.3(bufferutil@4.3.0):
+    optionalDependencies:
+      bufferutil: 4.3.0
 
-  ws@8.23.0: {}
+  ws@8.23.0(bufferutil@4.3.0):
+    optionalDependencies:
+      bufferutil: 4.3.0
 
   xmlhttprequest-ssl@2.1.2: {}
 

@@ -28,9 +28,9 @@ export class ByteWriter {
   #view: Uint8Array = empty;
   #length = 0;
 
-  /** @param capacity - Initial buffer size in bytes; grows as needed. Default 256. */
-  constructor(capacity = 256) {
-    this.#buffer = new Uint8Array(capacity);
+  /** @param capacity - Initial size of the buffer in bytes, or the initial buffer. The buffer grows as needed. */
+  constructor(capacity: number | Uint8Array = 256) {
+    this.#buffer = typeof capacity === 'number' ? new Uint8Array(capacity) : capacity;
   }
 
   /** Number of bytes written so far. */

@@ -19,6 +19,7 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+
 export {
   isBytes,
   parseArray,
@@ -29,6 +30,7 @@ export {
   parseKnown,
   parseObject,
 } from './arguments.js';
+export { BytePool } from './byte-pool.js';
 export { ByteReader, ByteWriter, compareBytes } from './bytes.js';
 export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './callback-guard.js';
 export {

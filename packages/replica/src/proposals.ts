@@ -6,6 +6,7 @@
  */
 
 import {
+  BytePool,
   checkMembership,
   describeValue,
   type EngineInput,
@@ -40,6 +41,9 @@ import { refusalError } from './refusal-error.js';
 import type { Applied, CallOptions, ChangeOptions, ProposeOptions } from './replica.js';
 import { hasSpaceFor } from './reserve-shares.js';
 
+/** Number of commands in a batch after which further commands are copied into shared memory. */
+const pooledCommandsMin = 16;
+
 interface CallBase {
   /** Bytes that count towards `pendingBytesMax`. */
   readonly bytes: number;
@@ -70,6 +74,7 @@ export class Proposals<Result> {
   readonly #space: StorageSpace | undefined;
   readonly #calls: CallTable<ProposalCall<Result>>;
   #queued: ProposedCommand[] = [];
+  #pool: BytePool | undefined;
   #changes: QueuedChange[] = [];
   #bytes = 0;
   /** Number of proposals accepted so far. */
@@ -117,9 +122,7 @@ export class Proposals<Result> {
       return Promise.reject(refusal);
     }
     return new Promise((resolve, reject) => {
-      // The command is copied, because the caller may reuse its bytes: if they changed before every node has them, the
-      // logs would differ. `slice()` cannot be used: for a `Buffer` it shares the memory.
-      const data = new Uint8Array(command);
+      const data = this.#copy(command);
       const bytes = entryBytes(data.length);
       const proposal = this.#add({ type: 'command', bytes, resolve, reject, submitted: false }, options);
       if (proposal !== undefined) this.#queued.push({ proposal, data });
@@ -202,6 +205,16 @@ export class Proposals<Result> {
     this.#queued = [];
     this.#changes = [];
     for (const { submitted, reject } of this.#calls.takeAll()) reject(submitted ? unknownEnd(error) : error);
+  }
+
+  /**
+   * Copies a command, because the caller may reuse its bytes. If they changed before every node has them, the logs would
+   * differ. The commands of a large batch share memory, because the log also discards them at about the same time.
+   */
+  #copy(command: Uint8Array): Uint8Array {
+    this.#pool = this.#queued.length < pooledCommandsMin ? undefined : (this.#pool ?? new BytePool());
+    // Not slice(), which for a Buffer returns a view of the same memory.
+    return this.#pool?.copy(command) ?? new Uint8Array(command);
   }
 
   #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {

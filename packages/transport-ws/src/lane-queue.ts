@@ -5,7 +5,7 @@
  * payload that does not fit is refused, which consensus treats as a lost message. With the option `fair`, a lane that
  * has a backlog queues the payloads of each group separately and serves the groups in turn.
  */
-import { ByteWriter, type GroupId, groupIdMax } from '@synod/core';
+import { BytePool, ByteWriter, type GroupId, groupIdMax } from '@synod/core';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 import { batchItemBytes, writeBatchItem } from './batch.js';
 import { FairBacklog } from './fair-backlog.js';
@@ -56,6 +56,7 @@ export class LaneQueue {
   #sealedBytes = 0;
   #open: ByteWriter | undefined;
   #openPayloads = 0;
+  readonly #pool = new BytePool();
   #capacityHint = capacityLeast;
 
   /**
@@ -184,7 +185,9 @@ export class LaneQueue {
   }
 
   #begin(itemBytes: number): ByteWriter {
-    const writer = new ByteWriter(Math.max(this.#capacityHint, batchHeaderBytes + itemBytes));
+    const writer = new ByteWriter(
+      this.#pool.allocate(Math.max(this.#capacityHint, batchHeaderBytes + itemBytes)),
+    );
     beginFrame(writer);
     writer.u8(this.#kind);
     this.#open = writer;

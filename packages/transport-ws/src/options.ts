@@ -154,9 +154,9 @@ export interface WebSocketTransportOptions {
   readonly reconnect?: ReconnectOptions;
   /**
    * Whether frames on connections that this node opened are masked with a random key, as RFC 6455 §5.3 requires of
-   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP. For large
-   * messages, masking takes up to half of the CPU time at both ends. `false` uses the key 0, which every server
-   * accepts; use it only in networks without such proxies. Default `true`.
+   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP. Without the
+   * optional dependency `bufferutil`, masking takes up to half of the CPU time for large messages. `false` uses the key
+   * 0, which every server accepts; use it only in networks without such proxies. Default `true`.
    */
   readonly maskFrames?: boolean;
   /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */

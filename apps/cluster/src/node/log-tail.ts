@@ -2,7 +2,15 @@
  * Keeps the newest committed entries of a node for display. They are taken from the engine's effects, limited in number
  * and bytes, and formatted only on request.
  */
-import type { ConsensusEngine, EngineMessage, Entry, LogIndex, SnapshotWork, Term } from '@synod/core';
+import {
+  BytePool,
+  type ConsensusEngine,
+  type EngineMessage,
+  type Entry,
+  type LogIndex,
+  type SnapshotWork,
+  type Term,
+} from '@synod/core';
 import type { LogEntryDocument } from '../rest/rest-documents.js';
 import { summaryOf } from './entry-summary.js';
 
@@ -16,18 +24,12 @@ interface StoredEntry {
 }
 
 const commandBytesMax = 512;
-const blockBytes = 32 * 1024;
 
 /** Keeps the newest committed entries. */
 export class LogTail {
   readonly #entriesMax: number;
   readonly #entries: StoredEntry[] = [];
-  /**
-   * Commands are copied into shared blocks of memory, because one buffer per command would be expensive to allocate and
-   * garbage-collect.
-   */
-  #block = new Uint8Array(0);
-  #blockUsed = 0;
+  readonly #pool = new BytePool();
 
   /** @param entriesMax - Maximum number of entries. Default 1000. */
   constructor(entriesMax = 1000) {
@@ -89,14 +91,7 @@ export class LogTail {
 
   /** Copies short commands, because an entry's bytes may be a view of a much larger buffer. */
   #store({ index, term, kind, data }: Entry, timeMs: number): StoredEntry {
-    if (data.length > commandBytesMax) return { index, term, kind, timeMs, command: summaryOf(kind, data) };
-    if (this.#blockUsed + data.length > this.#block.length) {
-      this.#block = new Uint8Array(blockBytes);
-      this.#blockUsed = 0;
-    }
-    const command = this.#block.subarray(this.#blockUsed, this.#blockUsed + data.length);
-    command.set(data);
-    this.#blockUsed += data.length;
+    const command = data.length > commandBytesMax ? summaryOf(kind, data) : this.#pool.copy(data);
     return { index, term, kind, timeMs, command };
   }
 }
