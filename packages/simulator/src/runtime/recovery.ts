@@ -22,6 +22,10 @@ export async function recover<Message extends EngineMessage, State extends State
   const startMs = world.nowMs;
   const why = () => unrest(cluster);
   while (why() !== undefined) {
+    // Random loss ends halfway through. Each lost snapshot chunk costs a retry interval, so with continuing loss a
+    // correct cluster could miss any deadline.
+    if (world.nowMs - startMs > recoveryMsMax / 2)
+      cluster.network.pace = { ...cluster.network.pace, lossRate: 0 };
     if (world.nowMs - startMs > recoveryMsMax) {
       return world.fail('recovery', `${recoveryMsMax} ms after everything was repaired, ${why()}`);
     }

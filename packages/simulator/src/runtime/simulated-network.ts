@@ -206,7 +206,7 @@ class Connection {
 export class SimulatedNetwork {
   readonly world: World;
   readonly random: Random;
-  readonly pace: NetworkPace;
+  pace: NetworkPace;
   readonly #ends = new Map<NodeId, End>();
   /** Number of active cuts of each direction. The keys are `from>to`. */
   readonly #cuts = new Map<string, number>();

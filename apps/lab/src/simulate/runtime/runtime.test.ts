@@ -78,6 +78,11 @@ describe('the real runtime in virtual time', () => {
     expect(lines.some((line) => line.includes('cover the command at index'))).toBe(true);
   });
 
+  it('recovers if a snapshot transfer loses many chunks', async () => {
+    const script = drawRuntimeScript(102_424, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
+  });
+
   it('gives the same run for the same seed, whatever ran before it', async () => {
     const script = drawRuntimeScript(7, { durationMs: 3000 });
     const first = await runRuntimeOn(script, 'raft');
