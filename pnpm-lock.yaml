@@ -162,6 +162,12 @@ importers:
       '@synod/paxos':
         specifier: workspace:*
         version: link:../../packages/paxos
+      '@synod/raft':
+        specifier: workspace:*
+        version: link:../../packages/raft
+      '@synod/testing':
+        specifier: workspace:*
+        version: link:../../packages/testing
       '@synod/transport-ws':
         specifier: workspace:*
         version: link:../../packages/transport-ws
@@ -289,6 +295,9 @@ importers:
       '@synod/core':
         specifier: workspace:*
         version: link:../packages/core
+      '@synod/dashboard':
+        specifier: workspace:*
+        version: link:../apps/dashboard
       '@synod/etcd-server':
         specifier: workspace:*
         version: link:../packages/etcd-server

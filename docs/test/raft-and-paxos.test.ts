@@ -6,11 +6,11 @@ import type { EngineMessage } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
-import { paxosWords, raftWords } from './message-words.js';
+import { describePaxosMessage, describeRaftMessage } from '@synod/dashboard/describe-message';
 import { TracedCluster, type TracedEngine } from './traced-cluster.js';
 
-const raft = { create: createRaftEngine, codec: raftMessageCodec, words: raftWords };
-const paxos = { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec, words: paxosWords };
+const raft = { create: createRaftEngine, codec: raftMessageCodec, words: describeRaftMessage };
+const paxos = { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec, words: describePaxosMessage };
 
 describe('the messages of the engines', () => {
   it('in a normal write', async () => {

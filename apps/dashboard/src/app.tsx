@@ -1,4 +1,4 @@
-/** Root component of the page: holds the state, updates it, and arranges the panels. */
+/** The page of the live cluster: holds the state, updates it, and arranges the panels. */
 
 import { useEffect, useReducer } from 'preact/hooks';
 import { BalancerPanel } from './balancer-panel.js';

@@ -3,6 +3,7 @@ import { type ClusterView, commitIndexOf, leaderOf } from './cluster-view.js';
 import { type DashboardState, type Link, linkOf } from './dashboard-state.js';
 import { formatTerm } from './format-term.js';
 import { formatCount } from './formatting.js';
+import { PageHeader } from './page-header.js';
 
 const linkTexts: Readonly<Record<Link, { readonly label: string; readonly hint: string }>> = {
   connecting: { label: 'Connecting', hint: 'The gateway has not responded yet.' },
@@ -19,11 +20,7 @@ export function ClusterHeader({ state }: { readonly state: DashboardState }) {
   const link = linkOf(state);
   const engine = cluster?.engine;
   return (
-    <header class="header">
-      <h1>
-        <Emblem />
-        Synod
-      </h1>
+    <PageHeader page="cluster">
       {cluster?.name !== undefined && <span class="cluster-name">{cluster.name}</span>}
       {engine !== undefined && <span class="chip">{engineNames[engine] ?? engine}</span>}
       <p class="health">{state.problem ?? (cluster && healthOf(cluster))}</p>
@@ -31,7 +28,7 @@ export function ClusterHeader({ state }: { readonly state: DashboardState }) {
         <span class="link-dot" aria-hidden="true" />
         {linkTexts[link].label}
       </span>
-    </header>
+    </PageHeader>
   );
 }
 
@@ -49,13 +46,3 @@ function healthOf(cluster: ClusterView): string {
   return [leadership, nodes, ...committed].join(' · ');
 }
 
-function Emblem() {
-  return (
-    <svg class="emblem" viewBox="0 0 32 32" aria-hidden="true">
-      <circle class="emblem-ring" cx="16" cy="17" r="9.5" />
-      <circle class="emblem-member" cx="7.8" cy="21.8" r="4" />
-      <circle class="emblem-member" cx="24.2" cy="21.8" r="4" />
-      <circle class="emblem-leader" cx="16" cy="7.5" r="5.5" />
-    </svg>
-  );
-}

@@ -1,7 +1,7 @@
 // Entry point of the page. index.html loads the styles, so that they apply before the first paint.
 import './valid-locale.js';
 import { render } from 'preact';
-import { App } from './app.js';
+import { Pages } from './pages.js';
 
 const page = document.getElementById('page');
-if (page !== null) render(<App />, page);
+if (page !== null) render(<Pages />, page);

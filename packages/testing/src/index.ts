@@ -18,5 +18,6 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+export { DiskModel } from './conformance/disk-model.js';
 export { type DriveOptions, SimulatedDrive } from './drive/simulated-drive.js';
 export type { DriveOperation } from './drive/simulated-file-system.js';

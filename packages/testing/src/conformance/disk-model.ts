@@ -10,9 +10,13 @@ import {
 
 /** A disk on which every write is atomic and in order. */
 export class DiskModel {
+  /** The last saved hard state. */
   hardState: Uint8Array | undefined;
+  /** Position up to which the log was discarded. */
   discarded = logStart;
+  /** The durable entries, by index. */
   entries = new Map<LogIndex, Entry>();
+  /** The stored snapshot. Set by the caller. */
   snapshot: SnapshotMeta | undefined;
 
   /** Makes one write durable. */

@@ -1,10 +1,13 @@
-/** Describes the messages of both engines with the terms of the papers, for the tables of the guide. */
+/** Describes the messages of both engines with the terms of the papers. */
 import { decodeUtf8, type Entry } from '@synod/core';
-import type { MultiPaxosMessage } from '@synod/paxos';
+import { formatBallot, type MultiPaxosMessage } from '@synod/paxos';
 import type { RaftMessage } from '@synod/raft';
 
+const itemsMax = 4;
+const textBytesMax = 40;
+
 /** Describes a message of Raft. */
-export function raftWords(message: RaftMessage): string {
+export function describeRaftMessage(message: RaftMessage): string {
   switch (message.type) {
     case 'requestVote':
       return `${message.preVote ? 'pre-vote request' : 'vote request'} for term ${message.term}; last entry: index ${message.lastLogIndex}, term ${message.lastLogTerm}`;
@@ -36,7 +39,7 @@ export function raftWords(message: RaftMessage): string {
 }
 
 /** Describes a message of Multi-Paxos. */
-export function paxosWords(message: MultiPaxosMessage): string {
+export function describePaxosMessage(message: MultiPaxosMessage): string {
   switch (message.type) {
     case 'probe':
       return `probe: would you promise a new ballot? Decided up to slot ${message.decided}`;
@@ -47,27 +50,27 @@ export function paxosWords(message: MultiPaxosMessage): string {
         ? 'request to campaign, to transfer the leadership'
         : 'request to campaign, because the receiver has more votes or decisions';
     case 'prepare':
-      return `prepare, ballot ${ballot(message.ballot)}, for all slots from ${message.slot}`;
+      return `prepare, ballot ${formatBallot(message.ballot)}, for all slots from ${message.slot}`;
     case 'promise': {
-      const votes = message.votes.map((vote) => `${value(vote.entry)} in ballot ${ballot(vote.ballot)}`);
-      return `promise, ballot ${ballot(message.ballot)}; votes: ${votes.join(', ') || 'none'}`;
+      const votes = message.votes.map((vote) => `${value(vote.entry)} in ballot ${formatBallot(vote.ballot)}`);
+      return `promise, ballot ${formatBallot(message.ballot)}; votes: ${list(votes) || 'none'}`;
     }
     case 'nack':
-      return `ballot ${ballot(message.refused)} refused: ballot ${ballot(message.ballot)} was promised`;
+      return `ballot ${formatBallot(message.refused)} refused: ballot ${formatBallot(message.ballot)} was promised`;
     case 'accept':
       return message.entries.length === 0
         ? `decided up to slot ${message.decided}`
-        : `accept, ballot ${ballot(message.ballot)}: ${values(message.entries)}; decided up to slot ${message.decided}`;
+        : `accept, ballot ${formatBallot(message.ballot)}: ${values(message.entries)}; decided up to slot ${message.decided}`;
     case 'accepted': {
       const slots = message.ranges.map(({ from, through }) =>
         from === through ? from : `${from} to ${through}`,
       );
       const voted =
-        slots.length === 0 ? '' : `accepted, ballot ${ballot(message.ballot)}, slot ${slots.join(', ')}; `;
+        slots.length === 0 ? '' : `accepted, ballot ${formatBallot(message.ballot)}, slot ${slots.join(', ')}; `;
       return `${voted}decided up to slot ${message.decided}`;
     }
     case 'heartbeat':
-      return `heartbeat, ballot ${ballot(message.ballot)}; decided up to slot ${message.decided}`;
+      return `heartbeat, ballot ${formatBallot(message.ballot)}; decided up to slot ${message.decided}`;
     case 'heartbeatAnswer':
       return `heartbeat answer; decided up to slot ${message.decided}`;
     case 'installSnapshot':
@@ -86,15 +89,22 @@ export function paxosWords(message: MultiPaxosMessage): string {
   }
 }
 
-/** A ballot is its round times 1024 plus the ordinal of its proposer. */
-function ballot(number: number): string {
-  return `${Math.floor(number / 1024)}.n${number % 1024}`;
+/** Returns the text of a short ASCII command, the size of any other command, or else the kind of the entry. */
+export function describeEntry({ kind, data }: Entry): string {
+  if (kind !== 'command') return kind;
+  const isText = data.length <= textBytesMax && data.every((byte) => byte >= 0x20 && byte < 0x7f);
+  return isText ? decodeUtf8(data) : `${data.length} B`;
 }
 
 function values(entries: readonly Entry[]): string {
-  return entries.map(value).join(', ');
+  return list(entries.map(value));
 }
 
-function value({ index, kind, data }: Entry): string {
-  return `${index} = ${kind === 'command' ? decodeUtf8(data) : kind}`;
+function value(entry: Entry): string {
+  return `${entry.index} = ${describeEntry(entry)}`;
+}
+
+function list(items: readonly string[]): string {
+  const more = items.length > itemsMax ? ` and ${items.length - itemsMax} more` : '';
+  return items.slice(0, itemsMax).join(', ') + more;
 }

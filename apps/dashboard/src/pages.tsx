@@ -1,0 +1,36 @@
+/** Selects the page by the URL fragment. The pages that contain the engines are loaded when they are first opened. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { App } from './app.js';
+import { PageHeader } from './page-header.js';
+
+const loaders = {
+  recordings: () => import('./recordings/recordings.js').then(({ Recordings }) => <Recordings />),
+  playground: () => import('./playground/playground.js').then(({ Playground }) => <Playground />),
+};
+
+const pageOfAddress = () => location.hash.slice(1).split('?')[0];
+
+/** The root component. */
+export function Pages() {
+  const [page, setPage] = useState(pageOfAddress);
+  useLayoutEffect(() => {
+    const update = () => setPage(pageOfAddress());
+    addEventListener('hashchange', update);
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  return page === 'recordings' || page === 'playground' ? <LazyPage key={page} page={page} /> : <App />;
+}
+
+function LazyPage({ page }: { readonly page: keyof typeof loaders }) {
+  const [content, setContent] = useState<ComponentChildren>(<p class="waiting">Loading…</p>);
+  useEffect(() => {
+    loaders[page]().then(setContent, () => setContent(<p class="waiting" role="alert">This page could not be loaded. Check that the gateway is running, and reload.</p>));
+  }, [page]);
+  return (
+    <div class="page">
+      <PageHeader page={page} />
+      <main>{content}</main>
+    </div>
+  );
+}

@@ -1,0 +1,29 @@
+/** Embeds the playground in another site. A shadow root keeps the styles of both apart. */
+import { render } from 'preact';
+import styles from '../styles.css?inline';
+import { Playground } from './playground.js';
+
+/** An embedded playground. */
+export interface EmbeddedPlayground {
+  /** Selects the colour scheme, instead of following the system. */
+  setDark(isDark: boolean): void;
+  /** Stops the playground and removes its listeners. */
+  remove(): void;
+}
+
+/** Shows the playground in an element, in place of its content. */
+export function embedPlayground(host: HTMLElement): EmbeddedPlayground {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync(styles);
+  const darkRules = [...sheet.cssRules].filter((rule) => rule instanceof CSSMediaRule).filter(({ conditionText }) => conditionText.includes('prefers-color-scheme'));
+  const root = host.attachShadow({ mode: 'open' });
+  root.adoptedStyleSheets = [sheet];
+  render(<div class="embedded"><Playground /></div>, root);
+  return {
+    setDark(isDark) {
+      host.style.colorScheme = isDark ? 'dark' : 'light';
+      for (const { media } of darkRules) media.mediaText = isDark ? 'all' : 'not all';
+    },
+    remove: () => render(null, root),
+  };
+}

@@ -1,0 +1,179 @@
+/**
+ * Runs a cluster in simulated time. At most one tick or delivery happens per millisecond, so a time identifies a place
+ * between two steps, and an action that is added there leaves all earlier steps unchanged.
+ */
+import { type EngineStatus, encodeUtf8, invariant, type NodeId, Random } from '@synod/core';
+import { type Message, messageName } from '../viewer/protocols.js';
+import { createTrace, type Flight, type Step, type Trace } from '../viewer/trace.js';
+import { type Action, isCutAfter, type LinkAction, type NodeAction, nodesOf, type Script, type Setup, type TimedAction } from './script.js';
+import { SimulatedNode } from './simulated-node.js';
+
+/** A script and its result. */
+export interface Run {
+  readonly script: Script;
+  readonly trace: Trace;
+  /** The step of each action of the script. */
+  readonly actionSteps: readonly Step[];
+}
+
+const tickMs = 100;
+const delayMs = 500;
+/** How long a run continues after its last action. */
+const tailMs = 6000;
+
+/** Runs a script. */
+export function runScript(script: Script): Run {
+  const simulation = new Simulation(script);
+  for (const action of script.actions) {
+    while (simulation.nowMs < action.atMs) simulation.advance();
+    simulation.act(action);
+  }
+  return simulation.finish();
+}
+
+/** A running cluster. */
+export class Simulation {
+  nowMs = 0;
+  readonly steps: Step[] = [];
+  readonly #setup: Setup;
+  readonly #nodes = new Map<NodeId, SimulatedNode>();
+  readonly #actions: TimedAction[] = [];
+  readonly #actionSteps: Step[] = [];
+  readonly #flights = new Set<Flight & { dueUs: number }>();
+  #writes = 0;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    for (const id of nodesOf(setup)) {
+      const node = new SimulatedNode(id, setup, (message) => this.#send(message));
+      this.#nodes.set(id, node);
+      node.builder.note('starts with an empty log');
+      this.#finishStep(node);
+    }
+  }
+
+  /** Returns the current status of a node's engine. */
+  status(id: NodeId): EngineStatus {
+    return this.#node(id).engine.status();
+  }
+
+  /** Advances the time by one millisecond. */
+  advance(): void {
+    this.nowMs++;
+    const ticking = this.#nodes.get(`n${this.nowMs % tickMs}`);
+    if (ticking === undefined) return this.#deliverNext();
+    if (ticking.stopped !== undefined) return;
+    ticking.step({ type: 'tick' });
+    this.#finishStep(ticking);
+  }
+
+  /** Executes an action now. It always adds one step, even if an earlier change has made it impossible. */
+  act(action: Action): void {
+    const node = this.#node(action.node);
+    this.#actions.push({ ...action, atMs: this.nowMs });
+    if ('peer' in action) this.#actOnLink(action, node);
+    else this.#actOnNode(action, node);
+    this.#finishStep(node);
+    this.#actionSteps.push(...this.steps.slice(-1));
+  }
+
+  /** Runs until the effects of the last action are visible, and returns the result. */
+  finish(): Run {
+    const endMs = (this.#actions.at(-1)?.atMs ?? 0) + tailMs;
+    while (this.nowMs < endMs) this.advance();
+    for (const flight of this.#flights) this.#lose(flight);
+    return { script: { ...this.#setup, actions: this.#actions }, trace: createTrace(this.#setup.engine, this.steps), actionSteps: this.#actionSteps };
+  }
+
+  #deliverNext(): void {
+    for (const flight of this.#flights) {
+      if (flight.dueUs > this.nowMs * 1000) continue;
+      const node = this.#node(flight.message.to);
+      if (node.stopped === 'down') this.#lose(flight);
+      if (node.stopped !== undefined) continue;
+      this.#flights.delete(flight);
+      node.builder.received.push(flight);
+      node.step({ type: 'receive', message: flight.message });
+      return this.#finishStep(node);
+    }
+  }
+
+  #actOnLink({ type, node, peer, message }: LinkAction, { builder }: SimulatedNode): void {
+    const between = (from: NodeId, to: NodeId) => [...this.#flights].filter((flight) => flight.message.from === from && flight.message.to === to);
+    if (type === 'heal') return builder.note(`is connected to ${peer} again`, 'note');
+    if (type === 'cut') {
+      for (const flight of [...between(node, peer), ...between(peer, node)]) this.#lose(flight);
+      return builder.note(`loses its link to ${peer}`, 'fault');
+    }
+    const chosen = between(node, peer).filter((_, index) => index === (message ?? index));
+    if (chosen.length === 0) builder.note(`has no such message to ${peer} in flight: "${type}" is skipped`);
+    for (const flight of chosen) {
+      if (type === 'drop') this.#lose(flight);
+      else flight.dueUs += delayMs * 1000;
+      const result = type === 'drop' ? 'drops it' : `delays it by ${delayMs} ms`;
+      builder.note(`sent “${messageName(flight.message)}” to ${peer}, but the network ${result}`, 'fault');
+    }
+  }
+
+  #actOnNode({ type }: NodeAction, node: SimulatedNode): void {
+    const { builder, stopped } = node;
+    if (!isPossible(type, stopped)) return builder.note(`is ${stopped ?? 'running'}: "${type}" is skipped`);
+    const request = this.#actions.length;
+    switch (type) {
+      case 'write': {
+        const value = `v${++this.#writes}`;
+        builder.note(`is asked to write ${value}`, 'note');
+        return node.step({ type: 'propose', commands: [{ proposal: request, data: encodeUtf8(value) }] });
+      }
+      case 'read':
+        builder.note('is asked to read the value', 'note');
+        return node.step({ type: 'read', context: request, mode: 'index' });
+      case 'campaign':
+        builder.note('is asked to start an election', 'election');
+        return node.step({ type: 'campaign' });
+      case 'crash':
+        node.stopped = 'down';
+        return builder.note('crashes, and keeps only what is on its disk', 'fault');
+      case 'restart':
+        builder.note('restarts from its disk', 'note');
+        return node.restart();
+      case 'pause':
+        node.stopped = 'paused';
+        return builder.note('is paused: its timers stop, and messages to it wait', 'fault');
+      case 'resume':
+        node.stopped = undefined;
+        return builder.note('resumes', 'note');
+    }
+  }
+
+  #send(message: Message): void {
+    const { from, to } = message;
+    const latencyMs = new Random(`${this.#setup.seed}/${from}/${to}`).integer(30, 50);
+    const flight = { message, sent: undefined, received: undefined, dueUs: (this.nowMs + latencyMs) * 1000 };
+    this.#node(from).builder.sent.push(flight);
+    if (!isCutAfter(this.#actions, from, to)) this.#flights.add(flight);
+  }
+
+  #lose(flight: Flight & { dueUs: number }): void {
+    flight.lastSeen = this.steps.at(-1);
+    this.#flights.delete(flight);
+  }
+
+  #finishStep({ builder, engine, stopped }: SimulatedNode): void {
+    const step = builder.finish(engine.status(), { atUs: this.nowMs * 1000, role: stopped });
+    if (step !== undefined) this.steps.push(step);
+  }
+
+  #node(id: NodeId): SimulatedNode {
+    const node = this.#nodes.get(id);
+    invariant(node !== undefined, 'actions and messages name nodes of the cluster');
+    return node;
+  }
+}
+
+/** Returns whether an action is possible on a node that is `down`, `paused`, or in any other state. */
+export function isPossible(type: NodeAction['type'], state: string | undefined): boolean {
+  if (state === 'down') return type === 'restart';
+  if (state === 'paused') return type === 'resume' || type === 'crash';
+  return type !== 'restart' && type !== 'resume';
+}

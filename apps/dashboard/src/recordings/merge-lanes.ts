@@ -1,0 +1,105 @@
+/**
+ * Merges the runs of several nodes into one order. Recordings contain no message ids and no common clock, so messages
+ * are paired by link and content, and clocks are shifted until no message arrives before it was sent.
+ */
+import { ByteWriter, FingerprintBuilder, type MessageCodec, type NodeId } from '@synod/core';
+import type { Message } from '../viewer/protocols.js';
+import type { Flight, Step } from '../viewer/trace.js';
+
+/** The steps of one node, and the correction of its clock. */
+export interface Lane {
+  readonly node: NodeId;
+  readonly steps: Step[];
+  offsetUs: number;
+}
+
+/** All equal messages on one link, in the order of their steps. */
+interface EqualMessages {
+  readonly sent: Flight[];
+  readonly received: Flight[];
+}
+
+/** Assumed error of a clock after it was shifted. */
+const shiftErrorUs = 2000;
+
+/** Sets the offsets of the lanes, links both ends of each message, and returns all steps in order. Yields often. */
+export function* mergeLanes(lanes: readonly Lane[], codec: MessageCodec<Message>): Generator<void, Step[]> {
+  const groups = yield* groupMessages(lanes, codec);
+  alignClocks(lanes, groups);
+  const toleranceUs = lanes.some(({ offsetUs }) => offsetUs > 0) ? shiftErrorUs : 0;
+  for (const group of groups) yield pair(group, toleranceUs);
+  return yield* interleave(lanes);
+}
+
+function* groupMessages(lanes: readonly Lane[], codec: MessageCodec<Message>): Generator<void, EqualMessages[]> {
+  const groups = new Map<string, EqualMessages>();
+  const writer = new ByteWriter();
+  const groupOf = ({ message }: Flight): EqualMessages => {
+    writer.clear();
+    codec.encode(message, writer);
+    const key = new FingerprintBuilder().text(message.from).text(message.to).bytes(writer.copy()).digest();
+    const group = groups.get(key) ?? { sent: [], received: [] };
+    groups.set(key, group);
+    return group;
+  };
+  for (const { steps } of lanes) {
+    for (const { sent, received } of steps) {
+      for (const flight of sent) groupOf(flight).sent.push(flight);
+      for (const flight of received) groupOf(flight).received.push(flight);
+      yield;
+    }
+  }
+  return [...groups.values()];
+}
+
+// Bellman-Ford over the fastest message of each link. Only unique messages count, because only their pairs are certain.
+function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): void {
+  const fastestUs = new Map<string, number>();
+  for (const { sent, received } of groups) {
+    const [from, to] = [sent[0]?.sent, received[0]?.received];
+    if (from === undefined || to === undefined || sent.length + received.length > 2) continue;
+    const link = `${from.node} ${to.node}`;
+    fastestUs.set(link, Math.min(to.atUs - from.atUs, fastestUs.get(link) ?? Infinity));
+  }
+  for (let round = 1; round < lanes.length; round++) {
+    for (const from of lanes) {
+      for (const to of lanes) to.offsetUs = Math.max(to.offsetUs, from.offsetUs - (fastestUs.get(`${from.node} ${to.node}`) ?? Infinity));
+    }
+  }
+  for (const { steps, offsetUs } of lanes) for (const step of steps) step.atUs += offsetUs;
+}
+
+// From the end, pairs each arrival with the latest earlier sending. Sendings that are passed over count as lost.
+function pair({ sent, received }: EqualMessages, toleranceUs: number): void {
+  const isUnique = sent.length === 1 && received.length === 1;
+  for (const arrival of received.reverse()) {
+    const latestUs = isUnique ? Infinity : (arrival.received?.atUs ?? 0) + toleranceUs;
+    let sending = sent.pop();
+    while (sending?.sent !== undefined && sending.sent.atUs > latestUs) sending = sent.pop();
+    if (sending === undefined) return;
+    sending.received = arrival.received;
+    arrival.sent = sending.sent;
+  }
+}
+
+// Takes the earliest step whose messages have all been sent, so that causes come first even if clocks drift.
+function* interleave(lanes: readonly Lane[]): Generator<void, Step[]> {
+  const remaining = new Map(lanes.map(({ node, steps }) => [node, [...steps].reverse()]));
+  const isSent = ({ sent }: Flight) => sent === undefined || sent.position >= 0;
+  const merged: Step[] = [];
+  for (;;) {
+    const heads = [...remaining.values()].map((steps) => steps.at(-1)).filter((step) => step !== undefined).sort((a, b) => a.atUs - b.atUs);
+    const step = heads.find(({ received }) => received.every(isSent)) ?? heads[0];
+    if (step === undefined) return merged;
+    for (const arrival of step.received) if (!isSent(arrival)) unpair(arrival);
+    step.position = merged.push(step) - 1;
+    remaining.get(step.node)?.pop();
+    yield;
+  }
+}
+
+// If all steps wait for each other, equal messages were paired wrongly.
+function unpair(arrival: Flight): void {
+  for (const sending of arrival.sent?.sent ?? []) if (sending.received === arrival.received) sending.received = undefined;
+  arrival.sent = undefined;
+}

@@ -1,0 +1,100 @@
+/** State and log of every node. The logs are aligned by index, as in the figures of the Raft paper. */
+import type { EngineKind, NodeId } from '@synod/core';
+import { formatTerm } from '../format-term.js';
+import { formatCount } from '../formatting.js';
+import { RoleMark, stateLabels } from '../role-mark.js';
+import { describeEntry } from './describe-message.js';
+import { protocols } from './protocols.js';
+import { type Field, fields, lastChange, logAt, type NodeState, stateAt } from './trace.js';
+import type { View } from './view.js';
+
+type RowProperties = View & { readonly node: NodeId; readonly state: NodeState };
+
+const cellCount = 8;
+
+/** The panel. */
+export function NodeRows(view: View) {
+  const { trace, step, editor } = view;
+  const rows = [...trace.byNode.keys()].map((node) => ({ node, state: stateAt(trace, node, step.position) }));
+  const lastIndex = Math.max(...rows.map(({ state }) => state?.lastIndex ?? 0));
+  return (
+    <section class="panel is-states" aria-label="Nodes">
+      <div class="panel-head">
+        <h2>Nodes</h2>
+        <span class="panel-note">
+          Click a value to go to its last change. Log entries show {protocols[trace.engine].termNoun} and value; filled ones are committed.
+        </span>
+      </div>
+      <ul>
+        {rows.map(({ node, state }) => (
+          <li key={node} class="state-row" data-node={node} data-state={state?.role}>
+            <h3><RoleMark displayedState={state?.role ?? 'unknown'} />{node}</h3>
+            {state === undefined ? <p class="empty">Its first step comes later.</p> : (
+              <>
+                <Values {...view} node={node} state={state} />
+                <Log {...view} node={node} state={state} lastIndex={lastIndex} />
+                {editor && <div class="toolbar">{editor.nodeButtons(node)}</div>}
+              </>
+            )}
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function Values({ trace, step, go, node, state }: RowProperties) {
+  const before = stateAt(trace, node, step.position - 1) ?? state;
+  const isRunning = state.role !== 'down' && state.role !== 'paused';
+  return (
+    <div class="state-values">
+      {fields.map((field) => {
+        const isChanged = before[field] !== state[field];
+        return (
+          <button key={field} type="button" data-field={field} class={isChanged ? 'is-changed' : ''} title={isChanged ? `Before this step: ${formatField(before, field, trace.engine)}` : 'Go to the last change'} onClick={() => go(lastChange(trace, node, field, step.position))}>
+            {formatField(state, field, trace.engine)}
+          </button>
+        );
+      })}
+      <p class="panel-note">{isRunning ? state.explanation : 'Does not run. These are its last values.'}</p>
+    </div>
+  );
+}
+
+function formatField(state: NodeState, field: Field, engine: EngineKind): string {
+  if (field === 'role') return stateLabels[state.role];
+  if (field === 'term') return formatTerm(engine, state.term);
+  if (field === 'leader') return state.leader === undefined ? 'no leader' : `leader ${state.leader}`;
+  return `${field.replace('Index', '')} ${formatCount(state[field])}`;
+}
+
+function Log({ trace, step, go, node, state, lastIndex }: RowProperties & { readonly lastIndex: number }) {
+  // A node that is too far behind for the common range shows the end of its own log.
+  const through = Math.max(cellCount, lastIndex - state.lastIndex < cellCount ? lastIndex : state.lastIndex);
+  const from = through - cellCount + 1;
+  const log = logAt(trace, node, step.position, from, through);
+  return (
+    <ol class="cells" aria-label={`Log of ${node}`}>
+      {Array.from({ length: cellCount }, (_, offset) => {
+        const index = from + offset;
+        const stored = log.get(index);
+        const label = index < 1000 ? index : `…${String(index).slice(-3)}`;
+        if (stored === undefined) {
+          const isUnknown = index <= state.lastIndex;
+          return <li key={offset} class={isUnknown ? 'is-unknown' : ''} title={isUnknown ? 'In a snapshot, stored before the first step, or an empty slot' : undefined}>{label}</li>;
+        }
+        const { entry } = stored;
+        const isCommitted = index <= state.commitIndex;
+        const name = `Index ${formatCount(index)}, ${formatTerm(trace.engine, entry.term)}: ${describeEntry(entry)}, ${isCommitted ? 'committed' : 'not committed'}`;
+        return (
+          <li key={offset}>
+            <button type="button" class={isCommitted ? 'is-committed' : ''} style={{ '--term': `var(--series-${(entry.term + 4) % 5})` }} aria-label={name} title={name} onClick={() => go(stored.step)}>
+              <b>{protocols[trace.engine].termNumber(entry.term)}</b>
+              {describeEntry(entry)}
+            </button>
+          </li>
+        );
+      })}
+    </ol>
+  );
+}

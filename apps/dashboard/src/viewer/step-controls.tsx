@@ -1,0 +1,113 @@
+/** Buttons, keys and the slider that move through a trace. */
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { formatCount, formatTimeOfDay } from '../formatting.js';
+import { indexAt, type Mark, type Step, type Trace } from './trace.js';
+import type { View } from './view.js';
+
+interface Move {
+  readonly label: string;
+  readonly keys: string;
+  readonly icon: string;
+  readonly target: Step | undefined;
+}
+
+const playStepMs = 700;
+const markColumns = 160;
+const markShapes: Readonly<Record<Mark, string>> = {
+  note: 'M-1 4h2v8h-2Z',
+  election: 'M0 4l4 8h-8Z',
+  fault: 'M-4 3l8 8m0-8-8 8',
+  leader: 'M-6 12V3l3 3 3-5 3 5 3-3v9Z',
+};
+
+/** The controls. `shown` contains the steps that are not filtered out. */
+export function StepControls({ trace, step, go, shown }: View & { readonly shown: readonly Step[] }) {
+  const before = (steps: readonly Step[]) => steps[indexAt(steps, step.position - 1)];
+  const after = (steps: readonly Step[]) => steps[indexAt(steps, step.position) + 1];
+  const moves: readonly Move[] = [
+    { label: 'First step', keys: 'Home', icon: 'M4 3v10M12 3 7 8l5 5', target: trace.steps[0] },
+    { label: 'Previous event', keys: 'Shift+ArrowLeft', icon: 'M8 3 3 8l5 5M13 3 8 8l5 5', target: before(trace.marked) },
+    { label: 'Previous step', keys: 'ArrowLeft', icon: 'M10 3 5 8l5 5', target: before(shown) },
+    { label: 'Next step', keys: 'ArrowRight', icon: 'm6 3 5 5-5 5', target: after(shown) ?? after(trace.steps) },
+    { label: 'Next event', keys: 'Shift+ArrowRight', icon: 'm3 3 5 5-5 5M8 3l5 5-5 5', target: after(trace.marked) },
+    { label: 'Last step', keys: 'End', icon: 'M12 3v10M4 3l5 5-5 5', target: trace.steps.at(-1) },
+  ];
+  useKeys(moves, go);
+  const marks = useMemo(() => <Marks trace={trace} />, [trace]);
+  return (
+    <section class="panel is-controls" aria-label="Time">
+      <div class="toolbar">
+        <PlayButton next={after(shown) ?? after(trace.steps)} go={go} />
+        {moves.map(({ label, keys, icon, target }) => (
+          <button key={label} type="button" class="is-icon" aria-label={label} aria-keyshortcuts={keys} title={`${label} (${keys})`} aria-disabled={target === undefined || target === step} onClick={() => go(target)}>
+            <svg viewBox="0 0 16 16" aria-hidden="true"><path d={icon} /></svg>
+          </button>
+        ))}
+      </div>
+      <div class="slider">
+        {marks}
+        <input type="range" aria-label="Step" min={1} max={trace.steps.length} value={step.position + 1} onInput={(event) => go(trace.steps[event.currentTarget.valueAsNumber - 1])} />
+      </div>
+      <p class="step-count">
+        Step {formatCount(step.position + 1)} of {formatCount(trace.steps.length)}
+        <span class="panel-note">{formatStepTime(step.atUs)}</span>
+      </p>
+    </section>
+  );
+}
+
+function useKeys(moves: readonly Move[], go: View['go']): void {
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const [source] = event.composedPath();
+      const isTyping = source instanceof Element && source.matches('select, input:not([type=range], [type=checkbox], [type=file])');
+      const move = moves.find(({ keys }) => keys === `${event.shiftKey ? 'Shift+' : ''}${event.key}`);
+      if (move === undefined || isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
+      event.preventDefault();
+      go(move.target);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
+}
+
+function PlayButton({ next, go }: { readonly next: Step | undefined; readonly go: View['go'] }) {
+  const [isPlaying, setIsPlaying] = useState(false);
+  const [speed, setSpeed] = useState(1);
+  useLayoutEffect(() => {
+    if (!isPlaying) return undefined;
+    const timer = setTimeout(() => (next === undefined ? setIsPlaying(false) : go(next)), playStepMs / speed);
+    return () => clearTimeout(timer);
+  });
+  return (
+    <>
+      <button type="button" class="is-primary is-play" onClick={() => setIsPlaying(!isPlaying)}>{isPlaying ? 'Stop' : 'Play'}</button>
+      <select aria-label="Speed" value={speed} onChange={(event) => setSpeed(Number(event.currentTarget.value))}>
+        {[0.5, 1, 3, 10].map((each) => <option key={each} value={each}>{each}×</option>)}
+      </select>
+    </>
+  );
+}
+
+// Draws at most one mark of each kind per column, however long the trace is.
+function Marks({ trace }: { readonly trace: Trace }) {
+  const columnOf = ({ position }: Step) => Math.round((position / Math.max(1, trace.steps.length - 1)) * markColumns);
+  return (
+    <svg class="slider-marks" aria-hidden="true">
+      {Object.entries(markShapes).map(([kind, shape]) =>
+        [...new Set(trace.marked.filter(({ mark }) => mark === kind).map(columnOf))].map((column) => (
+          <svg key={column} x={`${(100 * column) / markColumns}%`}>
+            <title>{kind}</title>
+            <path class={`is-${kind}`} d={shape} />
+          </svg>
+        )),
+      )}
+    </svg>
+  );
+}
+
+// Simulated clocks start at 0, and real ones in 1970.
+function formatStepTime(atUs: number): string {
+  const ms = Math.floor(atUs / 1000);
+  return ms < 1e11 ? `${(ms / 1000).toFixed(3)} s` : `${formatTimeOfDay(ms)}.${String(ms % 1000).padStart(3, '0')}`;
+}

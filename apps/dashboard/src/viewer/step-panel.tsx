@@ -1,0 +1,49 @@
+/** Explains the current step: what happened and why, and the steps that caused it or follow from it. */
+import { formatCount } from '../formatting.js';
+import { describeStep } from './describe-step.js';
+import { inWords, protocols } from './protocols.js';
+import type { Flight } from './trace.js';
+import type { View } from './view.js';
+
+const linesMax = 12;
+
+/** The panel. */
+export function StepPanel(view: View) {
+  const { trace, step } = view;
+  const sentences = describeStep(step, trace.engine);
+  const flights = [...step.received, ...step.sent];
+  const omitted = Math.max(0, sentences.length - linesMax) + Math.max(0, flights.length - linesMax);
+  const details = [
+    omitted > 0 && `${formatCount(omitted)} more lines`,
+    step.inputs.length > 0 && `Inputs: ${step.inputs.map(inWords).join(', ')}`,
+    step.recordedStep !== undefined && `Step ${step.recordedStep} in the recording of ${step.node}`,
+  ];
+  return (
+    <section class="panel is-step" aria-label="This step">
+      <ul class="reasons" aria-live="polite">
+        {sentences.slice(0, linesMax).map(({ text, source }, line) => (
+          <li key={line}>
+            <b>{step.node}</b> {text} {source !== undefined && <cite class="chip">{source}</cite>}
+          </li>
+        ))}
+      </ul>
+      <ul class="messages">
+        {flights.slice(0, linesMax).map((flight, line) => <MessageLine key={line} {...view} flight={flight} />)}
+      </ul>
+      <p class="panel-note">{details.filter(Boolean).join(' · ')}</p>
+    </section>
+  );
+}
+
+function MessageLine({ trace, step, go, flight }: View & { readonly flight: Flight }) {
+  const { message, sent, received } = flight;
+  const [peer, other, label, missing] = received === step ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded'] : [`to ${message.to}`, received, 'Effect', 'not received'];
+  return (
+    <li>
+      <span><b>{peer}</b> {protocols[trace.engine].describe(message)}</span>
+      {other === undefined ? <i>{missing}</i> : (
+        <button type="button" title={`Go to step ${formatCount(other.position + 1)}`} onClick={() => go(other)}>{label}</button>
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,131 @@
+/**
+ * A trace: the steps of all nodes in one order, from recordings or from the playground. Each step keeps the state of
+ * its node, so the viewer can go to any step without running an engine again.
+ */
+import type { EngineEvent, EngineInput, EngineKind, EngineStatus, Entry, LogIndex, NodeId } from '@synod/core';
+import type { DisplayedState } from '../role-mark.js';
+import type { Message } from './protocols.js';
+
+/** State of a node after a step. */
+export interface NodeState extends Pick<EngineStatus, 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'firstIndex' | 'lastIndex' | 'explanation'> {
+  readonly role: DisplayedState;
+}
+
+/** The values of a node whose changes the viewer shows. */
+export const fields = ['role', 'term', 'leader', 'commitIndex', 'appliedIndex', 'lastIndex'] as const;
+
+/** One of {@link fields}. */
+export type Field = (typeof fields)[number];
+
+/** One message between two nodes. */
+export interface Flight {
+  readonly message: Message;
+  /** Unknown if the sender's recording does not contain it. */
+  sent: Step | undefined;
+  received: Step | undefined;
+  /** For a message that was not received: the last step at which it was in flight. Default: `sent`. */
+  lastSeen?: Step | undefined;
+  /** Time at which it arrives unless it is lost, if known. */
+  dueUs?: number;
+}
+
+/** Why a step is important. */
+export type Mark = 'leader' | 'election' | 'fault' | 'note';
+
+/** A batch of inputs of one node, with their effects. */
+export interface Step {
+  readonly node: NodeId;
+  /** Index in {@link Trace.steps}. */
+  position: number;
+  atUs: number;
+  /** Number of the last input in the node's recording, as `synod replay` prints it. */
+  readonly recordedStep: number | undefined;
+  readonly state: NodeState;
+  /** Types of the inputs other than messages. */
+  readonly inputs: readonly EngineInput<Message>['type'][];
+  readonly received: readonly Flight[];
+  readonly sent: readonly Flight[];
+  readonly events: readonly EngineEvent[];
+  readonly saved: readonly Entry[];
+  readonly committed: readonly Entry[];
+  /** What happened outside the engine, as sentences without the node's name. */
+  readonly notes: readonly string[];
+  readonly mark: Mark | undefined;
+}
+
+/** The steps of all nodes. No message is received before it is sent. */
+export interface Trace {
+  readonly engine: EngineKind;
+  readonly steps: readonly Step[];
+  /** The steps of each node, with the nodes sorted by id. */
+  readonly byNode: ReadonlyMap<NodeId, readonly Step[]>;
+  readonly marked: readonly Step[];
+  readonly flights: readonly Flight[];
+}
+
+/** Numbers and indexes steps that are already in order. */
+export function createTrace(engine: EngineKind, steps: readonly Step[]): Trace {
+  const nodes = [...new Set(steps.map(({ node }) => node))].sort();
+  for (const [position, step] of steps.entries()) step.position = position;
+  return {
+    engine,
+    steps,
+    byNode: new Map(nodes.map((id) => [id, steps.filter(({ node }) => node === id)])),
+    marked: steps.filter(({ mark }) => mark !== undefined),
+    flights: steps.flatMap(({ sent }) => sent),
+  };
+}
+
+/** Returns the index of the last of some ordered steps that is at or before a position, or -1. */
+export function indexAt(steps: readonly Step[], position: number): number {
+  let [low, high] = [0, steps.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((steps[middle]?.position ?? 0) <= position) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
+
+/** Returns the state of a node at a position, or `undefined` before its first step. */
+export function stateAt(trace: Trace, node: NodeId, position: number): NodeState | undefined {
+  const steps = trace.byNode.get(node) ?? [];
+  return steps[indexAt(steps, position)]?.state;
+}
+
+/** Returns the last step before a position that changed a value, or else the node's first step. */
+export function lastChange(trace: Trace, node: NodeId, field: Field, position: number): Step | undefined {
+  const steps = trace.byNode.get(node) ?? [];
+  let index = indexAt(steps, position - 1);
+  while (index > 0 && steps[index]?.state[field] === steps[index - 1]?.state[field]) index--;
+  return steps[index];
+}
+
+/** An entry of a log, and the step that stored it. */
+export interface StoredEntry {
+  readonly entry: Entry;
+  readonly step: Step;
+}
+
+/** Returns a range of a node's log at a position. Entries that were stored before the trace began are missing. */
+export function logAt(trace: Trace, node: NodeId, position: number, from: LogIndex, through: LogIndex): ReadonlyMap<LogIndex, StoredEntry> {
+  const steps = trace.byNode.get(node) ?? [];
+  const log = new Map<LogIndex, StoredEntry>();
+  let index = indexAt(steps, position);
+  const first = Math.max(from, steps[index]?.state.firstIndex ?? 1);
+  const last = Math.min(through, steps[index]?.state.lastIndex ?? 0);
+  for (let step = steps[index]; step !== undefined && log.size <= last - first; step = steps[--index]) {
+    for (const entry of step.saved) {
+      if (entry.index >= first && entry.index <= last && !log.has(entry.index)) log.set(entry.index, { entry, step });
+    }
+  }
+  return log;
+}
+
+/** Returns the messages that are in flight after the step at a position, oldest first. */
+export function flightsAt(trace: Trace, position: number): readonly Flight[] {
+  return trace.flights.filter(({ sent, received, lastSeen }) => {
+    if (sent === undefined || sent.position > position) return false;
+    return received === undefined ? position <= (lastSeen ?? sent).position : position < received.position;
+  });
+}
