@@ -9,15 +9,19 @@ export default defineConfig({
   cleanUrls: true,
   // Tables and outputs that guides include.
   srcExclude: ['generated/**'],
-  // The search index is a single file, which a browser loads with the first search.
-  vite: { build: { chunkSizeWarningLimit: 4000 } },
+  vite: {
+// The playground is compiled from the sources of the packages.
+resolve: { conditions: ['@synod/source'] },
+// The search index is a single file, which a browser loads with the first search.
+  build: { chunkSizeWarningLimit: 4000, target: 'es2022' } },
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
     nav: [
       page('Guide', '/guide/getting-started'),
       page('Running a cluster', '/guide/running-a-cluster'),
-      page('API', '/api/'),
+      page('Playground', '/playground'),
+page('API', '/api/'),
     ],
     // The members of a package are listed on its own page: VitePress writes the sidebar into every page.
     sidebar: [
@@ -25,7 +29,8 @@ export default defineConfig({
         text: 'Learn',
         items: [
           page('Getting started', '/guide/getting-started'),
-          page('Architecture', '/guide/architecture'),
+          page('Playground', '/playground'),
+page('Architecture', '/guide/architecture'),
           page('Guarantees', '/guide/guarantees'),
           page('Raft and Multi-Paxos compared', '/guide/raft-and-paxos'),
           page('Glossary', '/guide/glossary'),
@@ -53,7 +58,8 @@ export default defineConfig({
           page('Dashboard and fault injection', '/guide/dashboard'),
           page('The command synod etcd', '/guide/etcd-command'),
           page('Troubleshooting', '/guide/troubleshooting'),
-          page('Replace a node', '/guide/replace-a-node'),
+          page('Time travel', '/guide/time-travel'),
+page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Migrating from and to etcd', '/guide/etcd-migration'),
           page('Upgrade', '/guide/upgrade'),
