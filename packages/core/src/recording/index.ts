@@ -13,6 +13,7 @@ export {
   type ReplayDifference,
   type ReplayedRun,
   type ReplayOptions,
+  replayRecords,
   replayRun,
 } from './recording-replay.js';
 export type { EngineStep, RecordContent, RunRecord } from './records.js';

@@ -63,6 +63,15 @@ export function replayRun<Message extends EngineMessage>(
   run: RecordedRun,
   options: ReplayOptions<Message>,
 ): ReplayedRun {
+  const replay = replayRecords(run, options);
+  for (let next = replay.next(); ; next = replay.next()) if (next.done) return next.value;
+}
+
+/** Like {@link replayRun}, but yields after each record, so that the caller can show progress or cancel. */
+export function* replayRecords<Message extends EngineMessage>(
+  run: RecordedRun,
+  options: ReplayOptions<Message>,
+): Generator<void, ReplayedRun> {
   if ([run?.records, options?.restore, options?.codec?.decode].some((each) => typeof each !== 'function'))
     throw new InvalidArgumentError(
       'replayRun needs a run from readRecording and the options codec and restore',
@@ -96,6 +105,7 @@ export function replayRun<Message extends EngineMessage>(
     }
     options.onRecord?.(record, engine, effects);
     if (description !== undefined) break;
+    yield;
   }
   description ??= compareErrors(thrown, end?.failed === true ? end.reason : undefined);
   const difference = description === undefined ? undefined : { step: at.step, atUs: at.atUs, description };
