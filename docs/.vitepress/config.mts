@@ -10,10 +10,11 @@ export default defineConfig({
   // Tables and outputs that guides include.
   srcExclude: ['generated/**'],
   vite: {
-// The playground is compiled from the sources of the packages.
-resolve: { conditions: ['@synod/source'] },
-// The search index is a single file, which a browser loads with the first search.
-  build: { chunkSizeWarningLimit: 4000, target: 'es2022' } },
+    // The playground is compiled from the sources of the packages.
+    resolve: { conditions: ['@synod/source'] },
+    // The search index is a single file, which a browser loads with the first search.
+    build: { chunkSizeWarningLimit: 4000, target: 'es2022' },
+  },
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
@@ -21,7 +22,7 @@ resolve: { conditions: ['@synod/source'] },
       page('Guide', '/guide/getting-started'),
       page('Running a cluster', '/guide/running-a-cluster'),
       page('Playground', '/playground'),
-page('API', '/api/'),
+      page('API', '/api/'),
     ],
     // The members of a package are listed on its own page: VitePress writes the sidebar into every page.
     sidebar: [
@@ -30,7 +31,7 @@ page('API', '/api/'),
         items: [
           page('Getting started', '/guide/getting-started'),
           page('Playground', '/playground'),
-page('Architecture', '/guide/architecture'),
+          page('Architecture', '/guide/architecture'),
           page('Guarantees', '/guide/guarantees'),
           page('Raft and Multi-Paxos compared', '/guide/raft-and-paxos'),
           page('Glossary', '/guide/glossary'),
@@ -59,7 +60,7 @@ page('Architecture', '/guide/architecture'),
           page('The command synod etcd', '/guide/etcd-command'),
           page('Troubleshooting', '/guide/troubleshooting'),
           page('Time travel', '/guide/time-travel'),
-page('Replace a node', '/guide/replace-a-node'),
+          page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Migrating from and to etcd', '/guide/etcd-migration'),
           page('Upgrade', '/guide/upgrade'),

@@ -3,10 +3,10 @@
  * engine, update them with `vitest -u`.
  */
 import type { EngineMessage } from '@synod/core';
+import { describePaxosMessage, describeRaftMessage } from '@synod/dashboard/describe-message';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
-import { describePaxosMessage, describeRaftMessage } from '@synod/dashboard/describe-message';
 import { TracedCluster, type TracedEngine } from './traced-cluster.js';
 
 const raft = { create: createRaftEngine, codec: raftMessageCodec, words: describeRaftMessage };

@@ -45,4 +45,3 @@ function healthOf(cluster: ClusterView): string {
   const committed = commitIndex === undefined ? [] : [`commit index ${formatCount(commitIndex)}`];
   return [leadership, nodes, ...committed].join(' · ');
 }
-

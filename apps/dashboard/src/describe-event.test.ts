@@ -7,7 +7,7 @@ function textOf(
   details: Readonly<Record<string, unknown>> = {},
   node = 'n1',
 ): string | undefined {
-  return describeEvent({ id: undefined, node, timeMs: undefined, type, details })?.text;
+  return describeEvent({ node, type, details })?.text;
 }
 
 describe('describeEvent', () => {
@@ -48,9 +48,7 @@ describe('describeEvent', () => {
 
   it('ignores events that occur with every write', () => {
     const routine = ['entriesAppended', 'commitAdvanced', 'readConfirmed', 'saved', 'applied'];
-    expect(
-      routine.filter((type) => describeEvent({ id: 1, node: 'n1', timeMs: 0, type, details: {} })),
-    ).toEqual([]);
+    expect(routine.filter((type) => describeEvent({ node: 'n1', type, details: {} }))).toEqual([]);
   });
 
   it('derives the text of an unknown event from its type, and shows failures as warnings', () => {

@@ -202,7 +202,10 @@ const byType: ReadonlyMap<string, Describe> = new Map(
  * @param event - The event.
  * @param engine - Kind of the engine, such as `raft`.
  */
-export function describeEvent(event: Pick<FeedEvent, 'type' | 'node' | 'details'>, engine?: string): Sentence | undefined {
+export function describeEvent(
+  event: Pick<FeedEvent, 'type' | 'node' | 'details'>,
+  engine?: string,
+): Sentence | undefined {
   const describe = byType.get(event.type) ?? ((details: JsonRecord) => describeUnknown(event.type, details));
   return describe(event.details, event.node, engine);
 }

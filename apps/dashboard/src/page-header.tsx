@@ -4,12 +4,25 @@ import type { ComponentChildren } from 'preact';
 const pageNames = { cluster: 'Cluster', recordings: 'Recordings', playground: 'Playground' };
 
 /** The header. Its children follow the links. */
-export function PageHeader({ page, children }: { readonly page: keyof typeof pageNames; readonly children?: ComponentChildren }) {
+export function PageHeader({
+  page,
+  children,
+}: {
+  readonly page: keyof typeof pageNames;
+  readonly children?: ComponentChildren;
+}) {
   return (
     <header class="header">
-      <h1><Emblem />Synod</h1>
+      <h1>
+        <Emblem />
+        Synod
+      </h1>
       <nav class="page-links" aria-label="Pages">
-        {Object.entries(pageNames).map(([id, name]) => <a key={id} href={`#${id}`} aria-current={id === page ? 'page' : undefined}>{name}</a>)}
+        {Object.entries(pageNames).map(([id, name]) => (
+          <a key={id} href={`#${id}`} aria-current={id === page ? 'page' : undefined}>
+            {name}
+          </a>
+        ))}
       </nav>
       {children}
     </header>

@@ -25,7 +25,13 @@ export function Pages() {
 function LazyPage({ page }: { readonly page: keyof typeof loaders }) {
   const [content, setContent] = useState<ComponentChildren>(<p class="waiting">Loading…</p>);
   useEffect(() => {
-    loaders[page]().then(setContent, () => setContent(<p class="waiting" role="alert">This page could not be loaded. Check that the gateway is running, and reload.</p>));
+    loaders[page]().then(setContent, () =>
+      setContent(
+        <p class="waiting" role="alert">
+          This page could not be loaded. Check that the gateway is running, and reload.
+        </p>,
+      ),
+    );
   }, [page]);
   return (
     <div class="page">

@@ -121,16 +121,24 @@ describe('the page', () => {
     expect(await accessibilityProblems(page)).toEqual([]);
   });
 
-  it('transfers less than 100 kB', () => {
+  it('transfers less than 100 kB, and less than 200 kB with the viewer and both engines', async () => {
     const dist = fileURLToPath(new URL('../dist', import.meta.url));
-    const files = fs
-      .readdirSync(dist, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile());
-    const sizes = files.map(
-      (file) => gzipSync(fs.readFileSync(path.join(file.parentPath, file.name))).length,
+    const sizeOf = (files: readonly string[]) =>
+      files.reduce((sum, file) => sum + gzipSync(fs.readFileSync(path.join(dist, file))).length, 0);
+    const all = fs
+      .readdirSync(dist, { recursive: true, encoding: 'utf8' })
+      .filter((file) => path.extname(file) !== '');
+    const page = await open();
+    await card(page, 'n1').waitFor();
+    const requested = await page.evaluate(() =>
+      performance.getEntriesByType('resource').map(({ name }) => name),
     );
-    expect(sizes.length).toBeGreaterThan(2);
-    expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(100_000);
+    const loaded = all.filter(
+      (file) => !file.endsWith('.js') || requested.some((name) => name.endsWith(file)),
+    );
+    expect(loaded.length).toBeGreaterThan(3);
+    expect(sizeOf(loaded)).toBeLessThan(100_000);
+    expect(sizeOf(all)).toBeLessThan(200_000);
   });
 
   it('works in a browser whose language is not a valid tag', async () => {

@@ -1,4 +1,4 @@
-// Starts a cluster of three nodes and a gateway in a temporary directory, with fault injection enabled.
+// Starts a cluster of three nodes and a gateway in a temporary directory, with fault injection and recording enabled.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -27,7 +27,20 @@ export interface StartedCluster {
  */
 export async function startCluster(...more: readonly string[]): Promise<StartedCluster> {
   const data = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-dashboard-'));
-  const args = [program, 'up', '--nodes', '3', '--port', '0', '--allow-faults', '--data', data, ...more];
+  const args = [
+    program,
+    'up',
+    '--nodes',
+    '3',
+    '--port',
+    '0',
+    '--allow-faults',
+    '--data',
+    data,
+    '--record',
+    path.join(data, 'recordings'),
+    ...more,
+  ];
   const up = spawn(process.execPath, args, {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, NO_COLOR: '1' },

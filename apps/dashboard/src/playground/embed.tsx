@@ -1,5 +1,6 @@
 /** Embeds the playground in another site. A shadow root keeps the styles of both apart. */
 import { render } from 'preact';
+// biome-ignore lint/correctness/useImportExtensions: Vite's query follows the extension.
 import styles from '../styles.css?inline';
 import { Playground } from './playground.js';
 
@@ -15,10 +16,17 @@ export interface EmbeddedPlayground {
 export function embedPlayground(host: HTMLElement): EmbeddedPlayground {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(styles);
-  const darkRules = [...sheet.cssRules].filter((rule) => rule instanceof CSSMediaRule).filter(({ conditionText }) => conditionText.includes('prefers-color-scheme'));
+  const darkRules = [...sheet.cssRules]
+    .filter((rule) => rule instanceof CSSMediaRule)
+    .filter(({ conditionText }) => conditionText.includes('prefers-color-scheme'));
   const root = host.attachShadow({ mode: 'open' });
   root.adoptedStyleSheets = [sheet];
-  render(<div class="embedded"><Playground /></div>, root);
+  render(
+    <div class="embedded">
+      <Playground />
+    </div>,
+    root,
+  );
   return {
     setDark(isDark) {
       host.style.colorScheme = isDark ? 'dark' : 'light';

@@ -10,7 +10,8 @@ import { runScript } from './simulation.js';
 /** Returns a function that gives the state of all nodes at a sentence of a lesson, counted from 1. */
 function open(id: string, engine: EngineKind) {
   const { trace, script, captions = [] } = openLink(`?lesson=${id}&engine=${engine}`);
-  const sentences = (steps: typeof trace.steps) => steps.flatMap((step) => describeStep(step, engine).map(({ text }) => `${step.node} ${text}`)).join('\n');
+  const sentences = (steps: typeof trace.steps) =>
+    steps.flatMap((step) => describeStep(step, engine).map(({ text }) => `${step.node} ${text}`)).join('\n');
   expect(sentences(runScript(script).trace.steps)).toBe(sentences(trace.steps));
   expect(sentences(trace.steps)).not.toContain('is skipped');
   return (number: number) => {
@@ -18,14 +19,23 @@ function open(id: string, engine: EngineKind) {
     invariant(step !== undefined, 'the lesson has this sentence');
     const nodes = [...trace.byNode.keys()];
     const states = nodes.map((node) => stateAt(trace, node, step.position));
-    const logs = nodes.map((node) => [...logAt(trace, node, step.position, 1, 9).values()].map(({ entry }) => entry).sort((a, b) => a.index - b.index));
+    const logs = nodes.map((node) =>
+      [...logAt(trace, node, step.position, 1, 9).values()]
+        .map(({ entry }) => entry)
+        .sort((a, b) => a.index - b.index),
+    );
     return {
       step,
       leaders: nodes.filter((_, index) => states[index]?.role === 'leader').join(),
       terms: states.map((state) => state?.term ?? 0),
       commits: states.map((state) => state?.commitIndex),
       logs: logs.map((log) => log.map(({ term }) => term).join('')),
-      values: logs.map((log) => log.filter(({ kind }) => kind === 'command').map(describeEntry).join()),
+      values: logs.map((log) =>
+        log
+          .filter(({ kind }) => kind === 'command')
+          .map(describeEntry)
+          .join(),
+      ),
       now: sentences([step]),
       history: sentences(trace.steps.slice(0, step.position + 1)),
     };
@@ -40,6 +50,7 @@ it('figure 8: an entry on a majority stays uncommitted and is overwritten', () =
   expect(at(4)).toMatchObject({ leaders: 'n1', logs: ['124', '12', '1', '1', '13'] });
   expect(at(5)).toMatchObject({ leaders: 'n1', logs: ['124', '124', '12', '1', '13'] });
   expect(at(6)).toMatchObject({ leaders: 'n5', logs: ['124', '124', '12', '1', '135'] });
+  expect(at(5).commits).toEqual([1, 1, 1, 1, 1]);
   expect(at(6).history).not.toMatch(/commits up to index [23]/);
   expect(at(7)).toMatchObject({ logs: Array(5).fill('135'), commits: Array(5).fill(3) });
 });
@@ -51,10 +62,10 @@ it('duelling proposers: each preempts the other, and then one value is chosen', 
   expect(at(4).step.received[0]?.message).toMatchObject({ type: 'nack', from: 'n2', to: 'n1' });
   expect(at(5).step.received[0]?.message).toMatchObject({ type: 'nack', from: 'n2', to: 'n3' });
   expect(at(5).commits).toEqual([0, 0, 0]);
-  expect(at(6).history).toContain('n1 confirms the write of v1');
-  expect(at(7).now).toContain('n2 would not promise a new ballot to n3');
-  expect(at(7).values).toEqual(['v1', 'v1', 'v2']);
-  expect(at(8)).toMatchObject({ leaders: 'n1', values: ['v1', 'v1', 'v1'] });
+  expect(at(6).history).toContain('n3 confirms the write of v2');
+  expect(at(7).now).toMatch(/n2 refuses ballot \d\.1 to n1: .*n3/);
+  expect(at(7).values).toEqual(['v1', 'v2', 'v2']);
+  expect(at(8)).toMatchObject({ commits: [1, 1, 1], values: ['v2', 'v2', 'v2'] });
 });
 
 describe.each(['raft', 'paxos'] as const)('%s', (engine) => {

@@ -32,78 +32,208 @@ export interface Caption {
 
 const stageMsMax = 5000;
 
-const all = (nodes: string, holds: (status: EngineStatus) => boolean): Condition => (cluster) => nodes.split(' ').every((node) => holds(cluster.status(node)));
+const all =
+  (nodes: string, holds: (status: EngineStatus) => boolean): Condition =>
+  (cluster) =>
+    nodes.split(' ').every((node) => holds(cluster.status(node)));
 const leads = (node: NodeId) => all(node, ({ role }) => role === 'leader');
-const follows = (node: NodeId) => all(node, ({ role }) => role === 'follower');
+const isRefused =
+  (node: NodeId): Condition =>
+  ({ steps }) =>
+    steps.at(-1)?.received.some(({ message }) => message.type === 'nack' && message.to === node) === true;
 const commit = (nodes: string, index: number) => all(nodes, ({ commitIndex }) => commitIndex >= index);
-const notes = (text: string): Condition => ({ steps }) => steps.at(-1)?.notes.some((note) => note.startsWith(text)) === true;
-const votes = (granted: boolean, preVote: boolean): Condition => ({ steps }) => steps.at(-1)?.events.some((event) => event.type === 'voteAnswered' && event.granted === granted && event.preVote === preVote) === true;
-const caughtUp = (node: NodeId, leader: NodeId): Condition => (cluster) => cluster.status(node).commitIndex === cluster.status(leader).lastIndex;
+const notes =
+  (text: string): Condition =>
+  ({ steps }) =>
+    steps.at(-1)?.notes.some((note) => note.startsWith(text)) === true;
+const votes =
+  (granted: boolean, preVote: boolean): Condition =>
+  ({ steps }) =>
+    steps
+      .at(-1)
+      ?.events.some(
+        (event) => event.type === 'voteAnswered' && event.granted === granted && event.preVote === preVote,
+      ) === true;
+const caughtUp =
+  (node: NodeId, leader: NodeId): Condition =>
+  (cluster) =>
+    cluster.status(node).commitIndex === cluster.status(leader).lastIndex;
 // Nodes refuse to vote for an election timeout after they have heard from a leader.
 const timeoutPassed: Condition = (_, elapsedMs) => elapsedMs > 1200;
 
 const figure8: Lesson = {
-  id: 'figure-8', title: 'Figure 8 of the Raft paper', engines: ['raft'], nodeCount: 5, hasTimeouts: false,
+  id: 'figure-8',
+  title: 'Figure 8 of the Raft paper',
+  engines: ['raft'],
+  nodeCount: 5,
+  hasTimeouts: false,
   stages: [
-    { act: 'campaign-n1', until: commit('n1 n2 n3 n4 n5', 1), say: 'All five nodes have committed index 1; this lesson shows that a majority is not always enough to commit an entry.' },
-    { act: 'crash-n1 restart-n1', until: timeoutPassed },
-    { act: 'campaign-n1', until: leads('n1') },
-    { act: 'drop-n1-n3 drop-n1-n4 drop-n1-n5', until: all('n2', ({ lastIndex }) => lastIndex === 2), say: '(a) n1 is elected again in term 2, and its new entry at index 2 reaches only n2.' },
+    {
+      act: 'campaign-n1',
+      until: commit('n1 n2 n3 n4 n5', 1),
+      say: 'All five nodes have committed index 1; this lesson shows that a majority is not always enough to commit an entry.',
+    },
+    { act: 'cut-n1-n3 cut-n1-n4 cut-n1-n5', until: all('n1', ({ role }) => role === 'follower') },
+    { act: 'heal-n1-n3 heal-n1-n4 heal-n1-n5 campaign-n1', until: leads('n1') },
+    {
+      act: 'drop-n1-n3 drop-n1-n4 drop-n1-n5',
+      until: all('n2', ({ lastIndex }) => lastIndex === 2),
+      say: '(a) n1 is elected again in term 2, and its new entry at index 2 reaches only n2.',
+    },
     { act: 'crash-n1', until: timeoutPassed },
-    { act: 'campaign-n5', until: leads('n5'), say: '(b) n1 crashes; n3 and n4 elect n5 in term 3, and n5 stores a different entry at index 2.' },
-    { act: 'drop-n5-n1 drop-n5-n2 drop-n5-n3 drop-n5-n4 crash-n5 restart-n1 campaign-n1', until: timeoutPassed },
-    { act: 'campaign-n1', until: leads('n1'), say: 'n5 crashes before it has replicated that entry, and n1 returns and wins term 4.' },
-    { act: 'cut-n1-n4', until: all('n1', ({ peers }) => peers.filter(({ matchIndex }) => matchIndex >= 2).length === 2), say: '(c) n1 knows that three of five nodes have the entry of term 2, but does not commit it, because it is from an earlier term.' },
+    {
+      act: 'campaign-n5',
+      until: leads('n5'),
+      say: '(b) n1 crashes; n3 and n4 elect n5 in term 3, and n5 stores a different entry at index 2.',
+    },
+    {
+      act: 'drop-n5-n1 drop-n5-n2 drop-n5-n3 drop-n5-n4 crash-n5 restart-n1 campaign-n1',
+      until: timeoutPassed,
+    },
+    {
+      act: 'campaign-n1',
+      until: leads('n1'),
+      say: 'n5 crashes before it has replicated that entry, and n1 returns and wins term 4.',
+    },
+    {
+      act: 'cut-n1-n4',
+      until: all('n1', ({ peers }) => peers.filter(({ matchIndex }) => matchIndex >= 2).length === 2),
+      say: '(c) n1 knows that three of five nodes have the entry of term 2, but does not commit it, because it is from an earlier term.',
+    },
     { act: 'drop-n1-n3 crash-n1 heal-n1-n4', until: timeoutPassed },
     { act: 'restart-n5 campaign-n5', until: timeoutPassed },
-    { act: 'campaign-n5', until: leads('n5'), say: 'n1 crashes again, and n5 wins term 5, because its log ends with a higher term than those of n3 and n4.' },
-    { act: 'restart-n1', until: commit('n1 n2 n3 n4 n5', 3), say: '(d) n5 overwrites the entry of term 2 on every node, which is safe only because n1 never committed it (Raft §5.4.2).' },
+    {
+      act: 'campaign-n5',
+      until: leads('n5'),
+      say: 'n1 crashes again, and n5 wins term 5, because its log ends with a higher term than those of n3 and n4.',
+    },
+    {
+      act: 'restart-n1',
+      until: commit('n1 n2 n3 n4 n5', 3),
+      say: '(d) n5 overwrites the entry of term 2 on every node, which is safe only because n1 never committed it (Raft §5.4.2).',
+    },
   ],
 };
 
 const duellingProposers: Lesson = {
-  id: 'duelling-proposers', title: 'Duelling proposers', engines: ['paxos'], nodeCount: 3, hasTimeouts: false,
+  id: 'duelling-proposers',
+  title: 'Duelling proposers',
+  engines: ['paxos'],
+  nodeCount: 3,
+  hasTimeouts: false,
   stages: [
     { act: 'cut-n1-n3', say: 'n1 and n3 cannot reach each other, so each of them needs n2 for a majority.' },
     { act: 'campaign-n1', until: leads('n1') },
-    { act: 'write-n1 delay-n1-n2', say: 'n1 gets the promise of n2 and proposes v1, but its accept request is slow.' },
+    {
+      act: 'write-n1 delay-n1-n2',
+      say: 'n1 gets the promise of n2 and proposes v1, but its accept request is slow.',
+    },
     { act: 'campaign-n3', until: leads('n3') },
-    { act: 'write-n3 cut-n2-n3', say: 'Meanwhile n2 promises a higher ballot to n3, which proposes v2 for the same slot just as its link fails.' },
-    { until: follows('n1'), say: 'n2 keeps its newer promise and refuses the ballot of n1, so v1 is not chosen.' },
-    { act: 'campaign-n1', until: leads('n1') },
-    { act: 'cut-n1-n2 heal-n2-n3', until: follows('n3'), say: 'n1 prepares an even higher ballot and loses its link in turn, and now n2 refuses n3: this could go on forever (Paxos Made Simple §2.4).' },
-    { act: 'heal-n1-n2', until: caughtUp('n2', 'n1'), say: 'As soon as one proposer waits, which random timeouts make likely, the other completes both phases: v1 is chosen.' },
-    { act: 'campaign-n3', until: votes(false, true), say: 'n3 tries again, but Synod probes before it prepares, and n2 declines while it hears from a leader.' },
-    { act: 'heal-n1-n3', until: caughtUp('n3', 'n1'), say: 'n3 replaces v2 with v1: the duel delayed the decision, but only one value was chosen.' },
+    {
+      act: 'write-n3 cut-n2-n3',
+      say: 'Meanwhile n2 promises a higher ballot to n3, which proposes v2 for the same slot just as its link fails.',
+    },
+    {
+      until: isRefused('n1'),
+      say: 'n2 keeps its newer promise and refuses the ballot of n1, so v1 is not chosen.',
+    },
+    { until: votes(true, false) },
+    { until: leads('n1') },
+    {
+      act: 'cut-n1-n2 heal-n2-n3',
+      until: isRefused('n3'),
+      say: 'n1 prepares an even higher ballot and loses its link in turn, and now n2 refuses n3: this could go on forever (Paxos Made Simple §2.4).',
+    },
+    {
+      until: caughtUp('n2', 'n3'),
+      say: 'n3 raises its ballot too, and this time completes both phases without interruption: v2 is chosen.',
+    },
+    {
+      act: 'heal-n1-n2',
+      until: votes(false, false),
+      say: 'n1 tries a higher ballot again, but in Synod a node refuses that while it hears from a leader.',
+    },
+    {
+      act: 'heal-n1-n3',
+      until: commit('n1', 1),
+      say: 'n1 replaces v1 with v2: the duel delayed the decision, but only one value was chosen.',
+    },
   ],
 };
 
 const partialPartition: Lesson = {
-  id: 'partial-partition', title: 'Partial partition', engines: ['raft', 'paxos'], nodeCount: 3, hasTimeouts: true,
+  id: 'partial-partition',
+  title: 'Partial partition',
+  engines: ['raft', 'paxos'],
+  nodeCount: 3,
+  hasTimeouts: true,
   stages: [
-    { act: 'campaign-n1', until: all('n2 n3', ({ leader }) => leader === 'n1'), say: 'n1 is the leader, and n2 and n3 follow it.' },
+    {
+      act: 'campaign-n1',
+      until: all('n2 n3', ({ leader }) => leader === 'n1'),
+      say: 'n1 is the leader, and n2 and n3 follow it.',
+    },
     { act: 'cut-n1-n3', say: 'The link between n1 and n3 fails, but both still reach n2.' },
-    { until: all('n3', ({ role }) => role === 'pre-candidate'), say: 'n3 gets no more heartbeats, so it asks whether it could win an election.' },
-    { until: votes(false, true), say: 'n2 says no, because it still hears from n1; otherwise n1 and n3 could depose each other again and again.' },
-    { act: 'write-n1', until: notes('confirms'), say: 'n1 and n2 are a majority, so the write of v1 commits.' },
-    { act: 'heal-n1-n3', until: caughtUp('n3', 'n1'), say: 'The link returns and n3 catches up, without any change of leader.' },
+    {
+      until: all('n3', ({ role }) => role === 'pre-candidate'),
+      say: 'n3 gets no more heartbeats, so it asks whether it could win an election.',
+    },
+    {
+      until: votes(false, true),
+      say: 'n2 says no, because it still hears from n1; otherwise n1 and n3 could depose each other again and again.',
+    },
+    {
+      act: 'write-n1',
+      until: notes('confirms'),
+      say: 'n1 and n2 are a majority, so the write of v1 commits.',
+    },
+    {
+      act: 'heal-n1-n3',
+      until: caughtUp('n3', 'n1'),
+      say: 'The link returns and n3 catches up, without any change of leader.',
+    },
   ],
 };
 
 const staleRead: Lesson = {
-  id: 'stale-read', title: 'Stale read prevented', engines: ['raft', 'paxos'], nodeCount: 3, hasTimeouts: false,
+  id: 'stale-read',
+  title: 'Stale read prevented',
+  engines: ['raft', 'paxos'],
+  nodeCount: 3,
+  hasTimeouts: false,
   stages: [
     { act: 'campaign-n1', until: leads('n1') },
-    { act: 'write-n1', until: caughtUp('n2', 'n1'), say: 'n1 is the leader, and has committed the value v1.' },
-    { act: 'cut-n1-n2 cut-n1-n3 pause-n1', say: 'n1 loses both links and is paused, as during the migration of a virtual machine.' },
+    {
+      act: 'write-n1',
+      until: caughtUp('n2', 'n1'),
+      say: 'n1 is the leader, and has committed the value v1.',
+    },
+    {
+      act: 'cut-n1-n2 cut-n1-n3 pause-n1',
+      say: 'n1 loses both links and is paused, as during the migration of a virtual machine.',
+    },
     { until: timeoutPassed },
     { act: 'campaign-n2', until: leads('n2') },
-    { act: 'write-n2', until: notes('confirms'), say: 'The other two elect n2, which commits v2 and confirms that to its client.' },
+    {
+      act: 'write-n2',
+      until: notes('confirms'),
+      say: 'The other two elect n2, which commits v2 and confirms that to its client.',
+    },
     { act: 'resume-n1', say: 'n1 resumes and still acts as a leader, but its value v1 is now stale.' },
-    { act: 'read-n1', say: 'A client reads from n1, which first sends heartbeats to check that a majority still follows it.' },
-    { until: notes('refuses a read'), say: 'No node responds, so n1 steps down and refuses the read instead of returning v1.' },
+    {
+      act: 'read-n1',
+      say: 'A client reads from n1, which first sends heartbeats to check that a majority still follows it.',
+    },
+    {
+      until: notes('refuses a read'),
+      say: 'No node responds, so n1 steps down and refuses the read instead of returning v1.',
+    },
     { act: 'heal-n1-n2 heal-n1-n3', until: all('n1', ({ leader }) => leader === 'n2') },
-    { act: 'read-n1', until: notes('answers a read'), say: 'The links return and the client retries: n1 catches up with n2 and answers v2.' },
+    {
+      act: 'read-n1',
+      until: notes('answers a read'),
+      say: 'The links return and the client retries: n1 catches up with n2 and answers v2.',
+    },
   ],
 };
 
@@ -111,9 +241,17 @@ const staleRead: Lesson = {
 export const lessons: readonly Lesson[] = [partialPartition, staleRead, duellingProposers, figure8];
 
 /** Runs a lesson on the preferred engine, or on its own if it is about only one. */
-export function runLesson(lesson: Lesson, preferred: EngineKind): Run & { readonly captions: readonly Caption[] } {
+export function runLesson(
+  lesson: Lesson,
+  preferred: EngineKind,
+): Run & { readonly captions: readonly Caption[] } {
   const { engines, nodeCount, hasTimeouts } = lesson;
-  const setup = { engine: engines.includes(preferred) ? preferred : engines[0], nodeCount, hasTimeouts, seed: 1 };
+  const setup = {
+    engine: engines.includes(preferred) ? preferred : engines[0],
+    nodeCount,
+    hasTimeouts,
+    seed: 1,
+  };
   const cluster = new Simulation(setup);
   const captions: Caption[] = [];
   for (const [index, { act, until, say }] of lesson.stages.entries()) {

@@ -16,7 +16,11 @@ export function Playground() {
   return (
     <div class="travel">
       <SetupBar {...control} />
-      {problem !== undefined && <p class="callout tone-bad" role="alert">{problem}</p>}
+      {problem !== undefined && (
+        <p class="callout tone-bad" role="alert">
+          {problem}
+        </p>
+      )}
       <Guide {...control} />
       {step && <Viewer trace={scene.trace} step={step} go={go} editor={editorOf(control)} />}
       <ScriptPanel {...control} />
@@ -28,7 +32,8 @@ function Guide({ scene: { captions, position }, go }: SceneControl) {
   if (captions === undefined) {
     return (
       <p class="callout tone-unknown">
-        Real engines run in this page. Write a value, crash the leader or cut a link, then press Play or use the arrow keys. You can go back and change the past.
+        Real engines run in this page. Write a value, crash the leader or cut a link, then press Play or use
+        the arrow keys. You can go back and change the past.
       </p>
     );
   }
@@ -39,10 +44,24 @@ function Guide({ scene: { captions, position }, go }: SceneControl) {
   const index = Math.min(indexAt(steps, position - 1) + 1, steps.length - 1);
   return (
     <section class="callout tone-good is-lesson" aria-label="Lesson">
-      <span class="chip">{index + 1} of {steps.length}</span>
-      <p aria-live="polite">{steps[index] === next && <i>Next: </i>}{captions[index]?.text}</p>
-      <button type="button" aria-disabled={previous === undefined} onClick={() => go(previous)}>Back</button>
-      <button type="button" class={next && 'is-primary'} aria-disabled={next === undefined} onClick={() => go(next)}>Continue</button>
+      <p aria-live="polite">
+        {steps[index] === next && <i>Next: </i>}
+        {captions[index]?.text}
+      </p>
+      <span class="chip">
+        {index + 1} of {steps.length}
+      </span>
+      <button type="button" aria-disabled={previous === undefined} onClick={() => go(previous)}>
+        Back
+      </button>
+      <button
+        type="button"
+        class={next && 'is-primary'}
+        aria-disabled={next === undefined}
+        onClick={() => go(next)}
+      >
+        Continue
+      </button>
     </section>
   );
 }
@@ -56,14 +75,31 @@ function editorOf({ scene, change }: SceneControl): Editor {
     toggleLink: (node, peer) => act({ type: isCutAfter(past, node, peer) ? 'heal' : 'cut', node, peer }),
     changeMessage: (type, flight) => {
       const { from, to } = flight.message;
-      const onLink = flightsAt(trace, position).filter(({ message }) => message.from === from && message.to === to);
+      const onLink = flightsAt(trace, position).filter(
+        ({ message }) => message.from === from && message.to === to,
+      );
       act({ type, node: from, peer: to, message: onLink.indexOf(flight) });
     },
     nodeButtons: (node) => {
       const role = stateAt(trace, node, position)?.role;
-      const types = ['write', 'read', 'campaign', role === 'paused' ? 'resume' : 'pause', role === 'down' ? 'restart' : 'crash'] as const;
+      const types = [
+        'write',
+        'read',
+        'campaign',
+        role === 'paused' ? 'resume' : 'pause',
+        role === 'down' ? 'restart' : 'crash',
+      ] as const;
       return types.map((type, place) => (
-        <button key={place} type="button" class={type === 'crash' ? 'is-kill' : ''} aria-label={`${type} ${node}`} disabled={!isPossible(type, role)} onClick={() => act({ type, node })}>{type}</button>
+        <button
+          key={place}
+          type="button"
+          class={type === 'crash' ? 'is-kill' : ''}
+          aria-label={`${type} ${node}`}
+          disabled={!isPossible(type, role)}
+          onClick={() => act({ type, node })}
+        >
+          {type}
+        </button>
       ));
     },
   };
@@ -82,8 +118,16 @@ function ScriptPanel({ scene, go, change }: SceneControl) {
           const text = `${formatAction(action).split('-', 3).join(' ')} at ${(action.atMs / 1000).toFixed(2)} s`;
           return (
             <li key={index} class={index < pastCount ? '' : 'is-future'}>
-              <button type="button" onClick={() => go(scene.actionSteps[index])}>{text}</button>
-              <button type="button" aria-label={`Remove ${text}`} onClick={() => change(() => removeAction(scene, index))}>×</button>
+              <button type="button" onClick={() => go(scene.actionSteps[index])}>
+                {text}
+              </button>
+              <button
+                type="button"
+                aria-label={`Remove ${text}`}
+                onClick={() => change(() => removeAction(scene, index))}
+              >
+                ×
+              </button>
             </li>
           );
         })}

@@ -16,7 +16,10 @@ export interface Scene extends Run {
 /** Opens a script at the step in which the first leader is elected. */
 export function openScript(script: Script): Scene {
   const run = runScript(script);
-  return { position: run.trace.marked.find(({ mark }) => mark === 'leader')?.position ?? script.nodeCount - 1, ...run };
+  return {
+    position: run.trace.marked.find(({ mark }) => mark === 'leader')?.position ?? script.nodeCount - 1,
+    ...run,
+  };
 }
 
 /** Opens a lesson at its first sentence. */
@@ -52,7 +55,10 @@ export function removeAction({ script, actionSteps }: Scene, index: number): Sce
 /** Returns the URL fragment that opens a scene. */
 export function formatLink({ script, lesson, position }: Scene): string {
   const actions = script.actions.map((action) => `${action.atMs}:${formatAction(action)}`).join(',');
-  const run = lesson === undefined ? `nodes=${script.nodeCount}&seed=${script.seed}&timeouts=${script.hasTimeouts ? 'on' : 'off'}&script=${actions}` : `lesson=${lesson.id}`;
+  const run =
+    lesson === undefined
+      ? `nodes=${script.nodeCount}&seed=${script.seed}&timeouts=${script.hasTimeouts ? 'on' : 'off'}&script=${actions}`
+      : `lesson=${lesson.id}`;
   return `#playground?engine=${script.engine}&${run}&step=${position + 1}`;
 }
 
@@ -64,7 +70,11 @@ export function formatLink({ script, lesson, position }: Scene): string {
 export function openLink(fragment: string): Scene {
   const query = new URLSearchParams(fragment.split('?')[1]);
   const engine = choice(query, 'engine', ['raft', 'paxos']) ?? 'raft';
-  const lessonId = choice(query, 'lesson', lessons.map(({ id }) => id));
+  const lessonId = choice(
+    query,
+    'lesson',
+    lessons.map(({ id }) => id),
+  );
   const lesson = lessons.find(({ id }) => id === lessonId);
   const scene = lesson === undefined ? openScript(parseScript(query, engine)) : openLesson(lesson, engine);
   const step = parseInteger(Number(query.get('step') ?? scene.position + 1), 'step', 1);
@@ -78,21 +88,30 @@ function parseScript(query: URLSearchParams, engine: EngineKind): Script {
     seed: parseInteger(Number(query.get('seed') ?? 1), 'seed', 0, scriptLimits.seed),
     hasTimeouts: choice(query, 'timeouts', ['on', 'off']) !== 'off',
   };
-  const actions = (query.get('script') ?? '').split(',').filter(Boolean).map((text) => {
-    const [time, action = text] = text.split(':');
-    return { atMs: Number(time), ...parseAction(action, setup) };
-  });
+  const actions = (query.get('script') ?? '')
+    .split(',')
+    .filter(Boolean)
+    .map((text) => {
+      const [time, action = text] = text.split(':');
+      return { atMs: Number(time), ...parseAction(action, setup) };
+    });
   return checkLimits({ actions: actions.sort((a, b) => a.atMs - b.atMs), ...setup });
 }
 
-function choice<const Value extends string>(query: URLSearchParams, name: string, allowed: readonly Value[]): Value | undefined {
+function choice<const Value extends string>(
+  query: URLSearchParams,
+  name: string,
+  allowed: readonly Value[],
+): Value | undefined {
   const value = allowed.find((each) => each === query.get(name));
-  if (value === undefined && query.has(name)) throw new InvalidArgumentError(`${name} must be one of ${allowed.join(', ')}`);
+  if (value === undefined && query.has(name))
+    throw new InvalidArgumentError(`${name} must be one of ${allowed.join(', ')}`);
   return value;
 }
 
 function checkLimits(script: Script): Script {
   parseInteger(script.actions.length, 'the number of actions', 0, scriptLimits.actions);
-  for (const { atMs } of script.actions) parseInteger(atMs, 'the time of an action in ms', 0, scriptLimits.atMs);
+  for (const { atMs } of script.actions)
+    parseInteger(atMs, 'the time of an action in ms', 0, scriptLimits.atMs);
   return script;
 }

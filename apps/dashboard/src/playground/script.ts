@@ -51,7 +51,11 @@ export function nodesOf({ nodeCount }: Setup): readonly NodeId[] {
 
 /** Returns whether two nodes are disconnected after some actions. */
 export function isCutAfter(actions: readonly Action[], a: NodeId, b: NodeId): boolean {
-  const changes = actions.filter((action) => (action.type === 'cut' || action.type === 'heal') && [action.node, action.peer].every((end) => end === a || end === b));
+  const changes = actions.filter(
+    (action) =>
+      (action.type === 'cut' || action.type === 'heal') &&
+      [action.node, action.peer].every((end) => end === a || end === b),
+  );
   return changes.at(-1)?.type === 'cut';
 }
 
@@ -76,5 +80,7 @@ export function parseAction(text: string, setup: Setup): Action {
     if (onLink !== undefined && peer !== undefined && peer !== node && nodes.includes(peer))
       return { type: onLink, node, peer, ...(message === undefined ? {} : { message: Number(message) }) };
   }
-  throw new InvalidArgumentError(`"${shorten(text, 40)}" is not an action on the nodes ${nodes.join(', ')}, such as crash-n1 or cut-n1-n2`);
+  throw new InvalidArgumentError(
+    `"${shorten(text, 40)}" is not an action on the nodes ${nodes.join(', ')}, such as crash-n1 or cut-n1-n2`,
+  );
 }

@@ -14,14 +14,29 @@ export function SetupBar(control: SceneControl) {
   return (
     <div class="toolbar is-setup">
       <nav class="toolbar lessons" aria-label="Lessons">
-        <button type="button" aria-current={scene.lesson === undefined} onClick={() => change(() => openLink(`?engine=${engine}`))}>Free play</button>
+        <button
+          type="button"
+          aria-current={scene.lesson === undefined}
+          onClick={() => change(() => openLink(`?engine=${engine}`))}
+        >
+          Free play
+        </button>
         {lessons.map((lesson) => (
-          <button key={lesson.id} type="button" aria-current={lesson === scene.lesson} onClick={() => change(() => openLesson(lesson, engine))}>{lesson.title}</button>
+          <button
+            key={lesson.id}
+            type="button"
+            aria-current={lesson === scene.lesson}
+            onClick={() => change(() => openLesson(lesson, engine))}
+          >
+            {lesson.title}
+          </button>
         ))}
       </nav>
       <div class="toolbar">
         <Settings {...control} />
-        <button type="button" disabled={earlier.length === 0} onClick={undo}>Undo</button>
+        <button type="button" disabled={earlier.length === 0} onClick={undo}>
+          Undo
+        </button>
         <CopyButton link={formatLink(scene)} />
       </div>
     </div>
@@ -37,21 +52,43 @@ function Settings({ scene: { script, lesson }, change }: SceneControl) {
     });
   return (
     <>
-      <select aria-label="Engine" value={script.engine} onChange={(event) => set({ engine: event.currentTarget.value === 'paxos' ? 'paxos' : 'raft' })}>
-        {(lesson?.engines ?? (['raft', 'paxos'] as const)).map((engine) => <option key={engine} value={engine}>{protocols[engine].name}</option>)}
+      <select
+        aria-label="Engine"
+        value={script.engine}
+        onChange={(event) => set({ engine: event.currentTarget.value === 'paxos' ? 'paxos' : 'raft' })}
+      >
+        {(lesson?.engines ?? (['raft', 'paxos'] as const)).map((engine) => (
+          <option key={engine} value={engine}>
+            {protocols[engine].name}
+          </option>
+        ))}
       </select>
       {lesson === undefined && (
         <>
-          <select aria-label="Cluster size" value={script.nodeCount} onChange={(event) => set({ nodeCount: Number(event.currentTarget.value), actions: [] })}>
+          <select
+            aria-label="Cluster size"
+            value={script.nodeCount}
+            onChange={(event) => set({ nodeCount: Number(event.currentTarget.value), actions: [] })}
+          >
             <option value={3}>3 nodes</option>
             <option value={5}>5 nodes</option>
           </select>
           <label>
             seed
-            <input type="number" min={0} max={scriptLimits.seed} value={script.seed} onChange={(event) => set({ seed: Number(event.currentTarget.value) })} />
+            <input
+              type="number"
+              min={0}
+              max={scriptLimits.seed}
+              value={script.seed}
+              onChange={(event) => set({ seed: Number(event.currentTarget.value) })}
+            />
           </label>
           <label>
-            <input type="checkbox" checked={script.hasTimeouts} onChange={() => set({ hasTimeouts: !script.hasTimeouts })} />
+            <input
+              type="checkbox"
+              checked={script.hasTimeouts}
+              onChange={() => set({ hasTimeouts: !script.hasTimeouts })}
+            />
             election timeouts
           </label>
         </>
@@ -71,5 +108,9 @@ function CopyButton({ link }: { readonly link: string }) {
       setResult({ link, text: 'Copy it from the address bar' });
     }
   }
-  return <button type="button" aria-live="polite" onClick={() => void copy()}>{result.link === link ? result.text : 'Copy link'}</button>;
+  return (
+    <button type="button" aria-live="polite" onClick={() => void copy()}>
+      {result.link === link ? result.text : 'Copy link'}
+    </button>
+  );
 }

@@ -1,7 +1,17 @@
 /** A node of the playground: a real engine, a disk without latency, and a state machine that holds one value. */
-import { ByteReader, ByteWriter, type ConsensusEngine, createMembership, decodeUtf8, EffectExecutor, type EngineInput, type Entry, InvariantViolation, type NodeId, type ReadReady } from '@synod/core';
+import {
+  type ConsensusEngine,
+  createMembership,
+  decodeUtf8,
+  EffectExecutor,
+  type EngineInput,
+  type Entry,
+  InvariantViolation,
+  type NodeId,
+  type ReadReady,
+} from '@synod/core';
 import { DiskModel } from '@synod/testing';
-import { type Message, protocols } from '../viewer/protocols.js';
+import { type Message, protocols, throughCodec } from '../viewer/protocols.js';
 import { StepBuilder } from '../viewer/step-builder.js';
 import { nodesOf, type Setup } from './script.js';
 
@@ -24,7 +34,9 @@ export class SimulatedNode {
     // Saves complete immediately, so none is pending at a crash and the executor can be kept.
     this.#executor = new EffectExecutor({
       step: (input) => this.engine.step(input),
-      send: (messages) => { for (const message of messages) send(this.#throughCodec(message)); },
+      send: (messages) => {
+        for (const message of messages) send(throughCodec(setup.engine, message));
+      },
       save: (save) => {
         if (save.write !== undefined) this.#disk.apply(save.write);
         this.#executor.saved(save);
@@ -42,6 +54,17 @@ export class SimulatedNode {
     this.builder.input(input);
     this.engine.step(input);
     this.#executeEffects();
+  }
+
+  /** Passes a tick to the engine. Without election timeouts, the timer is held just before it expires. */
+  tick(): void {
+    if (!this.#setup.hasTimeouts) {
+      const trial = this.engine.clone();
+      trial.step({ type: 'tick' });
+      if (trial.takeEffects()?.events.some((event) => event.type === 'campaignStarted' && event.preVote))
+        return;
+    }
+    this.step({ type: 'tick' });
   }
 
   /** Starts a new engine from the disk. */
@@ -62,35 +85,33 @@ export class SimulatedNode {
       recovered: this.#disk.recover(),
       seed: `${seed}/${id}/${this.#starts++}`,
       heartbeatTicks: 3,
-      // Engines cannot turn the timeout off, but it can be hours long.
-      electionSpreadTicks: hasTimeouts ? 10 : 100_000,
+      // A lower priority lengthens the timeout, so a node whose timer is held no longer counts its leader as active.
+      priority: hasTimeouts ? 10 : 9,
       // One entry per message, so that each can be dropped separately.
       ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),
     });
   }
 
   #executeEffects(): void {
-    for (let effects = this.engine.takeEffects(); effects !== undefined; effects = this.engine.takeEffects()) {
+    for (
+      let effects = this.engine.takeEffects();
+      effects !== undefined;
+      effects = this.engine.takeEffects()
+    ) {
       this.builder.effects(effects);
       this.#executor.execute(effects);
     }
     const waiting = this.#reads.filter(({ index }) => index > this.engine.status().appliedIndex);
-    if (waiting.length < this.#reads.length) this.builder.note(`answers a read with ${this.#value ?? 'no value'}`, 'note');
+    if (waiting.length < this.#reads.length)
+      this.builder.note(`answers a read with ${this.#value ?? 'no value'}`, 'note');
     this.#reads = waiting;
   }
 
-  // Removes what only the sender may know, such as the ids of its proposals.
-#throughCodec(message: Message): Message {
-const { codec } = protocols[this.#setup.engine];
-const writer = new ByteWriter();
-codec.encode(message, writer);
-return codec.decode(new ByteReader(writer.copy()), message.from, message.to);
-}
-
-#apply(entries: readonly Entry[]): void {
+  #apply(entries: readonly Entry[]): void {
     for (const { index, kind, data, proposal } of entries) {
       if (kind === 'command') this.#value = decodeUtf8(data);
-      if (proposal !== undefined) this.builder.note(`confirms the write of ${this.#value} to its client`, 'note');
+      if (proposal !== undefined)
+        this.builder.note(`confirms the write of ${this.#value} to its client`, 'note');
       this.engine.step({ type: 'applied', through: index });
     }
   }

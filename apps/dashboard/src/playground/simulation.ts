@@ -5,7 +5,16 @@
 import { type EngineStatus, encodeUtf8, invariant, type NodeId, Random } from '@synod/core';
 import { type Message, messageName } from '../viewer/protocols.js';
 import { createTrace, type Flight, type Step, type Trace } from '../viewer/trace.js';
-import { type Action, isCutAfter, type LinkAction, type NodeAction, nodesOf, type Script, type Setup, type TimedAction } from './script.js';
+import {
+  type Action,
+  isCutAfter,
+  type LinkAction,
+  type NodeAction,
+  nodesOf,
+  type Script,
+  type Setup,
+  type TimedAction,
+} from './script.js';
 import { SimulatedNode } from './simulated-node.js';
 
 /** A script and its result. */
@@ -63,7 +72,7 @@ export class Simulation {
     const ticking = this.#nodes.get(`n${this.nowMs % tickMs}`);
     if (ticking === undefined) return this.#deliverNext();
     if (ticking.stopped !== undefined) return;
-    ticking.step({ type: 'tick' });
+    ticking.tick();
     this.#finishStep(ticking);
   }
 
@@ -82,7 +91,11 @@ export class Simulation {
     const endMs = (this.#actions.at(-1)?.atMs ?? 0) + tailMs;
     while (this.nowMs < endMs) this.advance();
     for (const flight of this.#flights) this.#lose(flight);
-    return { script: { ...this.#setup, actions: this.#actions }, trace: createTrace(this.#setup.engine, this.steps), actionSteps: this.#actionSteps };
+    return {
+      script: { ...this.#setup, actions: this.#actions },
+      trace: createTrace(this.#setup.engine, this.steps),
+      actionSteps: this.#actionSteps,
+    };
   }
 
   #deliverNext(): void {
@@ -99,7 +112,8 @@ export class Simulation {
   }
 
   #actOnLink({ type, node, peer, message }: LinkAction, { builder }: SimulatedNode): void {
-    const between = (from: NodeId, to: NodeId) => [...this.#flights].filter((flight) => flight.message.from === from && flight.message.to === to);
+    const between = (from: NodeId, to: NodeId) =>
+      [...this.#flights].filter((flight) => flight.message.from === from && flight.message.to === to);
     if (type === 'heal') return builder.note(`is connected to ${peer} again`, 'note');
     if (type === 'cut') {
       for (const flight of [...between(node, peer), ...between(peer, node)]) this.#lose(flight);

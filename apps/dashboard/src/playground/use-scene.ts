@@ -34,7 +34,8 @@ export function useScene(): SceneControl {
   useLayoutEffect(() => {
     const { href } = location;
     const timer = setTimeout(() => {
-      if (location.href === href && state.problem === undefined) history.replaceState(history.state, '', formatLink(state.scene));
+      if (location.href === href && state.problem === undefined)
+        history.replaceState(history.state, '', formatLink(state.scene));
     }, addressDelayMs);
     return () => clearTimeout(timer);
   }, [state]);

@@ -40,6 +40,10 @@ export class Comparison {
     const first = this.difference;
     if (first !== undefined && (index - first.index || later.atUs - first.atUs) >= 0) return;
     const nodes = isSameNode ? `Two runs of ${place.node}` : `${known.place.node} and ${place.node}`;
-    this.difference = { index, text: `${nodes} have different ${this.#noun} at index ${formatCount(index)}.`, ...later };
+    this.difference = {
+      index,
+      text: `${nodes} have different ${this.#noun} at index ${formatCount(index)}.`,
+      ...later,
+    };
   }
 }

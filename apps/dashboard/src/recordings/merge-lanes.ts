@@ -31,7 +31,10 @@ export function* mergeLanes(lanes: readonly Lane[], codec: MessageCodec<Message>
   return yield* interleave(lanes);
 }
 
-function* groupMessages(lanes: readonly Lane[], codec: MessageCodec<Message>): Generator<void, EqualMessages[]> {
+function* groupMessages(
+  lanes: readonly Lane[],
+  codec: MessageCodec<Message>,
+): Generator<void, EqualMessages[]> {
   const groups = new Map<string, EqualMessages>();
   const writer = new ByteWriter();
   const groupOf = ({ message }: Flight): EqualMessages => {
@@ -63,7 +66,11 @@ function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): 
   }
   for (let round = 1; round < lanes.length; round++) {
     for (const from of lanes) {
-      for (const to of lanes) to.offsetUs = Math.max(to.offsetUs, from.offsetUs - (fastestUs.get(`${from.node} ${to.node}`) ?? Infinity));
+      for (const to of lanes)
+        to.offsetUs = Math.max(
+          to.offsetUs,
+          from.offsetUs - (fastestUs.get(`${from.node} ${to.node}`) ?? Infinity),
+        );
     }
   }
   for (const { steps, offsetUs } of lanes) for (const step of steps) step.atUs += offsetUs;
@@ -88,7 +95,10 @@ function* interleave(lanes: readonly Lane[]): Generator<void, Step[]> {
   const isSent = ({ sent }: Flight) => sent === undefined || sent.position >= 0;
   const merged: Step[] = [];
   for (;;) {
-    const heads = [...remaining.values()].map((steps) => steps.at(-1)).filter((step) => step !== undefined).sort((a, b) => a.atUs - b.atUs);
+    const heads = [...remaining.values()]
+      .map((steps) => steps.at(-1))
+      .filter((step) => step !== undefined)
+      .sort((a, b) => a.atUs - b.atUs);
     const step = heads.find(({ received }) => received.every(isSent)) ?? heads[0];
     if (step === undefined) return merged;
     for (const arrival of step.received) if (!isSent(arrival)) unpair(arrival);
@@ -100,6 +110,7 @@ function* interleave(lanes: readonly Lane[]): Generator<void, Step[]> {
 
 // If all steps wait for each other, equal messages were paired wrongly.
 function unpair(arrival: Flight): void {
-  for (const sending of arrival.sent?.sent ?? []) if (sending.received === arrival.received) sending.received = undefined;
+  for (const sending of arrival.sent?.sent ?? [])
+    if (sending.received === arrival.received) sending.received = undefined;
   arrival.sent = undefined;
 }

@@ -7,6 +7,8 @@ import { parseJson, record, text } from '../untrusted.js';
 export interface RecordingFile {
   readonly name: string;
   readonly bytes: Uint8Array;
+  /** What the file is known to lack. */
+  readonly warning?: string | undefined;
 }
 
 const bytesMax = 500_000_000;
@@ -14,8 +16,13 @@ const bytesMax = 500_000_000;
 /** Reads files. Rejects if they are too large together. */
 export async function readFiles(files: readonly File[]): Promise<readonly RecordingFile[]> {
   const total = files.reduce((sum, { size }) => sum + size, 0);
-  if (total > bytesMax) throw new InvalidArgumentError(`it has ${formatBytes(total)}, but the limit is ${formatBytes(bytesMax)}. Open fewer files, or use synod replay.`);
-  return await Promise.all(files.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) })));
+  if (total > bytesMax)
+    throw new InvalidArgumentError(
+      `it has ${formatBytes(total)}, but the limit is ${formatBytes(bytesMax)}. Open fewer files, or use synod replay.`,
+    );
+  return await Promise.all(
+    files.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) })),
+  );
 }
 
 /** Downloads the recordings of all reachable nodes. Rejects with the gateway's message if there are none. */
@@ -23,7 +30,12 @@ export async function fetchRecording(signal: AbortSignal): Promise<readonly Reco
   const response = await fetch('v1/recording', { cache: 'no-store', signal }).catch((cause: unknown) => {
     throw new Error('the connection to the gateway failed. Check whether it is still running.', { cause });
   });
-  if (response.ok) return await readFiles([new File([await response.blob()], 'the download')]);
+  if (response.ok) {
+    const missing = response.headers.get('synod-missing-nodes');
+    const warning = missing ? `No recording was received from ${missing}.` : undefined;
+    const files = await readFiles([new File([await response.blob()], 'the download')]);
+    return files.map((file) => ({ warning, ...file }));
+  }
   const error = record(record(parseJson(await response.text()))?.error) ?? {};
   throw new Error(text(error, 'message') ?? `the gateway responded with status ${response.status}.`);
 }

@@ -18,17 +18,42 @@ export function Recordings() {
     if (picker.current !== null) picker.current.value = '';
   }
   return (
-    <section class="travel" aria-label="Recordings" onDragOver={(event) => event.preventDefault()} onDrop={(event) => { event.preventDefault(); openFiles(event.dataTransfer?.files); }}>
+    <section
+      class="travel"
+      aria-label="Recordings"
+      onDragOver={(event) => event.preventDefault()}
+      onDrop={(event) => {
+        event.preventDefault();
+        openFiles(event.dataTransfer?.files);
+      }}
+    >
       <div class="toolbar">
-        <button type="button" class="is-primary" onClick={() => open(fetchRecording)}>Fetch from the cluster</button>
-        <button type="button" onClick={() => picker.current?.click()}>Open files…</button>
-        <input ref={picker} type="file" multiple hidden onChange={(event) => openFiles(event.currentTarget.files)} />
+        <button type="button" class="is-primary" onClick={() => open(fetchRecording)}>
+          Fetch from the cluster
+        </button>
+        <button type="button" onClick={() => picker.current?.click()}>
+          Open files…
+        </button>
+        <input
+          ref={picker}
+          type="file"
+          multiple
+          hidden
+          onChange={(event) => openFiles(event.currentTarget.files)}
+        />
       </div>
-      {state.type === 'empty' && state.problem !== undefined && <p class="callout tone-bad" role="alert">The recording cannot be opened: {state.problem}</p>}
+      {state.type === 'empty' && state.problem !== undefined && (
+        <p class="callout tone-bad" role="alert">
+          The recording cannot be opened: {state.problem}
+        </p>
+      )}
       {state.type === 'empty' && (
         <div class="drop-zone">
           <h2>Step through what the nodes did</h2>
-          <p>Fetch the latest recordings from this cluster, or drop <code>.synodrec</code> files of one or more nodes here.</p>
+          <p>
+            Fetch the latest recordings from this cluster, or drop <code>.synodrec</code> files of one or more
+            nodes here.
+          </p>
           <p>Files are replayed in this page and are not uploaded.</p>
         </div>
       )}
@@ -36,7 +61,9 @@ export function Recordings() {
         <div class="drop-zone">
           <p>{state.progress}</p>
           <progress aria-label="Opening the recording" />
-          <button type="button" onClick={close}>Cancel</button>
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
         </div>
       )}
       {state.type === 'open' && (
@@ -56,21 +83,29 @@ function Findings({ recording, go, openPart }: RecordingControl & { readonly rec
       {differences.length === 0 && (
         <p class="callout tone-good" role="status">
           No difference: this build repeats the recorded steps
-          {compared.entries > 0 && `, and the replicas agree in ${formatCount(compared.entries)} comparisons of committed entries and ${formatCount(compared.hashes)} of state hashes`}.
+          {compared.entries > 0 &&
+            `, and the replicas agree in ${formatCount(compared.entries)} comparisons of committed entries and ${formatCount(compared.hashes)} of state hashes`}
+          .
         </p>
       )}
       {differences.map(({ text, atUs, shown }, index) => (
         <div key={index} class="callout tone-bad" role="alert">
           <p>{text}</p>
-          <button type="button" onClick={() => (shown === undefined ? openPart(atUs) : go(shown))}>Go to the difference</button>
+          <button type="button" onClick={() => (shown === undefined ? openPart(atUs) : go(shown))}>
+            Go to the difference
+          </button>
         </div>
       ))}
       {warnings.length > 0 && <p class="callout tone-warning">{warnings.join(' ')}</p>}
       {(earlierUs !== undefined || hasLater) && (
         <div class="callout tone-unknown">
           <p>The whole recording was checked, but it is too long to show at once.</p>
-          <button type="button" disabled={earlierUs === undefined} onClick={() => openPart(earlierUs)}>Earlier part</button>
-          <button type="button" disabled={!hasLater} onClick={() => openPart(undefined)}>Latest part</button>
+          <button type="button" disabled={earlierUs === undefined} onClick={() => openPart(earlierUs)}>
+            Earlier part
+          </button>
+          <button type="button" disabled={!hasLater} onClick={() => openPart(undefined)}>
+            Latest part
+          </button>
         </div>
       )}
     </>

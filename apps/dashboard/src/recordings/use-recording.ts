@@ -10,7 +10,12 @@ type Source = (signal: AbortSignal) => Promise<readonly RecordingFile[]>;
 type State =
   | { readonly type: 'empty'; readonly problem?: string }
   | { readonly type: 'loading'; readonly progress: string }
-  | { readonly type: 'open'; readonly files: readonly RecordingFile[]; readonly recording: Recording; readonly step: Step };
+  | {
+      readonly type: 'open';
+      readonly files: readonly RecordingFile[];
+      readonly recording: Recording;
+      readonly step: Step;
+    };
 
 /** The open recording and the functions that change it. */
 export interface RecordingControl {
@@ -51,7 +56,12 @@ export function useRecording(): RecordingControl {
   };
 }
 
-async function load(source: Source, untilUs: number | undefined, signal: AbortSignal, show: (state: State) => void): Promise<void> {
+async function load(
+  source: Source,
+  untilUs: number | undefined,
+  signal: AbortSignal,
+  show: (state: State) => void,
+): Promise<void> {
   show({ type: 'loading', progress: 'Reading…' });
   const files = await source(signal);
   const work = loadRecording(files, { untilUs });

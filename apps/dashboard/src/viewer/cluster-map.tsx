@@ -22,7 +22,11 @@ export function ClusterMap(view: View) {
     const angle = (2 * Math.PI * index) / length;
     return { node, x: 50 + 40 * Math.sin(angle), y: (length === 3 ? 58 : 51) - 40 * Math.cos(angle) };
   });
-  const links = places.flatMap((a, index) => places.slice(index + 1).map((b) => ({ a, b, name: `Cut link ${a.node}–${b.node}`, isCut: editor?.isCut(a.node, b.node) })));
+  const links = places.flatMap((a, index) =>
+    places
+      .slice(index + 1)
+      .map((b) => ({ a, b, name: `Cut link ${a.node}–${b.node}`, isCut: editor?.isCut(a.node, b.node) })),
+  );
   const all = flightsAt(trace, step.position);
   const flights = all.slice(-flightsMax);
   return (
@@ -35,20 +39,38 @@ export function ClusterMap(view: View) {
         <svg viewBox="0 0 100 100" aria-hidden="true">
           {links.map(({ a, b, name, isCut }) => (
             // biome-ignore lint/a11y/noStaticElementInteractions: the button on the link does the same.
-            <g key={name} class={`ring-link ${isCut ? 'is-cut' : ''}`} onClick={() => editor?.toggleLink(a.node, b.node)}>
+            <g
+              key={name}
+              class={`ring-link ${isCut ? 'is-cut' : ''}`}
+              onClick={() => editor?.toggleLink(a.node, b.node)}
+            >
               <path class="is-target" d={`M${a.x} ${a.y} ${b.x} ${b.y}`} />
               <path d={`M${a.x} ${a.y} ${b.x} ${b.y}`} />
             </g>
           ))}
-          {flights.map((flight) => <Arrowhead key={flight} flight={flight} places={places} nowUs={step.atUs} />)}
+          {flights.map((flight) => (
+            <Arrowhead key={flight} flight={flight} places={places} nowUs={step.atUs} />
+          ))}
         </svg>
-        {editor && links.map(({ a, b, name, isCut }) => (
-          <button key={name} type="button" style={{ left: `${(a.x + b.x) / 2}%`, top: `${(a.y + b.y) / 2}%` }} aria-label={name} aria-pressed={isCut} onClick={() => editor.toggleLink(a.node, b.node)} />
-        ))}
+        {editor &&
+          links.map(({ a, b, name, isCut }) => (
+            <button
+              key={name}
+              type="button"
+              style={{ left: `${(a.x + b.x) / 2}%`, top: `${(a.y + b.y) / 2}%` }}
+              aria-label={name}
+              aria-pressed={isCut}
+              onClick={() => editor.toggleLink(a.node, b.node)}
+            />
+          ))}
         {places.map(({ node, x, y }) => {
           const role = stateAt(trace, node, step.position)?.role ?? 'unknown';
           return (
-            <span key={node} class={`ring-node is-${role} ${node === step.node ? 'is-current' : ''}`} style={{ left: `${x}%`, top: `${y}%` }}>
+            <span
+              key={node}
+              class={`ring-node is-${role} ${node === step.node ? 'is-current' : ''}`}
+              style={{ left: `${x}%`, top: `${y}%` }}
+            >
               <RoleMark displayedState={role} />
               {node}
             </span>
@@ -57,35 +79,66 @@ export function ClusterMap(view: View) {
       </div>
       <h2>Messages in flight: {formatCount(all.length)}</h2>
       <ul class="messages">
-        {flights.map((flight, line) => <FlightLine key={line} {...view} flight={flight} />)}
+        {flights.map((flight, line) => (
+          <FlightLine key={line} {...view} flight={flight} />
+        ))}
       </ul>
     </section>
   );
 }
 
-function Arrowhead({ flight, places, nowUs }: { readonly flight: Flight; readonly places: readonly Place[]; readonly nowUs: number }) {
+function Arrowhead({
+  flight,
+  places,
+  nowUs,
+}: {
+  readonly flight: Flight;
+  readonly places: readonly Place[];
+  readonly nowUs: number;
+}) {
   const { message, sent, received, dueUs } = flight;
   const [from, to] = [message.from, message.to].map((id) => places.find(({ node }) => node === id));
   if (from === undefined || to === undefined || sent === undefined) return null;
-  const share = Math.min(1, (nowUs - sent.atUs) / Math.max(1, (received?.atUs ?? dueUs ?? nowUs) - sent.atUs));
+  const share = Math.min(
+    1,
+    (nowUs - sent.atUs) / Math.max(1, (received?.atUs ?? dueUs ?? nowUs) - sent.atUs),
+  );
   const [dx, dy] = [to.x - from.x, to.y - from.y];
   const margin = 13;
   const distance = margin + share * (Math.hypot(dx, dy) - 2 * margin);
   const transform = `translate(${from.x}px, ${from.y}px) rotate(${Math.atan2(dy, dx)}rad) translate(${distance}px, 1.5px)`;
-  return <path class={`ring-message ${isHeartbeat(message) ? 'is-heartbeat' : ''}`} style={{ transform }} d="M3 0-2.5 2.4-1.2 0-2.5-2.4Z" />;
+  return (
+    <path
+      class={`ring-message ${isHeartbeat(message) ? 'is-heartbeat' : ''}`}
+      style={{ transform }}
+      d="M3 0-2.5 2.4-1.2 0-2.5-2.4Z"
+    />
+  );
 }
 
 function FlightLine({ trace, editor, flight }: View & { readonly flight: Flight }) {
   const { message } = flight;
   return (
     <li>
-      <span title={protocols[trace.engine].describe(message)}><b>{message.from} → {message.to}</b> {messageName(message)}</span>
-      {editor && (editor.isCut(message.from, message.to) ? <i>lost</i> : (
-        <>
-          <button type="button" onClick={() => editor.changeMessage('delay', flight)}>Delay</button>
-          <button type="button" class="is-kill" onClick={() => editor.changeMessage('drop', flight)}>Drop</button>
-        </>
-      ))}
+      <span title={protocols[trace.engine].describe(message)}>
+        <b>
+          {message.from} → {message.to}
+        </b>{' '}
+        {messageName(message)}
+      </span>
+      {editor &&
+        (editor.isCut(message.from, message.to) ? (
+          <i>lost</i>
+        ) : (
+          <>
+            <button type="button" onClick={() => editor.changeMessage('delay', flight)}>
+              Delay
+            </button>
+            <button type="button" class="is-kill" onClick={() => editor.changeMessage('drop', flight)}>
+              Drop
+            </button>
+          </>
+        ))}
     </li>
   );
 }

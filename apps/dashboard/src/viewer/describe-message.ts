@@ -52,7 +52,9 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
     case 'prepare':
       return `prepare, ballot ${formatBallot(message.ballot)}, for all slots from ${message.slot}`;
     case 'promise': {
-      const votes = message.votes.map((vote) => `${value(vote.entry)} in ballot ${formatBallot(vote.ballot)}`);
+      const votes = message.votes.map(
+        (vote) => `${value(vote.entry)} in ballot ${formatBallot(vote.ballot)}`,
+      );
       return `promise, ballot ${formatBallot(message.ballot)}; votes: ${list(votes) || 'none'}`;
     }
     case 'nack':
@@ -66,7 +68,9 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
         from === through ? from : `${from} to ${through}`,
       );
       const voted =
-        slots.length === 0 ? '' : `accepted, ballot ${formatBallot(message.ballot)}, slot ${slots.join(', ')}; `;
+        slots.length === 0
+          ? ''
+          : `accepted, ballot ${formatBallot(message.ballot)}, slot ${slots.join(', ')}; `;
       return `${voted}decided up to slot ${message.decided}`;
     }
     case 'heartbeat':

@@ -1,5 +1,6 @@
 /** Describes a step in sentences, each with the section of the paper that has the rule. */
 import type { EngineEvent, EngineEventType, EngineKind } from '@synod/core';
+import { formatBallot } from '@synod/paxos';
 import { describeEvent } from '../describe-event.js';
 import { formatTerm } from '../format-term.js';
 import { formatCount } from '../formatting.js';
@@ -52,8 +53,13 @@ export function describeStep(step: Step, engine: EngineKind): readonly Explanati
   const sentences = [
     ...step.notes.map((text) => ({ text })),
     ...events.flatMap((event) => {
-      const text = describePhase1(event, engine) ?? describeEvent({ type: event.type, node: step.node, details: event }, engine)?.text ?? describeRoutineEvent(event, step, engine);
-      return text === undefined ? [] : [{ text, source: sourcesOf(event, step)[engine] }];
+      const text =
+        describePhase1(event, engine) ??
+        describeEvent({ type: event.type, node: step.node, details: event }, engine)?.text ??
+        describeRoutineEvent(event, step, engine);
+      return text === undefined
+        ? []
+        : [{ text: formatBallots(text), source: sourcesOf(event, step)[engine] }];
     }),
   ];
   return sentences.length > 0 ? sentences : [{ text: describeActivity(step) }];
@@ -63,6 +69,11 @@ export function describeStep(step: Step, engine: EngineKind): readonly Explanati
 export function isHeartbeatStep({ events, notes, sent, received }: Step): boolean {
   if (events.length + notes.length > 0 || sent.length + received.length === 0) return false;
   return [...sent, ...received].every(({ message }) => isHeartbeat(message));
+}
+
+/** Formats the ballots in a text of the engine, which writes them as plain numbers. */
+export function formatBallots(text: string): string {
+  return text.replace(/(?<=ballot )\d{4,}(?!\.?\d)/g, (ballot) => formatBallot(Number(ballot)));
 }
 
 function sourcesOf(event: EngineEvent, step: Step): Sources {
@@ -76,10 +87,13 @@ function sourcesOf(event: EngineEvent, step: Step): Sources {
 function describePhase1(event: EngineEvent, engine: EngineKind): string | undefined {
   if (engine !== 'paxos' || !('preVote' in event)) return undefined;
   const ballot = event.preVote ? 'a new ballot' : formatTerm(engine, event.term);
-  if (event.type === 'campaignStarted') return `${event.preVote ? 'asks who would promise' : 'prepares'} ${ballot}: ${event.reason}`;
+  if (event.type === 'campaignStarted')
+    return `${event.preVote ? 'asks who would promise' : 'prepares'} ${ballot}: ${event.reason}`;
   const [yes, no] = event.preVote ? ['would promise', 'would not promise'] : ['promises', 'refuses'];
   const answer = `${event.granted ? yes : no} ${ballot}`;
-  return event.type === 'voteAnswered' ? `${answer} to ${event.candidate}: ${event.reason}` : `learns that ${event.voter} ${answer}`;
+  return event.type === 'voteAnswered'
+    ? `${answer} to ${event.candidate}: ${event.reason}`
+    : `learns that ${event.voter} ${answer}`;
 }
 
 // Events that are too frequent for the live timeline.
@@ -90,12 +104,16 @@ function describeRoutineEvent(event: EngineEvent, step: Step, engine: EngineKind
     return `${engine === 'raft' ? 'appends to its log at' : 'accepts a value for'} ${noun} ${range}`;
   }
   if (event.type === 'commitAdvanced') {
-    const reason = step.state.role === 'leader' ? 'a quorum has stored it' : 'another node reports that it is committed';
+    const reason =
+      step.state.role === 'leader' ? 'a quorum has stored it' : 'another node reports that it is committed';
     return `commits up to ${noun} ${formatCount(event.to)}: ${reason}`;
   }
-  if (event.type === 'voteReceived') return `learns that ${event.voter} ${event.granted ? 'grants' : 'refuses'} its ${event.preVote ? 'pre-vote' : 'vote'}`;
-  if (event.type === 'readConfirmed') return `may answer reads once ${noun} ${formatCount(event.index)} is applied`;
-  if (event.type === 'messageIgnored') return `ignores “${inWords(event.message)}” from ${event.from}: ${event.reason}`;
+  if (event.type === 'voteReceived')
+    return `learns that ${event.voter} ${event.granted ? 'grants' : 'refuses'} its ${event.preVote ? 'pre-vote' : 'vote'}`;
+  if (event.type === 'readConfirmed')
+    return `may answer reads once ${noun} ${formatCount(event.index)} is applied`;
+  if (event.type === 'messageIgnored')
+    return `ignores “${inWords(event.message)}” from ${event.from}: ${event.reason}`;
   if (event.type === 'roleChanged' && event.to === 'follower') return `becomes a follower: ${event.reason}`;
   return undefined;
 }
@@ -104,7 +122,9 @@ function describeActivity({ received: [first], sent, inputs, state }: Step): str
   if (first !== undefined) return `receives “${messageName(first.message)}” from ${first.message.from}`;
   if (sent[0] !== undefined) {
     const { message } = sent[0];
-    const receivers = new Set(sent.filter((each) => each.message.type === message.type).map((each) => each.message.to));
+    const receivers = new Set(
+      sent.filter((each) => each.message.type === message.type).map((each) => each.message.to),
+    );
     return `${inputs.includes('saved') ? 'completes a save and ' : ''}sends “${messageName(message)}” to ${[...receivers].join(', ')}`;
   }
   if (inputs.includes('applied')) return `has applied the log up to index ${formatCount(state.appliedIndex)}`;

@@ -1,9 +1,11 @@
 /** State and log of every node. The logs are aligned by index, as in the figures of the Raft paper. */
 import type { EngineKind, NodeId } from '@synod/core';
+import { ordinalOf } from '@synod/paxos';
 import { formatTerm } from '../format-term.js';
 import { formatCount } from '../formatting.js';
 import { RoleMark, stateLabels } from '../role-mark.js';
 import { describeEntry } from './describe-message.js';
+import { formatBallots } from './describe-step.js';
 import { protocols } from './protocols.js';
 import { type Field, fields, lastChange, logAt, type NodeState, stateAt } from './trace.js';
 import type { View } from './view.js';
@@ -22,14 +24,20 @@ export function NodeRows(view: View) {
       <div class="panel-head">
         <h2>Nodes</h2>
         <span class="panel-note">
-          Click a value to go to its last change. Log entries show {protocols[trace.engine].termNoun} and value; filled ones are committed.
+          Click a value to go to its last change. Log entries show {protocols[trace.engine].termNoun} and
+          value; filled ones are committed.
         </span>
       </div>
       <ul>
         {rows.map(({ node, state }) => (
           <li key={node} class="state-row" data-node={node} data-state={state?.role}>
-            <h3><RoleMark displayedState={state?.role ?? 'unknown'} />{node}</h3>
-            {state === undefined ? <p class="empty">Its first step comes later.</p> : (
+            <h3>
+              <RoleMark displayedState={state?.role ?? 'unknown'} />
+              {node}
+            </h3>
+            {state === undefined ? (
+              <p class="empty">Its first step comes later.</p>
+            ) : (
               <>
                 <Values {...view} node={node} state={state} />
                 <Log {...view} node={node} state={state} lastIndex={lastIndex} />
@@ -45,18 +53,31 @@ export function NodeRows(view: View) {
 
 function Values({ trace, step, go, node, state }: RowProperties) {
   const before = stateAt(trace, node, step.position - 1) ?? state;
-  const isRunning = state.role !== 'down' && state.role !== 'paused';
+  const isRunning = !['down', 'paused', 'failed', 'unknown'].includes(state.role);
   return (
     <div class="state-values">
       {fields.map((field) => {
         const isChanged = before[field] !== state[field];
         return (
-          <button key={field} type="button" data-field={field} class={isChanged ? 'is-changed' : ''} title={isChanged ? `Before this step: ${formatField(before, field, trace.engine)}` : 'Go to the last change'} onClick={() => go(lastChange(trace, node, field, step.position))}>
+          <button
+            key={field}
+            type="button"
+            data-field={field}
+            class={isChanged ? 'is-changed' : ''}
+            title={
+              isChanged
+                ? `Before this step: ${formatField(before, field, trace.engine)}`
+                : 'Go to the last change'
+            }
+            onClick={() => go(lastChange(trace, node, field, step.position))}
+          >
             {formatField(state, field, trace.engine)}
           </button>
         );
       })}
-      <p class="panel-note">{isRunning ? state.explanation : 'Does not run. These are its last values.'}</p>
+      <p class="panel-note">
+        {isRunning ? formatBallots(state.explanation) : 'These are its last known values.'}
+      </p>
     </div>
   );
 }
@@ -81,16 +102,33 @@ function Log({ trace, step, go, node, state, lastIndex }: RowProperties & { read
         const label = index < 1000 ? index : `…${String(index).slice(-3)}`;
         if (stored === undefined) {
           const isUnknown = index <= state.lastIndex;
-          return <li key={offset} class={isUnknown ? 'is-unknown' : ''} title={isUnknown ? 'In a snapshot, stored before the first step, or an empty slot' : undefined}>{label}</li>;
+          return (
+            <li
+              key={offset}
+              class={isUnknown ? 'is-unknown' : ''}
+              title={isUnknown ? 'In a snapshot, stored before the first step, or an empty slot' : undefined}
+            >
+              {label}
+            </li>
+          );
         }
         const { entry } = stored;
         const isCommitted = index <= state.commitIndex;
         const name = `Index ${formatCount(index)}, ${formatTerm(trace.engine, entry.term)}: ${describeEntry(entry)}, ${isCommitted ? 'committed' : 'not committed'}`;
         return (
           <li key={offset}>
-            <button type="button" class={isCommitted ? 'is-committed' : ''} style={{ '--term': `var(--series-${(entry.term + 4) % 5})` }} aria-label={name} title={name} onClick={() => go(stored.step)}>
+            <button
+              type="button"
+              class={isCommitted ? 'is-committed' : ''}
+              style={{
+                '--term': `var(--series-${((trace.engine === 'paxos' ? ordinalOf(entry.term) : entry.term) + 4) % 5})`,
+              }}
+              title={name}
+              onClick={() => go(stored.step)}
+            >
               <b>{protocols[trace.engine].termNumber(entry.term)}</b>
               {describeEntry(entry)}
+              <span class="visually-hidden">{name}</span>
             </button>
           </li>
         );

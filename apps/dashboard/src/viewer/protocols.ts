@@ -1,7 +1,26 @@
 /** The engines that the viewer can run, with their codecs and the names that their papers use. */
-import type { ConsensusEngine, EngineKind, MessageCodec, Term } from '@synod/core';
-import { createMultiPaxosEngine, formatBallot, type MultiPaxosMessage, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, type RaftMessage, type RaftOptions, raftMessageCodec } from '@synod/raft';
+import {
+  ByteReader,
+  ByteWriter,
+  type ConsensusEngine,
+  type EngineKind,
+  type MessageCodec,
+  type Term,
+} from '@synod/core';
+import {
+  createMultiPaxosEngine,
+  formatBallot,
+  type MultiPaxosMessage,
+  multiPaxosMessageCodec,
+  restoreMultiPaxosEngine,
+} from '@synod/paxos';
+import {
+  createRaftEngine,
+  type RaftMessage,
+  type RaftOptions,
+  raftMessageCodec,
+  restoreRaftEngine,
+} from '@synod/raft';
 import { describePaxosMessage, describeRaftMessage } from './describe-message.js';
 
 /** A message of either engine. A trace contains those of only one. */
@@ -12,6 +31,7 @@ interface Protocol {
   readonly termNoun: string;
   readonly codec: MessageCodec<Message>;
   createEngine(options: RaftOptions): ConsensusEngine<Message>;
+  readonly restore: (checkpoint: Uint8Array) => ConsensusEngine<Message>;
   describe(message: Message): string;
   termNumber(term: Term): string;
 }
@@ -19,10 +39,32 @@ interface Protocol {
 /** The protocol of each engine. */
 export const protocols: Readonly<Record<EngineKind, Protocol>> = {
   raft: {
-    name: 'Raft', termNoun: 'term', codec: raftMessageCodec, createEngine: createRaftEngine, describe: describeRaftMessage, termNumber: String },
+    name: 'Raft',
+    termNoun: 'term',
+    codec: raftMessageCodec,
+    createEngine: createRaftEngine,
+    restore: restoreRaftEngine,
+    describe: describeRaftMessage,
+    termNumber: String,
+  },
   paxos: {
-    name: 'Multi-Paxos', termNoun: 'ballot', codec: multiPaxosMessageCodec, createEngine: createMultiPaxosEngine, describe: describePaxosMessage, termNumber: formatBallot },
+    name: 'Multi-Paxos',
+    termNoun: 'ballot',
+    codec: multiPaxosMessageCodec,
+    createEngine: createMultiPaxosEngine,
+    restore: restoreMultiPaxosEngine,
+    describe: describePaxosMessage,
+    termNumber: formatBallot,
+  },
 };
+
+/** Encodes and decodes a message. This removes what only the sender knows, such as the ids of its proposals. */
+export function throughCodec(engine: EngineKind, message: Message): Message {
+  const { codec } = protocols[engine];
+  const writer = new ByteWriter();
+  codec.encode(message, writer);
+  return codec.decode(new ByteReader(writer.copy()), message.from, message.to);
+}
 
 /** Returns whether a message is a heartbeat or its answer. */
 export function isHeartbeat({ type }: Message): boolean {

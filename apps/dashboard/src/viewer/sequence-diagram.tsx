@@ -21,7 +21,9 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
   const x = (node: string) => (nodes.indexOf(node) + 0.5) * laneWidth;
   // A step without a row is drawn between its neighbours.
   const y = (each: Step) => (indexAt(rows, each.position) + (rows.includes(each) ? 1.5 : 2)) * rowHeight;
-  const flights = new Set(rows.flatMap(({ sent, received }) => [...received, ...sent].slice(0, arrowsPerStepMax)));
+  const flights = new Set(
+    rows.flatMap(({ sent, received }) => [...received, ...sent].slice(0, arrowsPerStepMax)),
+  );
 
   function arrow(flight: Flight) {
     const { message, sent, received } = flight;
@@ -30,7 +32,12 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
     const dy = received === undefined ? rowHeight / 2 : y(received) - y(sent);
     const tip = received === undefined ? 'm-3-3 6 6m0-6-6 6' : 'm-5-3 5 3-5 3';
     return (
-      <path key={flight} class={`sequence-arrow ${sent === step || received === step ? 'is-current' : ''} ${received ? '' : 'is-lost'}`} transform={`translate(${x(message.from)} ${y(sent)}) rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})`} d={`M0 0H${Math.hypot(dx, dy) - 5}${tip}`} />
+      <path
+        key={flight}
+        class={`sequence-arrow ${sent === step || received === step ? 'is-current' : ''} ${received ? '' : 'is-lost'}`}
+        transform={`translate(${x(message.from)} ${y(sent)}) rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})`}
+        d={`M0 0H${Math.hypot(dx, dy) - 5}${tip}`}
+      />
     );
   }
 
@@ -39,17 +46,26 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
       <svg aria-hidden="true" height={(rowCount + 1) * rowHeight}>
         {nodes.map((node) => (
           <g key={node}>
-            <text x={x(node)} y={16}>{shorten(node, 5)}</text>
+            <text x={x(node)} y={16}>
+              {shorten(node, 5)}
+            </text>
             <path class="sequence-lane" d={`M${x(node)} ${rowHeight}v${rowCount * rowHeight}`} />
           </g>
         ))}
         {[...flights].map(arrow)}
-        {rows.map((row) => <circle key={row.position} cx={x(row.node)} cy={y(row)} r={row === step ? 5 : 3} />)}
+        {rows.map((row) => (
+          <circle key={row.position} cx={x(row.node)} cy={y(row)} r={row === step ? 5 : 3} />
+        ))}
       </svg>
       <ol>
         {rows.map((row) => (
           <li key={row.position}>
-            <button type="button" class={row.position > step.position ? 'is-future' : ''} aria-current={row === step} onClick={() => go(row)}>
+            <button
+              type="button"
+              class={row.position > step.position ? 'is-future' : ''}
+              aria-current={row === step}
+              onClick={() => go(row)}
+            >
               <b>{row.node}</b> {describeStep(row, trace.engine)[0]?.text}
             </button>
           </li>

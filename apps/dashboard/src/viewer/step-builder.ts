@@ -13,7 +13,6 @@ export class StepBuilder {
   readonly #inputs: Step['inputs'][number][] = [];
   readonly #events: EngineEvent[] = [];
   readonly #saved: Entry[] = [];
-  readonly #committed: Entry[] = [];
   readonly #notes: string[] = [];
   #mark: Mark | undefined;
   #state: NodeState | undefined;
@@ -24,13 +23,12 @@ export class StepBuilder {
   }
 
   /** Adds effects. The caller adds a message to `sent` when it leaves the node. */
-  effects({ events, save, committed, refused }: Effects<Message>): void {
+  effects({ events, save, refused }: Effects<Message>): void {
     for (const event of events) {
       this.#events.push(event);
       this.#mark ??= markOf(event);
     }
     for (const entry of save?.entries ?? none) this.#saved.push(entry);
-    for (const entry of committed) this.#committed.push(entry);
     for (const { subject, effect, reason } of refused) {
       const verb = effect === 'none' ? 'refuses' : 'does not know the outcome of';
       this.note(`${verb} a ${subject.type === 'proposal' ? 'write' : subject.type}: ${reason}`, 'note');
@@ -44,21 +42,43 @@ export class StepBuilder {
   }
 
   /** Completes the step. Returns `undefined` if nothing visible happened, as with most ticks. */
-  finish(status: EngineStatus, place: { atUs: number; recordedStep?: number; role?: DisplayedState | undefined }): Step | undefined {
+  finish(
+    status: EngineStatus,
+    place: { atUs: number; recordedStep?: number; role?: DisplayedState | undefined },
+  ): Step | undefined {
     const { term, leader, commitIndex, appliedIndex, firstIndex, lastIndex } = status;
     const before = this.#state;
     // Equal strings and states are shared between steps, to save memory.
     const explanation = before?.explanation === status.explanation ? before.explanation : status.explanation;
-    const state = { role: place.role ?? status.role, term, leader, commitIndex, appliedIndex, firstIndex, lastIndex, explanation };
-    const isSame = before?.firstIndex === firstIndex && fields.every((field) => before[field] === state[field]);
+    const state = {
+      role: place.role ?? status.role,
+      term,
+      leader,
+      commitIndex,
+      appliedIndex,
+      firstIndex,
+      lastIndex,
+      explanation,
+    };
+    const isSame =
+      before?.firstIndex === firstIndex && fields.every((field) => before[field] === state[field]);
     const inputs = take(this.#inputs);
-    const lists = [this.sent, this.received, this.#events, this.#saved, this.#committed, this.#notes];
+    const lists = [this.sent, this.received, this.#events, this.#saved, this.#notes];
     if (isSame && lists.every(({ length }) => length === 0)) return undefined;
     this.#state = isSame && before.explanation === explanation ? before : state;
     const step: Step = {
-      node: status.id, position: -1, atUs: place.atUs, recordedStep: place.recordedStep, state: this.#state, inputs,
-      received: take(this.received), sent: take(this.sent), events: take(this.#events), saved: take(this.#saved),
-      committed: take(this.#committed), notes: take(this.#notes), mark: this.#mark,
+      node: status.id,
+      position: -1,
+      atUs: place.atUs,
+      recordedStep: place.recordedStep,
+      state: this.#state,
+      inputs,
+      received: take(this.received),
+      sent: take(this.sent),
+      events: take(this.#events),
+      saved: take(this.#saved),
+      notes: take(this.#notes),
+      mark: this.#mark,
     };
     this.#mark = undefined;
     for (const flight of step.sent) flight.sent = step;

@@ -26,10 +26,25 @@ export function StepControls({ trace, step, go, shown }: View & { readonly shown
   const after = (steps: readonly Step[]) => steps[indexAt(steps, step.position) + 1];
   const moves: readonly Move[] = [
     { label: 'First step', keys: 'Home', icon: 'M4 3v10M12 3 7 8l5 5', target: trace.steps[0] },
-    { label: 'Previous event', keys: 'Shift+ArrowLeft', icon: 'M8 3 3 8l5 5M13 3 8 8l5 5', target: before(trace.marked) },
+    {
+      label: 'Previous event',
+      keys: 'Shift+ArrowLeft',
+      icon: 'M8 3 3 8l5 5M13 3 8 8l5 5',
+      target: before(trace.marked),
+    },
     { label: 'Previous step', keys: 'ArrowLeft', icon: 'M10 3 5 8l5 5', target: before(shown) },
-    { label: 'Next step', keys: 'ArrowRight', icon: 'm6 3 5 5-5 5', target: after(shown) ?? after(trace.steps) },
-    { label: 'Next event', keys: 'Shift+ArrowRight', icon: 'm3 3 5 5-5 5M8 3l5 5-5 5', target: after(trace.marked) },
+    {
+      label: 'Next step',
+      keys: 'ArrowRight',
+      icon: 'm6 3 5 5-5 5',
+      target: after(shown) ?? after(trace.steps),
+    },
+    {
+      label: 'Next event',
+      keys: 'Shift+ArrowRight',
+      icon: 'm3 3 5 5-5 5M8 3l5 5-5 5',
+      target: after(trace.marked),
+    },
     { label: 'Last step', keys: 'End', icon: 'M12 3v10M4 3l5 5-5 5', target: trace.steps.at(-1) },
   ];
   useKeys(moves, go);
@@ -39,14 +54,32 @@ export function StepControls({ trace, step, go, shown }: View & { readonly shown
       <div class="toolbar">
         <PlayButton next={after(shown) ?? after(trace.steps)} go={go} />
         {moves.map(({ label, keys, icon, target }) => (
-          <button key={label} type="button" class="is-icon" aria-label={label} aria-keyshortcuts={keys} title={`${label} (${keys})`} aria-disabled={target === undefined || target === step} onClick={() => go(target)}>
-            <svg viewBox="0 0 16 16" aria-hidden="true"><path d={icon} /></svg>
+          <button
+            key={label}
+            type="button"
+            class="is-icon"
+            aria-label={label}
+            aria-keyshortcuts={keys}
+            title={`${label} (${keys})`}
+            aria-disabled={target === undefined || target === step}
+            onClick={() => go(target)}
+          >
+            <svg viewBox="0 0 16 16" aria-hidden="true">
+              <path d={icon} />
+            </svg>
           </button>
         ))}
       </div>
       <div class="slider">
         {marks}
-        <input type="range" aria-label="Step" min={1} max={trace.steps.length} value={step.position + 1} onInput={(event) => go(trace.steps[event.currentTarget.valueAsNumber - 1])} />
+        <input
+          type="range"
+          aria-label="Step"
+          min={1}
+          max={trace.steps.length}
+          value={step.position + 1}
+          onInput={(event) => go(trace.steps[event.currentTarget.valueAsNumber - 1])}
+        />
       </div>
       <p class="step-count">
         Step {formatCount(step.position + 1)} of {formatCount(trace.steps.length)}
@@ -60,7 +93,9 @@ function useKeys(moves: readonly Move[], go: View['go']): void {
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const [source] = event.composedPath();
-      const isTyping = source instanceof Element && source.matches('select, input:not([type=range], [type=checkbox], [type=file])');
+      const isTyping =
+        source instanceof Element &&
+        source.matches('select, input:not([type=range], [type=checkbox], [type=file])');
       const move = moves.find(({ keys }) => keys === `${event.shiftKey ? 'Shift+' : ''}${event.key}`);
       if (move === undefined || isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
       event.preventDefault();
@@ -81,9 +116,19 @@ function PlayButton({ next, go }: { readonly next: Step | undefined; readonly go
   });
   return (
     <>
-      <button type="button" class="is-primary is-play" onClick={() => setIsPlaying(!isPlaying)}>{isPlaying ? 'Stop' : 'Play'}</button>
-      <select aria-label="Speed" value={speed} onChange={(event) => setSpeed(Number(event.currentTarget.value))}>
-        {[0.5, 1, 3, 10].map((each) => <option key={each} value={each}>{each}×</option>)}
+      <button type="button" class="is-primary is-play" onClick={() => setIsPlaying(!isPlaying)}>
+        {isPlaying ? 'Stop' : 'Play'}
+      </button>
+      <select
+        aria-label="Speed"
+        value={speed}
+        onChange={(event) => setSpeed(Number(event.currentTarget.value))}
+      >
+        {[0.5, 1, 3, 10].map((each) => (
+          <option key={each} value={each}>
+            {each}×
+          </option>
+        ))}
       </select>
     </>
   );
@@ -91,7 +136,8 @@ function PlayButton({ next, go }: { readonly next: Step | undefined; readonly go
 
 // Draws at most one mark of each kind per column, however long the trace is.
 function Marks({ trace }: { readonly trace: Trace }) {
-  const columnOf = ({ position }: Step) => Math.round((position / Math.max(1, trace.steps.length - 1)) * markColumns);
+  const columnOf = ({ position }: Step) =>
+    Math.round((position / Math.max(1, trace.steps.length - 1)) * markColumns);
   return (
     <svg class="slider-marks" aria-hidden="true">
       {Object.entries(markShapes).map(([kind, shape]) =>
@@ -109,5 +155,7 @@ function Marks({ trace }: { readonly trace: Trace }) {
 // Simulated clocks start at 0, and real ones in 1970.
 function formatStepTime(atUs: number): string {
   const ms = Math.floor(atUs / 1000);
-  return ms < 1e11 ? `${(ms / 1000).toFixed(3)} s` : `${formatTimeOfDay(ms)}.${String(ms % 1000).padStart(3, '0')}`;
+  return ms < 1e11
+    ? `${(ms / 1000).toFixed(3)} s`
+    : `${formatTimeOfDay(ms)}.${String(ms % 1000).padStart(3, '0')}`;
 }

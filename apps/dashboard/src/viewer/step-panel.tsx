@@ -28,7 +28,9 @@ export function StepPanel(view: View) {
         ))}
       </ul>
       <ul class="messages">
-        {flights.slice(0, linesMax).map((flight, line) => <MessageLine key={line} {...view} flight={flight} />)}
+        {flights.slice(0, linesMax).map((flight, line) => (
+          <MessageLine key={line} {...view} flight={flight} />
+        ))}
       </ul>
       <p class="panel-note">{details.filter(Boolean).join(' · ')}</p>
     </section>
@@ -37,12 +39,25 @@ export function StepPanel(view: View) {
 
 function MessageLine({ trace, step, go, flight }: View & { readonly flight: Flight }) {
   const { message, sent, received } = flight;
-  const [peer, other, label, missing] = received === step ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded'] : [`to ${message.to}`, received, 'Effect', 'not received'];
+  const [peer, other, label, missing] =
+    received === step
+      ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded']
+      : [`to ${message.to}`, received, 'Effect', 'not received'];
   return (
     <li>
-      <span><b>{peer}</b> {protocols[trace.engine].describe(message)}</span>
-      {other === undefined ? <i>{missing}</i> : (
-        <button type="button" title={`Go to step ${formatCount(other.position + 1)}`} onClick={() => go(other)}>{label}</button>
+      <span>
+        <b>{peer}</b> {protocols[trace.engine].describe(message)}
+      </span>
+      {other === undefined ? (
+        <i>{missing}</i>
+      ) : (
+        <button
+          type="button"
+          title={`Go to step ${formatCount(other.position + 1)}`}
+          onClick={() => go(other)}
+        >
+          {label}
+        </button>
       )}
     </li>
   );

@@ -2,12 +2,24 @@
  * A trace: the steps of all nodes in one order, from recordings or from the playground. Each step keeps the state of
  * its node, so the viewer can go to any step without running an engine again.
  */
-import type { EngineEvent, EngineInput, EngineKind, EngineStatus, Entry, LogIndex, NodeId } from '@synod/core';
+import type {
+  EngineEvent,
+  EngineInput,
+  EngineKind,
+  EngineStatus,
+  Entry,
+  LogIndex,
+  NodeId,
+} from '@synod/core';
 import type { DisplayedState } from '../role-mark.js';
 import type { Message } from './protocols.js';
 
 /** State of a node after a step. */
-export interface NodeState extends Pick<EngineStatus, 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'firstIndex' | 'lastIndex' | 'explanation'> {
+export interface NodeState
+  extends Pick<
+    EngineStatus,
+    'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'firstIndex' | 'lastIndex' | 'explanation'
+  > {
   readonly role: DisplayedState;
 }
 
@@ -47,7 +59,6 @@ export interface Step {
   readonly sent: readonly Flight[];
   readonly events: readonly EngineEvent[];
   readonly saved: readonly Entry[];
-  readonly committed: readonly Entry[];
   /** What happened outside the engine, as sentences without the node's name. */
   readonly notes: readonly string[];
   readonly mark: Mark | undefined;
@@ -108,7 +119,13 @@ export interface StoredEntry {
 }
 
 /** Returns a range of a node's log at a position. Entries that were stored before the trace began are missing. */
-export function logAt(trace: Trace, node: NodeId, position: number, from: LogIndex, through: LogIndex): ReadonlyMap<LogIndex, StoredEntry> {
+export function logAt(
+  trace: Trace,
+  node: NodeId,
+  position: number,
+  from: LogIndex,
+  through: LogIndex,
+): ReadonlyMap<LogIndex, StoredEntry> {
   const steps = trace.byNode.get(node) ?? [];
   const log = new Map<LogIndex, StoredEntry>();
   let index = indexAt(steps, position);
@@ -116,7 +133,8 @@ export function logAt(trace: Trace, node: NodeId, position: number, from: LogInd
   const last = Math.min(through, steps[index]?.state.lastIndex ?? 0);
   for (let step = steps[index]; step !== undefined && log.size <= last - first; step = steps[--index]) {
     for (const entry of step.saved) {
-      if (entry.index >= first && entry.index <= last && !log.has(entry.index)) log.set(entry.index, { entry, step });
+      if (entry.index >= first && entry.index <= last && !log.has(entry.index))
+        log.set(entry.index, { entry, step });
     }
   }
   return log;

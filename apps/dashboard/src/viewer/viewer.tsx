@@ -26,12 +26,22 @@ export function Viewer(view: View) {
       <section class="panel is-sequence" aria-label="Steps">
         <div class="toolbar">
           <h2>Steps</h2>
-          <select aria-label="Steps of" value={trace.byNode.has(chosenNode) ? chosenNode : ''} onChange={(event) => setChosenNode(event.currentTarget.value)}>
+          <select
+            aria-label="Steps of"
+            value={trace.byNode.has(chosenNode) ? chosenNode : ''}
+            onChange={(event) => setChosenNode(event.currentTarget.value)}
+          >
             <option value="">all nodes</option>
-            {[...trace.byNode.keys()].map((node) => <option key={node}>{node}</option>)}
+            {[...trace.byNode.keys()].map((node) => (
+              <option key={node}>{node}</option>
+            ))}
           </select>
           <label>
-            <input type="checkbox" checked={showsHeartbeats} onChange={() => setShowsHeartbeats(!showsHeartbeats)} />
+            <input
+              type="checkbox"
+              checked={showsHeartbeats}
+              onChange={() => setShowsHeartbeats(!showsHeartbeats)}
+            />
             heartbeats
           </label>
         </div>

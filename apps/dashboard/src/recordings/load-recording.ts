@@ -1,0 +1,179 @@
+/** Replays the files of a recording into a trace, and finds where replicas or builds differ. */
+import { DecodeError, type EngineKind, InvalidArgumentError } from '@synod/core';
+import { type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
+import { formatCount, formatLatency } from '../formatting.js';
+import { protocols } from '../viewer/protocols.js';
+import { createTrace, type Step, type Trace } from '../viewer/trace.js';
+import { Comparison, type Difference } from './comparison.js';
+import { type Lane, mergeLanes } from './merge-lanes.js';
+import type { RecordingFile } from './recording-sources.js';
+import { RunTracer } from './run-tracer.js';
+
+/** A replayed recording. */
+export interface Recording {
+  readonly trace: Trace;
+  /** The step to show first. */
+  readonly start: Step;
+  /** Differences in the whole recording, earliest first, each with its step if the trace contains it. */
+  readonly differences: readonly (Difference & { readonly shown: Step | undefined })[];
+  /** Numbers of comparisons between replicas. */
+  readonly compared: { readonly entries: number; readonly hashes: number };
+  readonly warnings: readonly string[];
+  /** If earlier steps were left out, the value of `untilUs` that loads them. */
+  readonly earlierUs: number | undefined;
+  readonly hasLater: boolean;
+}
+
+/** Selects the part of a long recording that becomes the trace. */
+export interface Part {
+  /** The part ends with each node's first step after this time. Default: at the end of the recording. */
+  readonly untilUs?: number | undefined;
+  /** Maximum number of steps, which limits the memory. Default 240,000. */
+  readonly stepsMax?: number;
+}
+
+const nodesMax = 64;
+const progressInterval = 500;
+
+/**
+ * Loads a recording. Yields a description of the progress every few milliseconds.
+ *
+ * @throws DecodeError or InvalidArgumentError if the files are not a recording of one cluster.
+ */
+export function* loadRecording(
+  files: readonly RecordingFile[],
+  { untilUs = Infinity, stepsMax = 240_000 }: Part = {},
+): Generator<string, Recording> {
+  const { runs, engine, nodes, warnings } = readRuns(files);
+  const { codec, restore } = protocols[engine];
+  const entries = new Comparison('committed entries');
+  const hashes = new Comparison('state hashes');
+  const lanes = nodes.map((node) => new BoundedLane(node, untilUs, Math.floor(stepsMax / nodes.length)));
+  const builds: Difference[] = [];
+  for (const lane of lanes) {
+    const { node } = lane;
+    for (const run of runs.filter((each) => each.node === node)) {
+      const tracer = new RunTracer(run, { entries, hashes, addStep: (step) => lane.add(step) });
+      const replay = replayRecords(run, { codec, restore, onRecord: tracer.add.bind(tracer) });
+      const result = yield* withProgress(
+        replay,
+        `Replaying ${node} (run ${runs.indexOf(run) + 1} of ${runs.length})`,
+      );
+      tracer.finish(result);
+      if (result.difference === undefined) continue;
+      const { step, atUs, description } = result.difference;
+      builds.push({
+        node,
+        step,
+        atUs,
+        text: `This build differs from the recording of ${node} at its step ${step}: ${description}.`,
+      });
+    }
+  }
+  const differences = [entries.difference, hashes.difference, builds.sort(byTime)[0]]
+    .filter((each) => each !== undefined)
+    .sort(byTime)
+    .map((each) => ({ shown: lanes.find(({ node }) => node === each.node)?.stepOf(each), ...each }));
+  const trace = createTrace(engine, yield* withProgress(mergeLanes(lanes, codec), 'Pairing messages'));
+  const start = differences.find(({ shown }) => shown)?.shown ?? defaultStart(trace);
+  if (start === undefined) throw new DecodeError('the files contain no steps.');
+  const shifts = lanes
+    .filter(({ offsetUs }) => offsetUs >= 1000)
+    .map(
+      ({ node, offsetUs }) =>
+        `The clock of ${node} was behind, so its times are shifted by ${formatLatency(offsetUs / 1000)}.`,
+    );
+  const removedUs = lanes.flatMap((lane) => lane.removedUs ?? []);
+  return {
+    trace,
+    start,
+    differences,
+    compared: { entries: entries.count, hashes: hashes.count },
+    warnings: [...files.flatMap(({ warning }) => warning ?? []), ...warnings, ...shifts],
+    earlierUs: removedUs.length === 0 ? undefined : Math.max(...removedUs),
+    hasLater: lanes.some(({ hasLater }) => hasLater),
+  };
+}
+
+function readRuns(files: readonly RecordingFile[]): {
+  runs: RecordedRun[];
+  engine: EngineKind;
+  nodes: string[];
+  warnings: string[];
+} {
+  const problems = new Set<string>();
+  const runs = readRecording(
+    files.map(({ bytes }) => bytes),
+    ({ file, reason }) => {
+      if (reason === 'damaged') problems.add(`${files[file]?.name} is damaged or is not a recording.`);
+    },
+  );
+  const engine = runs[0]?.engine;
+  if (engine === undefined)
+    throw new DecodeError(
+      `${[...problems][0] ?? 'the files are empty or incomplete.'} Choose .synodrec files from a node's --record directory.`,
+    );
+  if (runs.some((run) => run.engine !== engine))
+    throw new InvalidArgumentError(
+      'the files are from both Raft and Multi-Paxos. Choose those of one cluster.',
+    );
+  const nodes = [...new Set(runs.map(({ node }) => node))];
+  if (nodes.length > nodesMax)
+    throw new InvalidArgumentError(`it has ${nodes.length} nodes, but the limit is ${nodesMax}.`);
+  return {
+    runs,
+    engine,
+    nodes,
+    warnings: [...problems].map((problem) => `${problem} Its invalid parts were skipped.`),
+  };
+}
+
+/** Keeps the latest steps of a node up to a time. */
+class BoundedLane implements Lane {
+  readonly node: string;
+  readonly steps: Step[] = [];
+  offsetUs = 0;
+  /** Time of the last step that was removed from the start. */
+  removedUs: number | undefined;
+  hasLater = false;
+  readonly #untilUs: number;
+  readonly #stepsMax: number;
+
+  constructor(node: string, untilUs: number, stepsMax: number) {
+    this.node = node;
+    this.#untilUs = untilUs;
+    this.#stepsMax = stepsMax;
+  }
+
+  add(step: Step): void {
+    this.hasLater = (this.steps.at(-1)?.atUs ?? 0) > this.#untilUs;
+    if (!this.hasLater && this.steps.push(step) > this.#stepsMax)
+      this.removedUs = this.steps.splice(0, Math.ceil(this.#stepsMax / 10)).at(-1)?.atUs;
+  }
+
+  /** Returns the step that contains a difference. Call it before the clock is shifted. */
+  stepOf({ step, atUs }: Difference): Step | undefined {
+    if (atUs <= (this.removedUs ?? -1)) return undefined;
+    return this.steps.find((each) => each.atUs >= atUs && (each.recordedStep ?? 0) >= step);
+  }
+}
+
+function* withProgress<Result>(work: Generator<void, Result>, activity: string): Generator<string, Result> {
+  for (let done = 0; ; done++) {
+    if (done % progressInterval === 0) yield `${activity}: ${formatCount(done)}`;
+    const next = work.next();
+    if (next.done) return next.value;
+  }
+}
+
+function byTime(a: Difference, b: Difference): number {
+  return a.atUs - b.atUs;
+}
+
+/** Returns the step in which the last leader is elected, or else the first at which all nodes have a state. */
+function defaultStart({ marked, steps, byNode }: Trace): Step | undefined {
+  return (
+    marked.filter(({ mark }) => mark === 'leader').at(-1) ??
+    steps[Math.max(...[...byNode.values()].map(([first]) => first?.position ?? 0))]
+  );
+}
