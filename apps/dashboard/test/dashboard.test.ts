@@ -277,6 +277,7 @@ describe('faults', () => {
     await page.getByRole('status').getByText('n3 is leader in term 5.').waitFor({ state: 'attached' });
     expect(await page.getByRole('button', { name: 'Kill n2' }).isDisabled()).toBe(true);
     await page.getByRole('button', { name: 'Restart n2' }).click();
+    await expect.poll(() => gateway.faults, { timeout: 15_000 }).toContain('restart n2');
     gateway.elect('n3', 5);
     await page.locator('[data-node="n2"][data-state="follower"]').waitFor();
     expect(gateway.faults).toEqual(['kill n2', 'restart n2']);

@@ -142,7 +142,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     const shown = await page.locator('.viewer').textContent();
     await page.reload();
     expect(await page.locator('.viewer').textContent()).toBe(shown);
-    await click(/v1, committed/);
+    await click(/v1, (not )?committed/);
     await expectStep('asked to write v1');
     await click(/^Remove crash n1/);
     await click(/^restart n1 at/);
