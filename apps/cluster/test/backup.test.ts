@@ -185,7 +185,7 @@ describe('synod wal', () => {
     const node = inFolder('old/n1');
     const locked = await runSynod(['wal', 'verify', node]);
     expect(locked.code).toBe(13);
-    expect(locked.stderr).toContain('stop it first');
+    expect(locked.stderr).toContain('stop that process first');
     await before.stop();
     cluster = undefined;
     const lines = (await succeed('wal', 'dump', node, '--json', '--from', '9')).stdout.trim().split('\n');
@@ -215,7 +215,7 @@ describe('synod wal', () => {
     expect(corrupt.stdout).toMatch(/corruption: wal\/00000001\.log at offset \d+: expected batch \d+/);
     const refused = await runSynod(['wal', 'repair', node, '--yes']);
     expect(refused.code).toBe(10);
-    expect(refused.stderr).toContain('use --discard-acknowledged to see what would be lost');
+    expect(refused.stderr).toContain('use --discard-acknowledged to see what a repair would discard');
     expect(await fs.readFile(log)).toEqual(damaged);
 
     // After acknowledged data was discarded, no node can use the directory, and the others continue.

@@ -10,7 +10,7 @@ export function countFrom(least: number): (text: string) => number {
   return (text) => {
     const count = Number(text);
     if (Number.isSafeInteger(count) && count >= least) return count;
-    throw new InvalidArgumentError(`It must be an integer from ${least}.`);
+    throw new InvalidArgumentError(`It must be an integer, ${least} or greater.`);
   };
 }
 

@@ -30,10 +30,10 @@ export function deterministicSubset<E extends Endpoint>(
   { client, size }: SubsetOptions,
 ): readonly E[] {
   if (!(Number.isSafeInteger(client) && client >= 0)) {
-    throw new InvalidArgumentError(`client is ${client}: it must be a whole number from 0`);
+    throw new InvalidArgumentError(`client is ${client}: it must be a whole number, 0 or greater`);
   }
   if (!(Number.isSafeInteger(size) && size >= 1)) {
-    throw new InvalidArgumentError(`size is ${size}: it must be a whole number from 1`);
+    throw new InvalidArgumentError(`size is ${size}: it must be a whole number, 1 or greater`);
   }
   const shuffled = [...endpoints].sort((left, right) => (left.id < right.id ? -1 : 1));
   if (shuffled.length <= size) return shuffled;

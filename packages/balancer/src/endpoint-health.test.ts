@@ -258,7 +258,7 @@ describe('a changed set of endpoints', () => {
 
 it.each([
   [{ panicShare: 2 }, 'panicShare is 2: it must be a number from 0 to 1'],
-  [{ trialRequests: 0 }, 'trialRequests is 0: it must be a whole number from 1'],
+  [{ trialRequests: 0 }, 'trialRequests is 0: it must be a whole number, 1 or greater'],
   [{ inFlightMost: 1.5 }, 'inFlightMost is 1.5'],
   [{ slowStart: { windowMs: 0 } }, 'slowStart.windowMs is 0: it must be a number above 0'],
   [{ ejection: { intervalMs: Number.NaN } }, 'ejection.intervalMs is NaN'],

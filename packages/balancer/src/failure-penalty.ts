@@ -32,7 +32,7 @@ export class FailurePenalty {
   constructor({ failureMs = 10_000 }: FailurePenaltyOptions) {
     if (!isNumber(failureMs, 0)) {
       throw new InvalidArgumentError(
-        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds from 0`,
+        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds, 0 or greater`,
       );
     }
     this.#failureMs = failureMs;

@@ -189,13 +189,13 @@ describe('Maglev', () => {
       endpoints: endpoints(7),
       strategy: new Maglev({ random, tableSize: 7 }),
     });
-    expect(() => balancer.update(endpoints(8))).toThrow('the set has 8 endpoints: tableSize 7 has room');
+    expect(() => balancer.update(endpoints(8))).toThrow('the set has 8 endpoints, but tableSize is only 7');
     expect(balancer.status()).toHaveLength(7);
   });
 
   it('rejects the same sets of endpoints within tiers', () => {
     const strategy = new PriorityTiers({ random, strategy: () => new Maglev({ random, tableSize: 7 }) });
-    expect(() => new Balancer({ endpoints: endpoints(8), strategy })).toThrow('tableSize 7 has room');
+    expect(() => new Balancer({ endpoints: endpoints(8), strategy })).toThrow('tableSize is only 7');
   });
 
   it('fills all rows even if one endpoint has almost no weight', () => {
@@ -216,7 +216,7 @@ describe('ring hash', () => {
     const strategy = new RingHash({ random, pointsPerWeight: 10, pointsMost: 50 });
     const balancer = new Balancer({ endpoints: endpoints(5), strategy });
     expect(() => balancer.update(endpoints(6))).toThrow(
-      'the ring would have 60 points: pointsMost allows 50',
+      'the ring would have 60 points, but pointsMost is 50',
     );
     expect(balancer.status()).toHaveLength(5);
   });

@@ -176,7 +176,7 @@ function settleEjection(options: EjectionOptions): EjectionSettings {
   if (failureShare !== undefined) checkRule('ejection.failureShare', failureShare);
   if (successRate !== undefined && !isNumber(successRate.deviationFactor, 0))
     throw new InvalidArgumentError(
-      `ejection.successRate.deviationFactor is ${describeValue(successRate.deviationFactor)}: it must be a number from 0`,
+      `ejection.successRate.deviationFactor is ${describeValue(successRate.deviationFactor)}: it must be a number, 0 or greater`,
     );
   if (failureShare !== undefined)
     checkShare('ejection.failureShare.failureShareMost', failureShare.failureShareMost);

@@ -149,6 +149,7 @@ function shares(callers: Readonly<Record<string, number>>): ReadonlyMap<string, 
     }
     total += sent;
   }
-  if (total === 0) throw new InvalidArgumentError('callers are all 0: at least one must be above 0');
+  if (total === 0)
+    throw new InvalidArgumentError('the request rates in callers are all 0: at least one must be above 0');
   return new Map(entries.map(([locality, sent]) => [locality, sent / total]));
 }

@@ -50,7 +50,7 @@ export class Maglev extends Hashing {
     const count = weights.filter((weight) => weight > 0).length;
     if (count <= this.#size) return;
     throw new InvalidArgumentError(
-      `the set has ${count} endpoints: tableSize ${this.#size} has room for at most that many. Use a greater prime`,
+      `the set has ${count} endpoints, but tableSize is only ${this.#size}: set it to a larger prime`,
     );
   }
 

@@ -60,7 +60,7 @@ export class PeakEwma implements Strategy {
     }
     if (!isNumber(failureMs, 0)) {
       throw new InvalidArgumentError(
-        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds from 0`,
+        `failureMs is ${describeValue(failureMs)}: it must be a number of milliseconds, 0 or greater`,
       );
     }
     this.#sample = new Sample(random, choices);

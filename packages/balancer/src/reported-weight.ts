@@ -28,7 +28,9 @@ export function reportedWeight(report: LoadReport, errorPenalty = 1): number | u
   const { perSecond, errorsPerSecond = 0, utilization } = report;
   for (const [name, value] of Object.entries({ perSecond, errorsPerSecond, utilization, errorPenalty })) {
     if (!isNumber(value, 0)) {
-      throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a finite number from 0`);
+      throw new InvalidArgumentError(
+        `${name} is ${describeValue(value)}: it must be a finite number, 0 or greater`,
+      );
     }
   }
   if (perSecond === 0 || utilization === 0) return undefined;

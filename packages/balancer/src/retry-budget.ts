@@ -113,5 +113,5 @@ export class RetryBudget {
 
 function checkRate(name: string, value: number): void {
   if (!isNumber(value, 0))
-    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number from 0`);
+    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number, 0 or greater`);
 }

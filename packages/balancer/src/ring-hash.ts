@@ -66,7 +66,7 @@ export class RingHash extends Hashing {
     const points = weights.reduce((sum, weight) => sum + this.#pointsOf(weight), 0);
     if (points <= this.#pointsMost) return;
     throw new InvalidArgumentError(
-      `the ring would have ${points} points: pointsMost allows ${this.#pointsMost}. Use smaller weights or a smaller pointsPerWeight`,
+      `the ring would have ${points} points, but pointsMost is ${this.#pointsMost}: use smaller weights or a smaller pointsPerWeight`,
     );
   }
 

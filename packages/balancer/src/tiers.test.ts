@@ -201,7 +201,9 @@ describe('localities', () => {
 
   it('rejects invalid callers', () => {
     expect(() => new LocalityTiers({ random, strategy, callers: { a: -1 } })).toThrow('callers of "a" is -1');
-    expect(() => new LocalityTiers({ random, strategy, callers: { a: 0 } })).toThrow('callers are all 0');
+    expect(() => new LocalityTiers({ random, strategy, callers: { a: 0 } })).toThrow(
+      'the request rates in callers are all 0',
+    );
   });
 });
 

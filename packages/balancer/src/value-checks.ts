@@ -31,7 +31,9 @@ export function checkShare(name: string, value: unknown): void {
 /** @throws InvalidArgumentError unless the value is a positive integer. */
 export function checkCount(name: string, value: unknown): void {
   if (!Number.isSafeInteger(value) || !isNumber(value, 1))
-    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a whole number from 1`);
+    throw new InvalidArgumentError(
+      `${name} is ${describeValue(value)}: it must be a whole number, 1 or greater`,
+    );
 }
 
 /** @throws InvalidArgumentError unless the value is a random source. */

@@ -66,7 +66,7 @@ export class ByteWriter {
    */
   varint(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0)
-      throw new InvariantViolation(`varint ${value} is a safe integer from 0`);
+      throw new InvariantViolation(`varint ${value} must be a non-negative safe integer`);
     this.#reserve(8);
     let rest = value;
     for (; rest > 0x7fffffff; rest = Math.floor(rest / 0x80))
@@ -92,7 +92,7 @@ export class ByteWriter {
    * @throws {@link InvalidArgumentError} when it is not a `Uint8Array`; nothing is written then.
    */
   bytes(bytes: Uint8Array): void {
-    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'what is written');
+    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to write');
     this.varint(bytes.length);
     this.raw(bytes);
   }
@@ -104,7 +104,7 @@ export class ByteWriter {
    * @throws {@link InvalidArgumentError} when it is not a `Uint8Array`; nothing is written then.
    */
   raw(bytes: Uint8Array): void {
-    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'what is written');
+    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to write');
     this.#reserve(bytes.length);
     this.#buffer.set(bytes, this.#length);
     this.#length += bytes.length;
@@ -135,7 +135,7 @@ export class ByteWriter {
    * @param value - Unsigned 32-bit integer.
    */
   patchU32(position: number, value: number): void {
-    invariant(position + 4 <= this.#length, 'patched bytes are within the written bytes');
+    invariant(position + 4 <= this.#length, 'patched bytes must be within the written bytes');
     const buffer = this.#buffer;
     buffer[position] = value;
     buffer[position + 1] = value >>> 8;
@@ -174,7 +174,7 @@ export class ByteWriter {
    * @param length - Number of bytes to keep.
    */
   truncate(length: number): void {
-    invariant(length <= this.#length, 'the remaining length is at most the written length');
+    invariant(length <= this.#length, 'the length after truncation must not exceed the written length');
     this.#length = length;
   }
 
@@ -202,7 +202,7 @@ export class ByteReader {
 
   /** @param bytes - The bytes to read. Not copied. */
   constructor(bytes: Uint8Array) {
-    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'what is read');
+    if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to read');
     this.#bytes = bytes;
   }
 

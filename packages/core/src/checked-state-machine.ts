@@ -119,7 +119,7 @@ export class CheckedStateMachine<Result> {
         at: { index, term },
         problem: `apply() threw on the command at index ${index} (term ${term}, ${data.length} bytes): ${describeThrown(cause)}`,
         advice:
-          'Every node stops at this command, also after a restart. Fix apply() and restart all nodes, ' +
+          'Every node stops at this command, even after a restart. Fix apply() and restart all nodes, ' +
           `or skip the command on all nodes: skipCommands: [{ index: ${index}, term: ${term} }]`,
         cause,
       });

@@ -101,7 +101,7 @@ export class StorageFullError extends SynodError {
 
 /** An invariant of the code is violated: a bug. The node stops instead of continuing with a wrong state. */
 export class InvariantViolation extends SynodError {
-  /** @param message - The violated invariant. */
+  /** @param message - The violated invariant, as a requirement with "must". */
   constructor(message: string) {
     super({ code: 'INVARIANT_VIOLATION', message: `invariant violated: ${message}`, effect: 'unknown' });
   }
@@ -111,7 +111,8 @@ export class InvariantViolation extends SynodError {
  * Throws {@link InvariantViolation} when a condition is false. Also enabled in production.
  *
  * @param condition - The condition that must hold.
- * @param message - Describes what was found wrong.
+ * @param message - The condition as a requirement with "must", such as "a new term must be higher than the current term".
+ * The error message is "invariant violated: " followed by this text.
  * @throws {@link InvariantViolation} when `condition` is false.
  */
 export function invariant(condition: boolean, message: string): asserts condition {
@@ -125,5 +126,5 @@ export function invariant(condition: boolean, message: string): asserts conditio
  * @throws {@link InvariantViolation} always.
  */
 export function unreachable(value: never): never {
-  throw new InvariantViolation(`no case for ${describeContent(value)}`);
+  throw new InvariantViolation(`the switch must have a case for ${describeContent(value)}`);
 }

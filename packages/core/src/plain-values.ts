@@ -170,7 +170,7 @@ export class ValueReader {
       case tags.instance:
         return this.#instance(depth);
       default:
-        throw new DecodeError(`${tag} is not the tag of a value`);
+        throw new DecodeError(`${tag} is not a known value tag`);
     }
   }
 
@@ -196,7 +196,7 @@ export class ValueReader {
   #fields(depth: number): object {
     const object: Record<string, unknown> = {};
     for (const name of this.#numbered(this.#shapes, () => this.#list(() => this.string()))) {
-      if (name === '__proto__') throw new DecodeError('__proto__ is not allowed as the name of a field');
+      if (name === '__proto__') throw new DecodeError('__proto__ is not allowed as a field name');
       object[name] = this.value(depth + 1);
     }
     return object;

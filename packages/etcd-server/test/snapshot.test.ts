@@ -108,7 +108,7 @@ test('a cycle of pages and the database of another program are refused', async (
   while (page.readUInt16LE(header.type) !== pageTypes.branch) page = page.subarray(4096);
   page.writeBigUInt64LE(page.readBigUInt64LE(header.id), header.bytes + branch.child);
   expect(() => load(bytes)).toThrow('do not form a tree');
-  await expect(databaseOf({ other: () => [] }).then(load)).rejects.toThrow('not a database of etcd');
+  await expect(databaseOf({ other: () => [] }).then(load)).rejects.toThrow('not an etcd database');
 });
 
 test('a key whose lease is missing is kept without a lease', async () => {

@@ -222,7 +222,7 @@ export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameE
   if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   checkExpectation(expectation);
   if (!Number.isSafeInteger(offset) || offset < 0) {
-    throw new InvalidArgumentError(`offset is ${offset}: it must be an integer from 0`);
+    throw new InvalidArgumentError(`offset is ${offset}: it must be an integer, 0 or greater`);
   }
   const needed = neededBytes(bytes, offset, bytes.length, expectation);
   if (typeof needed === 'string') return damaged[needed];

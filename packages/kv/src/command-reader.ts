@@ -80,7 +80,9 @@ class CommandReader extends ByteReader {
   command(): Command {
     const format = this.u8();
     if (format !== commandFormat)
-      throw new DecodeError(`command format ${format} is unknown: ${commandFormat} is known`);
+      throw new DecodeError(
+        `command format ${format} is unknown: this release reads format ${commandFormat}`,
+      );
     const kind = this.u8();
     switch (kind) {
       case commandKinds.transaction:
@@ -253,7 +255,7 @@ class CommandReader extends ByteReader {
   #flags(known: number): number {
     const bits = this.u8();
     if ((bits & ~known) !== 0)
-      throw new DecodeError(`flag byte ${bits} has unknown bits: ${known} are known`);
+      throw new DecodeError(`flag byte ${bits} has unknown bits: the mask of known bits is ${known}`);
     return bits;
   }
 

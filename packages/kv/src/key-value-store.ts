@@ -151,7 +151,7 @@ export class KeyValueStore {
     responses: OperationResponse[];
   } {
     const succeeded = this.#choices[this.#choicesRead++];
-    invariant(succeeded !== undefined, 'the plan has a choice for every executed transaction');
+    invariant(succeeded !== undefined, 'the plan must have a choice for every executed transaction');
     const responses: OperationResponse[] = [];
     for (const operation of chosen(transaction, succeeded)) responses.push(this.#executeOperation(operation));
     return { succeeded, responses };
@@ -199,7 +199,7 @@ export class KeyValueStore {
 
   #delete(key: KeyText): KeyValue {
     const prevKv = this.keys.delete(key, this.revision + 1);
-    invariant(prevKv !== undefined, 'only existing keys are deleted');
+    invariant(prevKv !== undefined, 'a key must exist to be deleted');
     this.leases.move(key, prevKv.lease, 0n);
     return prevKv;
   }

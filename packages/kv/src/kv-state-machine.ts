@@ -252,7 +252,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   query(transaction: Transaction): TransactionResult {
     const { read } = this.#read(writeTransactionCommand(transaction, undefined), this.#limits);
     if (read.type === 'refused') throw this.#error(read.code);
-    invariant(read.type === 'transaction', 'an encoded transaction is decoded as a transaction');
+    invariant(read.type === 'transaction', 'an encoded transaction must be decoded as a transaction');
     if (hasOperation(read.transaction, 'put') || hasOperation(read.transaction, 'deleteRange')) {
       throw new InvalidArgumentError('a query contains a put or a deletion: propose it as a command instead');
     }
@@ -489,7 +489,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (sequence <= session.sequence) {
       this.#sessions.set(session);
       if (sequence < session.sequence) return this.#refused('SEQUENCE_STALE');
-      invariant(session.result !== undefined, 'a session with an applied command has a result');
+      invariant(session.result !== undefined, 'a session with an applied command must have a result');
       return session.result;
     }
     // Refusals are stored too. Otherwise a delayed duplicate of a refused command could still be applied later.

@@ -94,7 +94,7 @@ export class LmdbBlocks implements BlockStore {
 
   #read(id: number, start: number, end: number): Uint8Array {
     const shared = this.#database.getBinaryFast(id);
-    invariant(shared !== undefined, 'a block is not read after it was freed');
+    invariant(shared !== undefined, 'a block must not be read after it was freed');
     // A copy, because the buffer is valid only until the next operation.
     return new Uint8Array(shared.buffer, shared.byteOffset + start, end - start).slice();
   }

@@ -113,7 +113,7 @@ export function refusalReason(code: RefusalCode, limits: KvLimits): string {
     case 'CORRUPT':
       return 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
     case 'METADATA_CHANGED':
-      return 'the metadata has changed since the command was created: create it again';
+      return 'the metadata has changed since the command was created: create the command again';
     default:
       return unreachable(code);
   }

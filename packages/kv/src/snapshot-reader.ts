@@ -124,7 +124,9 @@ export class SnapshotReader {
     }
     const format = reader.u8();
     if (format < 1 || format > snapshotFormat)
-      throw new DecodeError(`snapshot format ${format} is unknown: 1 to ${snapshotFormat} are known`);
+      throw new DecodeError(
+        `snapshot format ${format} is unknown: this release reads formats 1 to ${snapshotFormat}`,
+      );
     this.#format = format;
     this.#state = 'header';
   }

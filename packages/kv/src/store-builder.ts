@@ -99,7 +99,7 @@ export class StoreBuilder {
   finish(revision: number, compactRevision: number): void {
     const least = Math.max(this.#lastRevision, compactRevision);
     if (revision < least)
-      throw new DecodeError(`the revision is ${revision}, but the contents reach ${least}`);
+      throw new DecodeError(`the revision is ${revision}, but the data includes revision ${least}`);
     const [key] = this.#keysWithUnknownLease;
     if (key !== undefined) throw new DecodeError(`the lease of the key ${JSON.stringify(key)} is missing`);
     this.#store.revision = revision;

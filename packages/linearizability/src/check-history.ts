@@ -67,7 +67,7 @@ function limitsOf(options: CheckOptions): Limits {
       throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be 1 or more`);
   }
   if (timeLimit !== undefined && Number.isNaN(timeLimit.endsAt)) {
-    throw new InvalidArgumentError('timeLimit.endsAt is NaN: it must be a time by its clock');
+    throw new InvalidArgumentError("timeLimit.endsAt is NaN: it must be a time on the time limit's clock");
   }
   return { stepsMax, memoryBytesMax, timeLimit };
 }

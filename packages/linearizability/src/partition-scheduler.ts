@@ -168,7 +168,7 @@ export class PartitionScheduler<State, Input, Output> {
     const operation = partition.operations[best.firstUnexplained()];
     invariant(
       operation !== undefined && partition.report !== undefined,
-      'a failed search has an unexplained answer',
+      'a failed search must have an unexplained answer',
     );
     this.#failure = { partition: partition.report, operation, isFirst };
   }

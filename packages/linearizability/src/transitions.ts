@@ -123,19 +123,19 @@ export class Transitions<State, Input, Output> {
     const { input, output } = this.#example(kind);
     throw new InvalidArgumentError(
       `the model declares the behaviour "${behaviour}" for input ${describeContent(input)} with output ${describeContent(output)}, ` +
-        `but step() ${next === refused ? 'does not accept it in every state' : 'returns another state'}`,
+        `but step() ${next === refused ? 'does not accept it in every state' : 'returns a different state'}`,
     );
   }
 
   #example(kind: number): Operation<Input, Output> {
     const example = this.#examples[kind];
-    invariant(example !== undefined, `kind ${kind} exists`);
+    invariant(example !== undefined, `operation kind ${kind} must exist`);
     return example;
   }
 
   #reached(state: number): { readonly state: State } {
     const reached = this.#states[state];
-    invariant(reached !== undefined, `state ${state} exists`);
+    invariant(reached !== undefined, `state ${state} must exist`);
     return reached;
   }
 

@@ -14,7 +14,7 @@ export interface ProposerTiming {
 
 /** The timer of one proposer. */
 export class ProposerClock {
-  #outbid = 0;
+  #preemptions = 0;
   #ticksLeft = 0;
   readonly #timing: ProposerTiming;
 
@@ -24,13 +24,13 @@ export class ProposerClock {
 
   clone(): ProposerClock {
     const copy = new ProposerClock(this.#timing);
-    copy.#outbid = this.#outbid;
+    copy.#preemptions = this.#preemptions;
     copy.#ticksLeft = this.#ticksLeft;
     return copy;
   }
 
   addTo(digest: FingerprintBuilder): void {
-    digest.number(this.#outbid).number(this.#ticksLeft);
+    digest.number(this.#preemptions).number(this.#ticksLeft);
   }
 
   /** Starts the retransmission timer. */
@@ -41,14 +41,14 @@ export class ProposerClock {
   /** Starts a random backoff. Its upper limit doubles with each consecutive preemption. */
   backOff(random: Random): void {
     const { backOffTicks, backOffTicksMax } = this.#timing;
-    const longest = Math.min(backOffTicks * 2 ** Math.min(this.#outbid, 30), backOffTicksMax);
-    this.#outbid++;
+    const longest = Math.min(backOffTicks * 2 ** Math.min(this.#preemptions, 30), backOffTicksMax);
+    this.#preemptions++;
     this.#ticksLeft = random.integer(1, longest + 1);
   }
 
   /** Resets the backoff after a success. */
   succeeded(): void {
-    this.#outbid = 0;
+    this.#preemptions = 0;
   }
 
   /** Counts one tick. Returns whether the timer has expired. */

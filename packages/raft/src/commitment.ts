@@ -24,7 +24,7 @@ export function commitThrough(state: RaftState, index: LogIndex): void {
   if (index <= state.commitIndex) return;
   if (index > state.log.lastIndex) {
     throw new InvariantViolation(
-      `commit index ${index} is at most the last index of the log, ${state.log.lastIndex}`,
+      `commit index ${index} must be at most the last index of the log, ${state.log.lastIndex}`,
     );
   }
   report(state, { type: 'commitAdvanced', from: state.commitIndex, to: index });

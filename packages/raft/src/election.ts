@@ -127,7 +127,7 @@ export function receiveRequestVote(state: RaftState, message: RequestVote): void
     term: message.term,
     preVote: message.preVote,
     granted,
-    reason: refusal ?? 'its log is at least as up to date as this one',
+    reason: refusal ?? "its log is at least as up to date as this node's log",
   });
   const vote: Vote = {
     from: state.id,
@@ -237,7 +237,7 @@ export function receiveVote(state: RaftState, message: Vote): void {
     (state.role === 'pre-candidate' && message.preVote) || (state.role === 'candidate' && !message.preVote);
   const expectedTerm = message.preVote ? state.term + 1 : state.term;
   if (!awaited || (message.granted && message.term !== expectedTerm)) {
-    ignore(state, message, `a ${state.role} in term ${state.term} does not wait for this vote`);
+    ignore(state, message, `a ${state.role} in term ${state.term} is not waiting for this vote`);
     return;
   }
   report(state, {
@@ -257,7 +257,7 @@ export function receiveVote(state: RaftState, message: Vote): void {
  * Handles one tick of the quorum check: a leader that has not heard from a quorum within `electionTicks` steps down.
  */
 export function tickQuorumCheck(state: RaftState): void {
-  invariant(state.role === 'leader', 'only a leader checks its quorum');
+  invariant(state.role === 'leader', 'a node must be the leader to check its quorum');
   for (const progress of state.progress.all) progress.silentTicks++;
   state.electionElapsed++;
   if (state.electionElapsed < state.settings.electionTicks) return;

@@ -57,7 +57,7 @@ export class RaftLog {
     for (const [offset, entry] of entries.entries()) {
       invariant(
         entry.index === discarded.index + 1 + offset,
-        `recovered entry ${entry.index} is directly after the previous one`,
+        `recovered entry ${entry.index} must be directly after the previous one`,
       );
     }
     this.#durableIndex = this.lastIndex;
@@ -177,7 +177,7 @@ export class RaftLog {
   between(from: LogIndex, through: LogIndex): readonly Entry[] {
     invariant(
       from > this.#discarded.index && through <= this.lastIndex,
-      'the requested entries are in the log',
+      'the requested entries must be in the log',
     );
     return this.#entries.slice(from - this.#discarded.index - 1, through - this.#discarded.index);
   }
@@ -185,7 +185,7 @@ export class RaftLog {
   append(entry: Entry): void {
     if (entry.index !== this.lastIndex + 1)
       throw new InvariantViolation(
-        `appended entry ${entry.index} is directly after the last one, ${this.lastIndex}`,
+        `appended entry ${entry.index} must be directly after the last one, ${this.lastIndex}`,
       );
     this.#entries.push(entry);
     this.#unsavedBytes += entry.data.length + overheadBytes;
@@ -193,7 +193,7 @@ export class RaftLog {
 
   /** Removes the entries from an index on and returns them. */
   truncate(from: LogIndex): readonly Entry[] {
-    invariant(from > this.#discarded.index, `truncation at ${from} does not affect the discarded prefix`);
+    invariant(from > this.#discarded.index, `truncation at ${from} must not affect the discarded prefix`);
     this.#lastSlice = undefined;
     const dropped = this.#entries.splice(from - this.#discarded.index - 1);
     if (from < this.#unsavedFrom) {

@@ -106,7 +106,7 @@ export class Progress {
     }
     invariant(
       last >= this.nextIndex,
-      'an append in state replicate contains only entries that were not sent before',
+      'an append in state replicate must contain only entries that were not sent before',
     );
     this.nextIndex = last + 1;
     this.#inFlight.push(last, bytes);
@@ -188,7 +188,7 @@ export class Followers {
 
   /** Adds a follower. */
   add(progress: Progress): void {
-    invariant(!this.#byId.has(progress.id), 'a follower is added only once');
+    invariant(!this.#byId.has(progress.id), 'a follower must be added only once');
     this.#byId.set(progress.id, progress);
     this.#all.push(progress);
   }

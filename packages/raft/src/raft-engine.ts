@@ -258,7 +258,7 @@ function saved(state: RaftState, receipt: SaveReceipt): void {
 function applied(state: RaftState, through: number): void {
   if (through > state.emittedIndex)
     throw new InvariantViolation(
-      `applied index ${through} is at most the index of the entries passed to the runtime`,
+      `applied index ${through} must not exceed the last index passed to the runtime`,
     );
   if (through > state.appliedIndex) state.appliedIndex = through;
 }
@@ -269,13 +269,13 @@ function applied(state: RaftState, through: number): void {
 function snapshotSaved(state: RaftState, meta: SnapshotMeta): void {
   invariant(
     meta.index <= state.emittedIndex,
-    `snapshot index ${meta.index} is at most the index of the entries passed to the runtime`,
+    `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
   );
   if (state.snapshot !== undefined && meta.index <= state.snapshot.index) return;
   const effective = state.memberships.at(meta.index);
   invariant(
     effective === undefined || sameMembership(effective, meta.membership),
-    `the snapshot through index ${meta.index} contains the membership in effect at that index`,
+    `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
   );
   state.snapshot = meta;
   state.memberships.forgetBefore(meta.index);
@@ -299,7 +299,11 @@ function receive(state: RaftState, message: RaftMessage): void {
   }
   const progress = state.progress.get(message.from);
   if (progress !== undefined && isFromOtherSession(message, progress))
-    return ignore(state, message, 'it answers a message from before its sender was removed and added again');
+    return ignore(
+      state,
+      message,
+      'it is a stale response: its sender has since been removed and added again',
+    );
   if (progress !== undefined) {
     progress.heard = true;
     progress.silentTicks = 0;

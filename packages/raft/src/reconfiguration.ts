@@ -129,7 +129,7 @@ export function advanceChange(state: RaftState): void {
     const next = { ...state.membership, outgoingVoters: [] };
     appendMembership(state, next, proposal, 'the joint membership is committed');
   } else if (!state.quorum.isVoter(state.id)) {
-    stepDownAndTransfer(state, 'a membership in which this node is not a voter is committed');
+    stepDownAndTransfer(state, 'this node is not a voter in the newly committed membership');
   }
 }
 

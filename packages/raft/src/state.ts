@@ -124,11 +124,11 @@ export function createState(options: RaftOptions): RaftState {
   const snapshot = recovered.snapshot;
   const log = new RaftLog(recovered.discarded, recovered.entries);
   if (snapshot === undefined) {
-    invariant(log.discarded.index === 0, 'a snapshot covers the discarded prefix of the log');
+    invariant(log.discarded.index === 0, 'a snapshot must cover the discarded prefix of the log');
   } else {
     invariant(
       snapshot.index >= log.discarded.index,
-      'the newest snapshot covers the discarded prefix of the log',
+      'the newest snapshot must cover the discarded prefix of the log',
     );
     // A crash after saving a leader's snapshot, but before replacing the log, leaves the old log beside the new
     // snapshot.
@@ -136,7 +136,7 @@ export function createState(options: RaftOptions): RaftState {
   }
   const covered = snapshot?.index ?? 0;
   const commitIndex = Math.max(covered, hardState.commitIndex);
-  invariant(commitIndex <= log.lastIndex, `recovered commit index ${commitIndex} is within the log`);
+  invariant(commitIndex <= log.lastIndex, `recovered commit index ${commitIndex} must be within the log`);
   const memberships = new Memberships({
     index: covered,
     membership: snapshot?.membership ?? checkMembership(options.membership),
@@ -283,7 +283,7 @@ export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
 /** Handles the commit of the current membership: a node that is no longer a voter stops campaigning. */
 export function stopCampaigningIfRemoved(state: RaftState): void {
   if (state.role === 'follower' && !mayLead(state))
-    changeRole(state, 'learner', 'a membership in which this node is not a voter is committed');
+    changeRole(state, 'learner', 'this node is not a voter in the newly committed membership');
 }
 
 /** Reports an event. */
@@ -309,7 +309,7 @@ export function haltForDataLoss(state: RaftState, reason: string): void {
 
 /** Adopts a higher term, and clears the vote and the leader of the old one (§5.1). */
 export function adoptTerm(state: RaftState, term: Term, reason: string): void {
-  invariant(term > state.term, 'terms never decrease');
+  invariant(term > state.term, 'a new term must be higher than the current term');
   report(state, { type: 'termChanged', from: state.term, to: term, reason });
   state.term = term;
   state.votedFor = undefined;

@@ -165,7 +165,7 @@ describe('§6 joint consensus', () => {
     const { membership } = cluster.node('n1').engine.status();
     expect(() =>
       cluster.node('n1').engine.step({ type: 'snapshotSaved', meta: { index: 1, term: 1, membership } }),
-    ).toThrow(/contains the membership in effect at that index/);
+    ).toThrow(/must contain the membership in effect at that index/);
   });
 
   it('a node that missed a change gets the members from the snapshot, instead of those in its discarded log', () => {

@@ -26,7 +26,7 @@ class World {
     if (answer === 'record') this.#records.set(peer, incarnation);
     if (typeof answer === 'string') {
       admission.acceptedBy(peer);
-      if (admission.isEarned) admission.admit();
+      if (admission.hasEnoughAcceptances) admission.admit();
     } else if (admission.refusedBy(peer, answer) === 'lost') {
       this.#lost.add(disk);
     }
@@ -76,10 +76,10 @@ describe('admission', () => {
       const needed = acceptancesNeeded(voters - 1, true);
       const admission = new Admission(node, [node, ...new World(voters).peers], false);
       for (const peer of new World(voters).peers.slice(0, needed)) {
-        expect(admission.isEarned).toBe(false);
+        expect(admission.hasEnoughAcceptances).toBe(false);
         admission.acceptedBy(peer);
       }
-      expect(admission.isEarned).toBe(true);
+      expect(admission.hasEnoughAcceptances).toBe(true);
     }
   });
 
@@ -105,8 +105,8 @@ describe('admission', () => {
     admission.votersAre(['n4', 'n5', 'n6'], 40);
     admission.votersAre(['n1', 'n4', 'n5'], 20);
     admission.acceptedBy('n4');
-    expect(admission.isEarned).toBe(false);
+    expect(admission.hasEnoughAcceptances).toBe(false);
     admission.acceptedBy('n6');
-    expect(admission.isEarned).toBe(true);
+    expect(admission.hasEnoughAcceptances).toBe(true);
   });
 });

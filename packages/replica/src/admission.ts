@@ -54,8 +54,9 @@ export function answerHello(
   return {
     code: 'INCARNATION_LOST',
     reason:
-      `${hello.id} is known here by incarnation ${known} but connected with ${hello.incarnation}: its disk was replaced or ` +
-      'wiped, so its votes are lost. Restore its own directory, or add the node again with a new id',
+      `${hello.id} is known here by incarnation ${known} but connected with ${hello.incarnation}: ` +
+      'its disk was replaced or wiped, so its votes are lost. Restore its original ' +
+      'directory, or add the node again with a new id',
   };
 }
 
@@ -107,7 +108,7 @@ export class Admission {
   }
 
   /** Whether enough peers have accepted this node for it to be admitted. */
-  get isEarned(): boolean {
+  get hasEnoughAcceptances(): boolean {
     return this.#votersIndex >= 0 && this.acceptances >= this.acceptancesNeeded;
   }
 

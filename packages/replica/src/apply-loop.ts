@@ -199,7 +199,7 @@ export class ApplyLoop<Result> {
   install(meta: SnapshotMeta): void {
     invariant(
       meta.index >= this.#queuedIndex,
-      `snapshot ${meta.index} is not before index ${this.#queuedIndex}`,
+      `snapshot ${meta.index} must not be before index ${this.#queuedIndex}`,
     );
     this.#queuedIndex = meta.index;
     this.#queue.push({ type: 'install', meta });
@@ -212,7 +212,7 @@ export class ApplyLoop<Result> {
     if (first === undefined || last === undefined) return;
     invariant(
       first.index === this.#queuedIndex + 1,
-      `committed entries continue at index ${this.#queuedIndex + 1}, not at ${first.index}`,
+      `committed entries must continue at index ${this.#queuedIndex + 1}, not at ${first.index}`,
     );
     this.#queuedIndex = last.index;
     this.#queue.push({ type: 'entries', entries, next: 0 });

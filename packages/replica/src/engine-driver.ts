@@ -264,7 +264,7 @@ export class EngineDriver<Message extends EngineMessage> {
     this.#savesInFlight--;
     this.#saveCount++;
     this.#entriesSaved += write.entries.length;
-    if (this.#parts.events.isHeard) this.#reportSaved(write, startedMs);
+    if (this.#parts.events.hasListeners) this.#reportSaved(write, startedMs);
     this.#executor.saved(save);
     this.#resolveIdle();
   }

@@ -145,9 +145,9 @@ export class IncarnationLostError extends SynodError {
     super({
       code: 'INCARNATION_LOST',
       message:
-        `${peer} has recorded another incarnation of ${id}: the disk of ${id} was replaced or wiped, so its ` +
-        'votes are lost and it must not vote again. Restore its own directory (not an older copy, which also lacks votes), or remove it from the cluster and ' +
-        'add it again with a new id',
+        `${peer} has recorded another incarnation of ${id}: the disk of ${id} was replaced or wiped, so ` +
+        'its votes are lost and it must not vote again. Restore its original directory (not an older copy, ' +
+        'which also lacks votes), or remove it from the cluster and add it again with a new id',
     });
     this.peer = peer;
     this.reason = reason;
@@ -171,9 +171,10 @@ export class ReplicaFailedError extends SynodError {
 }
 
 const divergedRemedies: Readonly<Record<EngineKind, string>> = {
-  raft: "replace its state by the leader's with requestSnapshot",
+  raft: "call requestSnapshot to replace its state with the leader's",
   paxos:
-    'restart the node, which rebuilds its state; if it differs again, replace the node by one with a new id and an empty storage',
+    'restart the node, which rebuilds its state; if the state differs again, ' +
+    'replace the node with one that has a new id and an empty storage',
 };
 
 /**
@@ -207,11 +208,11 @@ export type IdentityOption = 'id' | 'membershipIds' | 'clusterId' | 'engine' | '
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
   id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
   membershipIds:
-    'use the recorded ones, and change members with changeMembership. To create another cluster, start with an empty storage',
-  clusterId: 'use the recorded one, or the storage of a node of the other cluster',
-  engine: 'use the recorded one. A log can only be read by the engine that wrote it',
+    'use the recorded members, and change them with changeMembership. To create another cluster, start with an empty storage',
+  clusterId: 'use the recorded cluster id, or a storage that belongs to the other cluster',
+  engine: 'use the recorded engine. A log can only be read by the engine that wrote it',
   'stateMachine.settings':
-    'use the recorded ones. With others, acknowledged commands in the log could get other results',
+    'use the recorded settings. Otherwise, acknowledged commands in the log could produce different results',
 };
 
 /**
@@ -282,10 +283,10 @@ export class GradualChangeError extends SynodError {
     membershipIndex: LogIndex | undefined,
     cause: SynodError,
   ) {
-    const standing = added.length === 0 ? 'no node was added' : `learners now: ${added.join(', ')}`;
+    const progress = added.length === 0 ? 'no node was added' : `learners now: ${added.join(', ')}`;
     super({
       code: 'CHANGE_INCOMPLETE',
-      message: `the membership change stopped ${stepWords[step]}: ${cause.message} (${standing})`,
+      message: `the membership change stopped ${stepWords[step]}: ${cause.message} (${progress})`,
       effect: cause.effect,
       retryable: cause.retryable,
       cause,

@@ -24,7 +24,7 @@ export class EventStream {
   }
 
   /** Whether there are listeners. If there are none, hot paths skip creating events. */
-  get isHeard(): boolean {
+  get hasListeners(): boolean {
     return this.#listeners.size > 0;
   }
 

@@ -226,7 +226,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
     if (to !== undefined && typeof to !== 'string')
       return Promise.reject(
-        new InvalidArgumentError(`to is ${describeValue(to)}: it must be the id of a node`),
+        new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`),
       );
     const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
     return this.#take('a leadership transfer was requested', () =>
@@ -490,7 +490,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   #applied(from: LogIndex, to: LogIndex): void {
-    if (this.#parts.events.isHeard) this.#parts.events.emit(this.group, { type: 'applied', from, to });
+    if (this.#parts.events.hasListeners) this.#parts.events.emit(this.group, { type: 'applied', from, to });
     this.#driver.step({ type: 'applied', through: to });
     // Use the index of the apply loop instead of `to`: a restored snapshot can be newer than the one that the engine
     // requested.

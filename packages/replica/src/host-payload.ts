@@ -233,7 +233,7 @@ function readHostMessage(reader: ByteReader): HostMessage {
     case tags.state:
       return { type: 'state', group: reader.varint(), content: readStateMessage(reader) };
     default:
-      throw new DecodeError(`${tag} is not a type of message between hosts`);
+      throw new DecodeError(`${tag} is not a known host message type`);
   }
 }
 

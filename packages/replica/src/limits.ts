@@ -159,7 +159,7 @@ function resolveCommandBytes(
   const storable = writeBytesMax - writeHeadBytes - entryBytes(0);
   if (storable < 1) {
     throw new InvalidArgumentError(
-      `${describeStorageLimit(externalLimits)}: the engine needs ${formatBytes(writeHeadBytes)} and its entries, so raise that limit`,
+      `${describeStorageLimit(externalLimits)}: the engine needs ${formatBytes(writeHeadBytes)} plus room for entries, so raise that limit`,
     );
   }
   const pending =

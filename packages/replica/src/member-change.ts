@@ -108,8 +108,8 @@ class MemberChange {
     const absent = voters.filter((id) => !connected.includes(id));
     if (voters.length - absent.length >= majority(voters.length)) return;
     throw new NotReadyError(
-      `the voters would be ${voters.join(', ')}, but ${absent.join(', ')} cannot be reached, so no majority would be ` +
-        'available: start them first, or replace them by new nodes',
+      `the voters would be ${voters.join(', ')}, but ${absent.join(', ')} cannot be reached, ` +
+        'so no majority would be available: start or replace the unreachable nodes first',
     );
   }
 

@@ -133,7 +133,7 @@ export function readSnapshotProgress(reader: ByteReader): SnapshotProgress {
   const offset = reader.varint();
   const number = reader.u8();
   const outcome = outcomes[number];
-  if (outcome === undefined) throw new DecodeError(`${number} is not the outcome of a transfer`);
+  if (outcome === undefined) throw new DecodeError(`${number} is not a known transfer outcome`);
   reader.end();
   return { transfer, offset, outcome };
 }

@@ -241,9 +241,10 @@ export class PeerIdentities {
     // A node that joins has no founding members yet: it adopts the list that the first peer sends.
     if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
     return (
-      `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ${own.join(', ')}: they belong to ` +
-      'two clusters, even if both have the same name. Restart the misconfigured node on its directory with the members of the ' +
-      'other one. If that is refused, replace it with a node that has a new id and an empty directory'
+      `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ` +
+      `${own.join(', ')}: they belong to two clusters, even if both have the same name. Restart ` +
+      "the misconfigured node with its existing directory and the other node's founding members. " +
+      'If that is refused, replace it with a node that has a new id and an empty directory'
     );
   }
 
@@ -313,5 +314,8 @@ function settingsProblem(
     );
   if (differences.length === 0)
     return sizeProblem(own, ours, peer, theirs) ?? sizeProblem(peer, theirs, own, ours);
-  return `${differences.join('; ')}: these must be equal on all nodes. Restart the misconfigured node with the value of the others`;
+  return (
+    `${differences.join('; ')}: these must be equal on all nodes. Restart ` +
+    'the misconfigured node with the value that the other nodes use'
+  );
 }

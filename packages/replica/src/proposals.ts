@@ -163,7 +163,7 @@ export class Proposals<Result> {
     if (proposal === undefined) return;
     const call = this.#calls.take(proposal);
     if (call === undefined) return;
-    invariant(call.type === 'command', `proposal ${proposal} is a command, like its entry`);
+    invariant(call.type === 'command', `proposal ${proposal} must be a command, like its entry`);
     this.#applied++;
     call.resolve({ index, term, result });
   }
@@ -180,7 +180,7 @@ export class Proposals<Result> {
     if (proposal === undefined) return;
     const call = this.#calls.take(proposal);
     if (call === undefined) return;
-    invariant(call.type === 'change', `proposal ${proposal} is a membership change, like its entry`);
+    invariant(call.type === 'change', `proposal ${proposal} must be a membership change, like its entry`);
     this.#applied++;
     call.resolve({ index, term, result: undefined });
   }

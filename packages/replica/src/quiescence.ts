@@ -217,7 +217,8 @@ export class Quiescence {
     const isSame =
       idlePosition?.leader === from && idlePosition.term === term && idlePosition.index === index;
     if (replica === undefined || !isSame || !this.#peer(from).isAlive) {
-      if (pause !== undefined) this.#wake(pause, `${from} offered quiescence at another position`, from);
+      if (pause !== undefined)
+        this.#wake(pause, `${from} offered quiescence at a different log position`, from);
       this.#outbox.add(from, { type: 'wake', group });
       return;
     }
@@ -239,7 +240,7 @@ export class Quiescence {
     const idlePosition = pause.replica.idlePosition();
     if (idlePosition?.leader === this.#parts.id && idlePosition.term === term && idlePosition.index === index)
       this.#becomeQuiescent(pause);
-    else this.#wake(pause, 'the group was active before every member agreed');
+    else this.#wake(pause, 'the group became active before every member had agreed to quiesce');
   }
 
   #handlePulse(peer: PeerHost, led: { readonly count: number; readonly sum: number }): void {

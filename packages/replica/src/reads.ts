@@ -134,7 +134,7 @@ export class Reads {
   ): Promise<BoundedAnswer<Value>> {
     const maxStalenessMs = options?.maxStalenessMs;
     if (typeof maxStalenessMs !== 'number' || !(maxStalenessMs >= 0)) {
-      const reason = `maxStalenessMs is ${maxStalenessMs}: it must be a number of milliseconds from 0`;
+      const reason = `maxStalenessMs is ${maxStalenessMs}: it must be a number of milliseconds, 0 or greater`;
       return Promise.reject(new InvalidArgumentError(reason));
     }
     const stalenessMs = this.#clock.now() - this.#freshMs;

@@ -224,7 +224,7 @@ class Host implements ReplicaHost, TransportHandler {
     await this.#transport.start(this, this.#storage.incarnations.own);
     this.#ticker.start();
     if (this.#admission.admitted) this.#resolveAdmitted();
-    else this.#admitIfEarned();
+    else this.#admitIfAccepted();
   }
 
   openGroup<Message extends EngineMessage, Result>(options: GroupOptions<Message, Result>): Replica<Result> {
@@ -391,7 +391,7 @@ class Host implements ReplicaHost, TransportHandler {
   #tick(): void {
     this.#rate.tick();
     this.#diskSpaceWatch.tick();
-    this.#admitIfEarned();
+    this.#admitIfAccepted();
     this.#identities.tick();
     const idleTicks = this.#quiesceAfterTicks;
     for (const replica of this.#ticking) {
@@ -477,7 +477,7 @@ class Host implements ReplicaHost, TransportHandler {
     if (this.#admission.admitted) return;
     const { acceptances, acceptancesNeeded: needed } = this.#admission;
     this.#emit({ type: 'acceptedByPeer', peer, acceptances, needed });
-    this.#admitIfEarned();
+    this.#admitIfAccepted();
   }
 
   #shared(settings: SharedSettings): SharedSettings {
@@ -506,8 +506,8 @@ class Host implements ReplicaHost, TransportHandler {
     this.#setTicking(group, false);
   }
 
-  #admitIfEarned(): void {
-    if (this.#isAdmitting || this.#admission.admitted || !this.#admission.isEarned) return;
+  #admitIfAccepted(): void {
+    if (this.#isAdmitting || this.#admission.admitted || !this.#admission.hasEnoughAcceptances) return;
     if (this.#founding === undefined) return;
     this.#isAdmitting = true;
     this.#storage.incarnations.admit(this.#founding.identity).then(

@@ -61,21 +61,21 @@ export function isSharedSize(name: string): boolean {
  *
  * @param sender - The sending node.
  * @param ofSender - Shared settings of the sender.
- * @param taker - The receiving node.
- * @param ofTaker - Shared settings of the receiver.
+ * @param receiver - The receiving node.
+ * @param ofReceiver - Shared settings of the receiver.
  */
 export function sizeProblem(
   sender: NodeId,
   ofSender: SharedSettings,
-  taker: NodeId,
-  ofTaker: SharedSettings,
+  receiver: NodeId,
+  ofReceiver: SharedSettings,
 ): string | undefined {
   for (const { sent, taken, what, remedy } of pairs) {
-    const most = Number(ofTaker[taken] ?? Number.POSITIVE_INFINITY);
+    const most = Number(ofReceiver[taken] ?? Number.POSITIVE_INFINITY);
     const length = Number(ofSender[sent] ?? 0);
     if (length <= most) continue;
     return (
-      `${sender} may send ${what} of ${length} bytes, but ${taker} accepts at most ${most}: ${remedy} on ${taker}, ` +
+      `${sender} may send ${what} of ${length} bytes, but ${receiver} accepts at most ${most}: ${remedy} on ${receiver}, ` +
       `or lower commandBytesMax on ${sender}`
     );
   }

@@ -79,8 +79,8 @@ export class SkipAgreement {
       // A snapshot may have covered the command in the meantime.
       if (isDecided || at.index <= this.#parts.applied.index) continue;
       return (
-        `the command at index ${at.index} is skipped when a majority of the voters has it in skipCommands: ` +
-        `so far ${[...agreeing].join(', ')}`
+        `the command at index ${at.index} will be skipped once a majority of the ` +
+        `voters list it in skipCommands: so far only ${[...agreeing].join(', ')}`
       );
     }
     return undefined;

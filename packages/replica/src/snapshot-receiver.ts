@@ -163,14 +163,14 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     this.tooLarge = undefined;
     if (bytesTotal > snapshotBytesMax) {
       const reason = `it has ${bytesTotal} bytes: at most ${snapshotBytesMax} are accepted`;
-      this.tooLarge = `it cannot catch up: the snapshot of ${peer} has ${bytesTotal} bytes, but snapshotBytesMax is ${snapshotBytesMax}: raise it`;
+      this.tooLarge = `it cannot catch up: the snapshot of ${peer} has ${bytesTotal} bytes, but snapshotBytesMax is ${snapshotBytesMax}: raise that limit`;
       this.#emitEnd(peer, reason);
-      this.#tell(peer, transfer, 0, 'refused');
+      this.#sendReceipt(peer, transfer, 0, 'refused');
       return;
     }
     if (this.#store.newestIndex >= meta.index) {
       this.#hooks.durable(message);
-      this.#tell(peer, transfer, bytesTotal, 'complete');
+      this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
       return;
     }
     if (
@@ -178,7 +178,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
       present.peer !== peer &&
       present.silentTicks < this.#settings.snapshotRetryTicks
     ) {
-      this.#tell(peer, transfer, 0, 'refused');
+      this.#sendReceipt(peer, transfer, 0, 'refused');
       return;
     }
     this.#giveUp('another transfer replaces it', true);
@@ -207,13 +207,13 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     if (incoming === undefined || incoming.peer !== peer || incoming.transfer !== transfer) {
       const completed = this.#completed;
       const isLate = completed?.peer === peer && completed.transfer === transfer;
-      this.#tell(peer, transfer, isLate ? completed.bytesTotal : 0, isLate ? 'complete' : 'refused');
+      this.#sendReceipt(peer, transfer, isLate ? completed.bytesTotal : 0, isLate ? 'complete' : 'refused');
       return;
     }
     incoming.silentTicks = 0;
     if (offset + bytes.length > incoming.bytesTotal) {
       this.#giveUp('the peer sent more than it announced');
-      this.#tell(peer, transfer, 0, 'refused');
+      this.#sendReceipt(peer, transfer, 0, 'refused');
       return;
     }
     const isNext = offset === incoming.received && bytes.length > 0;
@@ -243,7 +243,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   restart(peer: NodeId, transfer: number): void {
     const incoming = this.#incoming;
     if (incoming === undefined || incoming.peer !== peer || incoming.transfer !== transfer) return;
-    if (incoming.resumeOffers !== undefined) this.#beginAnew(incoming);
+    if (incoming.resumeOffers !== undefined) this.#restartTransfer(incoming);
   }
 
   /** Processes the loss of the connection to a peer. */
@@ -289,19 +289,19 @@ export class SnapshotReceiver<Message extends EngineMessage> {
       incoming.checksum = part.checksum;
       incoming.needsSeal = true;
       incoming.resumeOffers = 0;
-      this.#tellHeld(incoming);
+      this.#sendResumeOffer(incoming);
     });
   }
 
   /** Repeats the last answer: the sender may not have received it, or may not support resuming. */
   #offeredAgain(incoming: Incoming<Message>): void {
-    if (incoming.resumeOffers === undefined) return this.#tellProgress(incoming);
+    if (incoming.resumeOffers === undefined) return this.#sendProgress(incoming);
     incoming.resumeOffers++;
-    if (incoming.resumeOffers >= resumeOffersMax) this.#beginAnew(incoming);
-    else this.#tellHeld(incoming);
+    if (incoming.resumeOffers >= resumeOffersMax) this.#restartTransfer(incoming);
+    else this.#sendResumeOffer(incoming);
   }
 
-  #beginAnew(incoming: Incoming<Message>): void {
+  #restartTransfer(incoming: Incoming<Message>): void {
     incoming.resumeOffers = undefined;
     incoming.needsSeal = false;
     this.#then(incoming, async () => {
@@ -312,7 +312,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
       incoming.checksum = 0;
       incoming.seal = undefined;
       incoming.writer = await this.#store.begin(incoming.meta);
-      this.#tellProgress(incoming);
+      this.#sendProgress(incoming);
     });
   }
 
@@ -320,10 +320,10 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   async #advanced(incoming: Incoming<Message>): Promise<void> {
     const { written, bytesTotal, needsSeal, seal, checksum, peer, transfer } = incoming;
     const isWhole = written === bytesTotal;
-    if (!isWhole || (needsSeal && seal === undefined)) return this.#tellProgress(incoming);
+    if (!isWhole || (needsSeal && seal === undefined)) return this.#sendProgress(incoming);
     if (seal === undefined || seal === checksum) return this.#complete(incoming);
     this.#giveUp("its checksum differs from the sender's");
-    this.#tell(peer, transfer, 0, 'refused');
+    this.#sendReceipt(peer, transfer, 0, 'refused');
   }
 
   #takeKept(meta: SnapshotMeta, bytesTotal: number): KeptPart | undefined {
@@ -362,7 +362,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     const reason = isStored ? 'it is durable' : 'a newer one is already stored';
     this.#hooks.emit({ type: 'snapshotReceiveEnded', peer, complete: true, reason });
     this.#hooks.durable(message);
-    this.#tell(peer, transfer, bytesTotal, 'complete');
+    this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
   }
 
   /** Runs a storage operation after all earlier ones, unless the transfer has been abandoned. */
@@ -381,7 +381,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     if (this.#incoming !== incoming) return;
     this.#incoming = undefined;
     this.#emitEnd(incoming.peer, cause.message);
-    this.#tell(incoming.peer, incoming.transfer, 0, 'refused');
+    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');
   }
 
   #giveUp(reason: string, keepsPart = false): void {
@@ -406,18 +406,18 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     this.#hooks.emit({ type: 'snapshotReceiveEnded', peer, complete: false, reason });
   }
 
-  #tellProgress({ peer, transfer, written }: Incoming<Message>): void {
-    this.#tell(peer, transfer, written, 'receiving');
+  #sendProgress({ peer, transfer, written }: Incoming<Message>): void {
+    this.#sendReceipt(peer, transfer, written, 'receiving');
   }
 
-  #tell(peer: NodeId, transfer: number, offset: number, outcome: SnapshotOutcome): void {
+  #sendReceipt(peer: NodeId, transfer: number, offset: number, outcome: SnapshotOutcome): void {
     if (this.#isStopped) return;
     const writer = new ByteWriter(32);
     writeSnapshotProgress(writer, { transfer, offset, outcome });
     this.#transport.send(peer, this.#group, writer.view(), 'protocol');
   }
 
-  #tellHeld({ peer, transfer, written, checksum }: Incoming<Message>): void {
+  #sendResumeOffer({ peer, transfer, written, checksum }: Incoming<Message>): void {
     if (this.#isStopped) return;
     const writer = new ByteWriter(32);
     writeSnapshotResume(writer, { transfer, offset: written, checksum });

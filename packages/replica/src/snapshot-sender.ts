@@ -259,14 +259,14 @@ export class SnapshotSender<Message extends EngineMessage> {
       const bytes = await reader.read(offset, chunkBytes);
       if (!this.#isLive(transfer)) return;
       // A retry may have moved `sent` back while the chunk was read.
-      const isMeant = transfer.sent === offset;
-      if (isMeant) note(transfer, offset, bytes);
+      const isCurrentOffset = transfer.sent === offset;
+      if (isCurrentOffset) note(transfer, offset, bytes);
       writer.clear();
       writeSnapshotChunk(writer, { transfer: number, offset, bytes });
-      if (!isMeant || !this.#sendPiece(transfer, offset + bytes.length, writer)) {
+      if (!isCurrentOffset || !this.#sendPiece(transfer, offset + bytes.length, writer)) {
         this.#rate.giveBack(allowed);
         // If the transport does not accept a chunk, the chunk is sent again at the next tick or acknowledgement.
-        if (isMeant) return;
+        if (isCurrentOffset) return;
       } else transfer.sent += bytes.length;
     }
   }

@@ -75,7 +75,10 @@ export class SnapshotStore {
     isWanted: () => boolean,
   ): Promise<{ readonly meta: SnapshotMeta; readonly bytes: number }> {
     const reader = await this.open();
-    invariant(reader !== undefined && reader.meta.index >= meta.index, `snapshot ${meta.index} is stored`);
+    invariant(
+      reader !== undefined && reader.meta.index >= meta.index,
+      `snapshot ${meta.index} must be stored`,
+    );
     try {
       if (!isWanted()) return { meta: reader.meta, bytes: reader.bytesTotal };
       const restore = machine.restore({ index: reader.meta.index, term: reader.meta.term });
@@ -83,7 +86,7 @@ export class SnapshotStore {
         const bytes = await reader.read(offset, restoreChunkBytes);
         // The replica may have been closed meanwhile: its state machine is not called any more.
         if (!isWanted()) break;
-        invariant(bytes.length > 0, `snapshot ${reader.meta.index} has ${reader.bytesTotal} bytes`);
+        invariant(bytes.length > 0, `snapshot ${reader.meta.index} must have ${reader.bytesTotal} bytes`);
         restore.write(bytes);
         offset += bytes.length;
         await this.yieldToEventLoop();

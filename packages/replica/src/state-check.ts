@@ -59,7 +59,7 @@ interface Round {
   readonly digests: Map<NodeId, string>;
   isTaken: boolean;
   ticks: number;
-  isJudged: boolean;
+  isEvaluated: boolean;
 }
 
 /** State comparisons of one replica. */
@@ -112,7 +112,7 @@ export class StateCheck {
       // A round must end before the next one starts. In an idle group both rounds have the same index, so the new one
       // would otherwise be ignored as a duplicate.
       const isOver = ++round.ticks >= this.#everyTicks / 2;
-      if (isOver || round.ticks >= answerTicksMax) this.#judge(round, true);
+      if (isOver || round.ticks >= answerTicksMax) this.#compareDigests(round, true);
       if (isOver) this.#round = undefined;
     }
     if (++this.#ticks < this.#everyTicks) return;
@@ -135,13 +135,13 @@ export class StateCheck {
     const round = this.#round;
     if (round?.index !== message.index) return;
     round.digests.set(from, message.digest);
-    this.#judge(round, false);
+    this.#compareDigests(round, false);
   }
 
   #begin(index: LogIndex): void {
     // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
     if (index < this.#applied || this.#round?.index === index) return;
-    this.#round = { index, digests: new Map(), isTaken: false, ticks: 0, isJudged: false };
+    this.#round = { index, digests: new Map(), isTaken: false, ticks: 0, isEvaluated: false };
     if (index === this.#applied) this.#take(this.#round);
   }
 
@@ -170,13 +170,13 @@ export class StateCheck {
     for (const member of members())
       if (member.id !== id)
         sendState(member.id, { type: 'digest', index: round.index, digest: String(digest) });
-    this.#judge(round, false);
+    this.#compareDigests(round, false);
   }
 
-  #judge(round: Round, isLate: boolean): void {
+  #compareDigests(round: Round, isLate: boolean): void {
     const { id, members, leader, found } = this.#parts;
     const own = round.digests.get(id);
-    if (own === undefined || round.isJudged) return;
+    if (own === undefined || round.isEvaluated) return;
     const voters = members().filter(({ role }) => role === 'voter');
     const counts = new Map<string, number>();
     for (const voter of voters) {
@@ -185,7 +185,7 @@ export class StateCheck {
     }
     const isComplete = members().every((member) => round.digests.has(member.id));
     if (!isComplete && !isLate) return;
-    round.isJudged = true;
+    round.isEvaluated = true;
     const common = [...counts].find(([, count]) => count * 2 > voters.length)?.[0];
     // Only a digest of the state itself can confirm the state. The digest of the commands covers just the current
     // window.

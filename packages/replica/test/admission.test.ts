@@ -62,7 +62,7 @@ describe('a node before its admission', () => {
     const failure: unknown = await host.failed.catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(IncarnationLostError);
     expect(failure).toMatchObject({ code: 'INCARNATION_LOST', peer: 'n3', effect: 'none', retryable: false });
-    expect(String(failure)).toMatch(/Restore its own directory .*, or remove it .* with a new id/);
+    expect(String(failure)).toMatch(/Restore its original directory .*, or remove it .* with a new id/);
     await expect(host.admitted).rejects.toBe(failure);
     await expect(replica.failed).rejects.toMatchObject({ cause: failure });
     transport.connect('n3');

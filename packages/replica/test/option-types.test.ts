@@ -65,7 +65,7 @@ it('a replica rejects arguments of wrong types, and shares no membership with it
     [replica.propose, [command, null], /options is null/],
     [replica.read, [], /query is undefined/],
     [replica.readBounded, [() => 1], /maxStalenessMs is undefined/],
-    [replica.transferLeadership, [Symbol('n2')], /the id of a node/],
+    [replica.transferLeadership, [Symbol('n2')], /a node id/],
   ] as const)
     await expect(Reflect.apply(method, replica, values)).rejects.toMatchObject(invalid(message));
   expect(() => Reflect.apply(replica.onEvent, replica, [5])).toThrow(/listener is 5/);

@@ -89,7 +89,9 @@ describe('a command on which every node throws', () => {
     await settled();
     expect(replica.status()).toMatchObject({
       appliedIndex: 0,
-      explanation: expect.stringMatching(/index 1 is skipped when a majority of the voters .*: so far n1$/),
+      explanation: expect.stringMatching(
+        /index 1 will be skipped once a majority of the voters .*: so far only n1$/,
+      ),
     });
     expect(transport.sent.map(({ to }) => to)).toEqual(['n2', 'n3']);
 

@@ -192,5 +192,7 @@ describe('the stored snapshot', () => {
 it('an invalid transfer outcome causes a DecodeError', () => {
   const writer = new ByteWriter();
   for (const value of [1, 2, 9]) writer.u8(value);
-  expect(() => readSnapshotProgress(new ByteReader(writer.view()))).toThrow(/9 is not the outcome/);
+  expect(() => readSnapshotProgress(new ByteReader(writer.view()))).toThrow(
+    /9 is not a known transfer outcome/,
+  );
 });

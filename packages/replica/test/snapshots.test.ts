@@ -141,7 +141,7 @@ describe('installing a snapshot', () => {
     const meta = { index: 7, term: 2, membership: { members: [], outgoingVoters: [] } };
     engine.emit({ snapshots: [{ type: 'install', meta }] });
     replica.campaign();
-    await expect(replica.failed).rejects.toThrow(/snapshot 7 is stored/);
+    await expect(replica.failed).rejects.toThrow(/snapshot 7 must be stored/);
   });
 
   it('uses a newer stored snapshot: the commits that it covers are skipped, and their proposals have an unknown outcome', async () => {

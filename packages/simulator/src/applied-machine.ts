@@ -281,7 +281,7 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
         `${id} answers a read at index ${this.index}, but a client had observed index ${read.floor} before the read began`,
     );
     if (!isLeader()) coverage.reach('read answered by a follower');
-    invariant(workload.read !== undefined, 'a workload with read-only requests has read()');
+    invariant(workload.read !== undefined, 'a workload with read-only requests must have read()');
     const output = workload.read(this.machine, read.input);
     this.#watched.checkRead(output);
     read.end({ type: 'answered', output, index: this.index });

@@ -53,7 +53,7 @@ export class SimulatedClient<
   #number: number;
   #sequence = 0;
   #request: Request<Input, Output> | undefined;
-  #believedLeader: NodeId | undefined;
+  #leaderHint: NodeId | undefined;
 
   constructor(environment: ClientEnvironment<Message, Machine, Input, Output>, random: Random) {
     this.#environment = environment;
@@ -94,10 +94,10 @@ export class SimulatedClient<
   #attempt(request: Request<Input, Output>): void {
     const { queue, conditions, nodes } = this.#environment;
     const attempt = ++request.attempt;
-    const believed = nodes.find((node) => node.id === this.#believedLeader);
+    const hinted = nodes.find((node) => node.id === this.#leaderHint);
     const node =
-      believed !== undefined && !this.#random.chance(conditions.strayChance)
-        ? believed
+      hinted !== undefined && !this.#random.chance(conditions.strayChance)
+        ? hinted
         : nodes[this.#random.integer(0, nodes.length)];
     const isCurrent = () => this.#request === request && request.attempt === attempt;
     const arrive = () => {
@@ -120,7 +120,7 @@ export class SimulatedClient<
   #end(request: Request<Input, Output>, result: CallResult<Output>, node: NodeId | undefined): void {
     switch (result.type) {
       case 'answered':
-        this.#believedLeader = node;
+        this.#leaderHint = node;
         return this.#answered(request, result.output, result.index);
       case 'refused':
         return this.#retry(request, result.leader);
@@ -139,7 +139,7 @@ export class SimulatedClient<
 
   /** Retries on another node after a delay. The previous attempt had no effect. */
   #retry(request: Request<Input, Output>, leader: NodeId | undefined): void {
-    this.#believedLeader = leader;
+    this.#leaderHint = leader;
     const attempt = ++request.attempt;
     this.#environment.queue.after(this.#random.integer(1_000, 200_000) * backoff(request), () => {
       if (this.#request === request && request.attempt === attempt) this.#attempt(request);

@@ -31,7 +31,7 @@ const eachOf: Readonly<Record<Trigger, readonly number[]>> = {
  * Draws the triggered faults of a run.
  *
  * @param random - A random stream that nothing else uses.
- * @param nodes - All nodes.
+ * @param ids - Ids of all nodes.
  * @param untilUs - Duration of the fault injection phase.
  * @param countMax - Maximum number of triggered faults; 0 for none.
  */
@@ -44,7 +44,7 @@ export function drawTriggeredFaults(
   const steps: ScriptStep[] = [];
   const count = countMax === 0 ? 0 : random.integer(1, countMax + 1);
   for (let number = 0; number < count; number++) {
-    const rules = random.chance(0.5) ? [drawFreely(random, ids)] : drawKnown(random, ids);
+    const rules = random.chance(0.5) ? [drawRandomRule(random, ids)] : drawKnown(random, ids);
     for (const { when, afterUs, fault } of rules) {
       const triggered: TriggeredFault = {
         type: 'triggered',
@@ -70,7 +70,7 @@ export interface TriggeredStep extends ScriptStep {
  * Draws faults that are triggered by membership changes, for runs in which operators change the members.
  *
  * @param random - A random stream that nothing else uses.
- * @param nodes - All nodes.
+ * @param ids - Ids of all nodes.
  * @param untilUs - Duration of the fault injection phase.
  */
 export function drawMembershipFaults(
@@ -129,7 +129,7 @@ function drawMemberFault(random: Random, ids: NodesOfScript): PlainFault {
  * make other nodes campaign at the same time, in some cases directly after a restart or after a leadership transfer.
  *
  * @param random - A random stream that nothing else uses.
- * @param nodes - All nodes.
+ * @param ids - Ids of all nodes.
  * @param untilUs - Duration of the fault injection phase.
  */
 export function drawLeaseFaults(
@@ -194,7 +194,7 @@ export function drawLeaseFaults(
  * these commands. Then the old leader is elected again while the follower is unreachable.
  *
  * @param random - A random stream that nothing else uses.
- * @param nodes - All nodes.
+ * @param ids - Ids of all nodes.
  * @param untilUs - Duration of the fault injection phase.
  */
 export function drawOldTerms(
@@ -307,7 +307,7 @@ const drawnTriggers: readonly Trigger[] = [
   ...(['changesMembers', 'changesMembers'] as const),
 ];
 
-function drawFreely(random: Random, ids: readonly NodeId[]): TriggeredRule {
+function drawRandomRule(random: Random, ids: readonly NodeId[]): TriggeredRule {
   const when = pick(random, drawnTriggers);
   const afterUs = pick(random, [1, 2 * millisecond, 30 * millisecond, 300 * millisecond, 2 * second]);
   return { when, afterUs, fault: drawFault(random, ids) };

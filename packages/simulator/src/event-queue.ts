@@ -47,7 +47,7 @@ export class EventQueue {
       this.#nowUs = Math.max(this.#nowUs, untilUs);
       return false;
     }
-    invariant(atUs >= this.#nowUs, 'virtual time never goes back');
+    invariant(atUs >= this.#nowUs, 'an event must not be scheduled in the past');
     this.#nowUs = atUs;
     this.#ran++;
     this.#trace.number(atUs);

@@ -47,7 +47,7 @@ export class LeaseWatch {
     this.#coverage.reach('read answered by lease');
     for (const other of this.#nodes()) {
       check(
-        !other.isLeader || other.term <= term || this.#isPowerless(other, asked),
+        !other.isLeader || other.term <= term || this.#cannotCommit(other, asked),
         'one lease',
         () =>
           `${asked.id} has a lease of term ${term} for ${ticksLeft} more ticks, but ${other.id} leads term ${other.term}`,
@@ -62,7 +62,7 @@ export class LeaseWatch {
   elected(id: NodeId, electedIn: Term): void {
     const elected = this.#nodes().find((node) => node.id === id);
     for (const other of this.#nodes()) {
-      if (other.id === id || !other.isLeader || this.#isPowerless(elected, other)) continue;
+      if (other.id === id || !other.isLeader || this.#cannotCommit(elected, other)) continue;
       const { term, ticksLeft } = leaseOf(other) ?? { term: 0, ticksLeft: 0 };
       check(
         ticksLeft <= 0 || term > electedIn,
@@ -77,7 +77,7 @@ export class LeaseWatch {
    * Whether a leader cannot commit writes yet: it was elected by members that have since been replaced, and the current
    * members have not promised its ballot.
    */
-  #isPowerless(elected: LeaseHolder | undefined, holder: LeaseHolder): boolean {
+  #cannotCommit(elected: LeaseHolder | undefined, holder: LeaseHolder): boolean {
     if (!this.#endsMemberships) return false;
     const { membershipIndex = 0, awaitsPromises = false } = elected?.status() ?? {};
     return awaitsPromises || membershipIndex < (holder.status()?.membershipIndex ?? 0);

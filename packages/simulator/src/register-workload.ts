@@ -190,7 +190,7 @@ const keys = ['a', 'b', 'c', 'd', 'e'];
 /**
  * Returns clients that put, append, compare-and-set and read a few keys.
  *
- * @returns The workload. Add `judge` to check linearizability.
+ * @returns The workload. Add `checkHistory` to check linearizability.
  */
 export function registerWorkload(): Workload<RegisterMachine, RegisterRequest, RegisterAnswer> {
   return {

@@ -266,7 +266,7 @@ function checkHistory<M extends EngineMessage, S extends StateMachine<O>, I, O>(
   cluster: AnyCluster<M, S, I, O>,
   subject: Subject<M, S, I, O>,
 ): void {
-  const violation = subject.workload.judge?.(cluster.history);
+  const violation = subject.workload.checkHistory?.(cluster.history);
   check(violation === undefined, 'history', () => violation ?? '');
 }
 

@@ -147,7 +147,7 @@ export class SafetyLedger {
       index <= commitIndex && log.termAt(commitIndex) === term,
       'membership',
       () =>
-        `${id} changes the members ${describeMembership(membership)} of index ${index} in term ${term}, but its commit index is ${commitIndex}, of term ${log.termAt(commitIndex) ?? 'none'}`,
+        `${id} changes the membership ${describeMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${log.termAt(commitIndex) ?? 'none'})`,
     );
   }
 
@@ -197,7 +197,7 @@ export class SafetyLedger {
   }
 
   /** Checks that a node may lead a term. */
-  leads(id: NodeId, term: Term, hasJustWon: boolean): void {
+  leads(id: NodeId, term: Term, isNewlyElected: boolean): void {
     const known = this.#leaders.get(term);
     check(
       known === undefined || known === id,
@@ -212,7 +212,7 @@ export class SafetyLedger {
     const highest = this.#committed.get(this.highestCommitted);
     const log = this.#logs.get(id);
     // A Paxos leader learns the chosen values in phase 1, so its log need not contain them when it is elected.
-    if (!hasJustWon || this.#voteBallot !== undefined) return;
+    if (!isNewlyElected || this.#voteBallot !== undefined) return;
     if (!isNewest || highest === undefined || log === undefined) return;
     const index = this.highestCommitted;
     const holds = log.discarded.index >= index || log.termAt(index) === highest.term;
@@ -396,5 +396,9 @@ export function checkMonotonic(
   { from, to }: { readonly from: number; readonly to: number },
 ): void {
   const rises = to > from && from >= known;
-  check(rises, 'monotonicity', () => `${id} changes its ${what} from ${from} to ${to}, but it was ${known}`);
+  check(
+    rises,
+    'monotonicity',
+    () => `${id} changes its ${what} from ${from} to ${to}, but the last known value was ${known}`,
+  );
 }

@@ -164,7 +164,7 @@ export class SimulatedNode<
 
   /** Starts the process with the state on disk. */
   start(): void {
-    invariant(this.state === 'down', `${this.id} is down before it starts`);
+    invariant(this.state === 'down', `${this.id} must be down before it starts`);
     this.state = 'starting';
     this.starts++;
     this.#applied = this.#emptyMachine();
@@ -283,7 +283,7 @@ export class SimulatedNode<
       this.#environment.onInput?.(this.id, this.starts, { type: 'takeEffects' });
       const effects = takeEffectsGuarded(this.id, engine);
       if (effects === undefined) break;
-      check(rounds < 10_000, 'engine', () => `the engine of ${this.id} returns new effects without end`);
+      check(rounds < 10_000, 'engine', () => `the engine of ${this.id} never stops returning effects`);
       this.#execute(effects);
     }
     this.#isInTurn = false;
@@ -410,7 +410,7 @@ export class SimulatedNode<
   }
 
   #requireEngine(): ConsensusEngine<Message> {
-    invariant(this.#engine !== undefined, `the engine of ${this.id} runs`);
+    invariant(this.#engine !== undefined, `the engine of ${this.id} must be running`);
     return this.#engine;
   }
 }

@@ -67,7 +67,7 @@ export class SlotVotes {
     check(
       memberships.some((membership) => this.#isPromised(id, ballot, membership)),
       'promised by a quorum',
-      () => `${id} leads ballot ${ballot}, which was promised only by ${this.#namePromisers(ballot)}`,
+      () => `${id} leads ballot ${ballot}, which was promised only by ${this.#formatPromisers(ballot)}`,
     );
   }
 
@@ -131,7 +131,7 @@ export class SlotVotes {
       this.#isPromised(this.#proposers.get(ballot), ballot, membership),
       'promised by a quorum',
       () =>
-        `slot ${index} is decided in ballot ${ballot}, which was promised only by ${this.#namePromisers(ballot)}`,
+        `slot ${index} is decided in ballot ${ballot}, which was promised only by ${this.#formatPromisers(ballot)}`,
     );
     // If the proposer has voted in a later ballot since, its earlier vote may never have become durable. The following
     // check therefore counts only votes that are known for certain.
@@ -181,7 +181,7 @@ export class SlotVotes {
     return isQuorum(membership, (id) => id === proposer || promisers?.has(id) === true);
   }
 
-  #namePromisers(ballot: Term): string {
+  #formatPromisers(ballot: Term): string {
     return [...(this.#promisers.get(ballot) ?? [])].join(' ') || 'nobody';
   }
 

@@ -174,7 +174,7 @@ export interface Workload<Machine extends StateMachine<Output>, Input, Output> {
    * @param history - All operations, in the order of their start.
    * @returns Description of the violation, or `undefined`.
    */
-  judge?(history: readonly ClientOperation<Input, Output>[]): string | undefined;
+  checkHistory?(history: readonly ClientOperation<Input, Output>[]): string | undefined;
 }
 
 /** The system under test. */

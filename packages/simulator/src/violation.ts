@@ -63,7 +63,7 @@ export type InvariantName =
   | 'state machine contract'
   /** The `check` function of the workload accepts every state. */
   | 'user check'
-  /** The `judge` of the workload accepts the history of all clients. */
+  /** The workload's `checkHistory` accepts the history of all clients. */
   | 'history'
   /**
    * After the faults end, a leader is elected, clients get answers, all states become equal, and membership changes

@@ -120,6 +120,6 @@ describe('the state machine of a user', () => {
   it('can only be simulated with a valid range of seeds or a valid script', async () => {
     const subject = { engine: raft, workload: banking(() => new Bank()) };
     await expect(simulate({ ...subject, seeds: [2, 1] })).rejects.toThrow(/below the first/);
-    await expect(simulate({ ...subject, script: '{}' })).rejects.toThrow(/not a script/);
+    await expect(simulate({ ...subject, script: '{}' })).rejects.toThrow(/not a runtime simulation script/);
   });
 });

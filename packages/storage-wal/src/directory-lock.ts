@@ -45,7 +45,9 @@ const lockedHere = new Set<string>();
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   const folder = await realpath(directory);
   if (lockedHere.has(folder)) {
-    throw new StorageLockedError(`${directory} is already open in this process: close that storage first`);
+    throw new StorageLockedError(
+      `${directory} is already open in this process: close the open storage first`,
+    );
   }
   lockedHere.add(folder);
   const path = join(folder, lockName);
@@ -106,7 +108,7 @@ function checkHolderEnded(holder: Holder | 'gone' | 'unknown', directory: string
   const startedNow = startOf(pid);
   if (started !== '' && startedNow !== '' && started !== startedNow) return;
   throw new StorageLockedError(
-    `${directory} is open in process ${pid}: stop it first, or use another directory`,
+    `${directory} is open in process ${pid}: stop that process first, or use another directory`,
   );
 }
 

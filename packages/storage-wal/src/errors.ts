@@ -67,7 +67,7 @@ export class StorageVersionError extends SynodError {
   constructor(file: string, version: number, known: number) {
     super({
       code: 'STORAGE_VERSION',
-      message: `${file} has format version ${version}, but this release knows ${known}: open it with the release that wrote it`,
+      message: `${file} has format version ${version}, but this release reads version ${known}: open it with the release that wrote it`,
     });
     this.file = file;
     this.version = version;

@@ -167,7 +167,7 @@ export class GroupCommit {
       }
       if (this.#isWaitingForSpace && this.#waitingBytes(group) >= waitingBytesMax)
         throw new StorageFullError(
-          `a write of group ${group.group}, behind ${waitingBytesMax} bytes that wait for disk space,`,
+          `a write of group ${group.group} (${waitingBytesMax} bytes are already waiting for disk space)`,
         );
     } catch (error) {
       return Promise.reject(error);

@@ -95,8 +95,7 @@ export class IncarnationFile implements IncarnationRegister {
   }
 
   #change(alter: (identity: Identity) => Identity): Promise<void> {
-    if (this.#closed)
-      return Promise.reject(new StorageClosedError('a change of the register of incarnations'));
+    if (this.#closed) return Promise.reject(new StorageClosedError('a change to the incarnation register'));
     const change = this.#changes.then(() => this.#write(alter));
     this.#changes = change.catch(() => undefined);
     return change;
@@ -110,8 +109,8 @@ export class IncarnationFile implements IncarnationRegister {
       await this.#replace(encodeIdentity(next));
     } catch (error) {
       // A full disk is not fatal: the incomplete file is discarded, and the change was never acknowledged.
-      if (isOutOfSpace(error)) throw new StorageFullError('the register of incarnations', error);
-      const failure = new StorageFailedError('writing the register of incarnations', error);
+      if (isOutOfSpace(error)) throw new StorageFullError('the incarnation register', error);
+      const failure = new StorageFailedError('writing the incarnation register', error);
       this.#storage.fail(failure);
       throw failure;
     }

@@ -134,7 +134,7 @@ export async function readInterruptedCreation(fileSystem: FileSystem): Promise<I
   throw new StorageCorruptError({
     file: identityPath,
     offset: 0,
-    expected: `the identity of this storage, because it has a log of ${segments.length} segments`,
+    expected: `an identity file, because the storage has a log of ${segments.length} segments`,
     found: 'no such file',
   });
 }

@@ -104,9 +104,9 @@ export class SnapshotFileReader implements SnapshotReader {
     if (this.#closed)
       throw new InvalidArgumentError('this snapshot reader is closed: open the snapshot again');
     if (!Number.isSafeInteger(offset) || offset < 0)
-      throw new InvalidArgumentError(`offset is ${offset}: it must be an integer from 0`);
+      throw new InvalidArgumentError(`offset is ${offset}: it must be an integer, 0 or greater`);
     if (!Number.isSafeInteger(length) || length < 0)
-      throw new InvalidArgumentError(`length is ${length}: it must be an integer from 0`);
+      throw new InvalidArgumentError(`length is ${length}: it must be an integer, 0 or greater`);
     const end = Math.min(offset + length, this.bytesTotal);
     if (offset >= end) return new Uint8Array(0);
     const { chunkBytes } = this.#init.ends.header;

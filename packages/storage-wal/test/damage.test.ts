@@ -256,7 +256,7 @@ describe('files of another storage or release', () => {
       const error = await rejectionOf(openOn(disk));
       expect(error).toMatchObject({ code: 'STORAGE_VERSION', file, version: known + 1 });
       expect(isSynodError(error) && error.message).toContain(
-        `version ${known + 1}, but this release knows ${known}`,
+        `version ${known + 1}, but this release reads version ${known}`,
       );
     }
   });

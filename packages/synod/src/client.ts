@@ -83,7 +83,7 @@ export function connect<M>(url: string | readonly string[], options: ConnectOpti
   ]);
   if (WebSocket === undefined)
     throw new InvalidArgumentError(
-      'this platform has no WebSocket: install the package ws, and give its WebSocket in the options',
+      'this platform has no WebSocket: install the package ws, and pass its WebSocket class in the options',
     );
   const connection = new ClientConnection([url].flat(), (address) => new WebSocket(address as never));
   const commands = new Proxy(

@@ -128,7 +128,7 @@ export async function open<State, Commands, Views>(
   const { machine, directory, onEvent } = parseKnown(options, 'options', optionNames);
   parseMachine(machine);
   if (typeof directory !== 'string' || directory === '')
-    throw new InvalidArgumentError('directory is missing: give a directory for the data of this node');
+    throw new InvalidArgumentError("directory is missing: set it to this node's data directory");
   const file = new AddressFile(directory);
   const known = await file.read();
   const settings = parseOptions(options, known);
@@ -216,11 +216,11 @@ function parseOptions(options: NodeOptions, known: KnownMembers | undefined): Se
   const given = options.address ?? peers?.[id] ?? known?.members.find((member) => member.id === id)?.address;
   if (given === undefined && join !== undefined)
     throw new InvalidArgumentError(
-      'address is missing: with join, give the address under which the other nodes reach this one, such as ws://10.0.0.4:7000',
+      'address is missing: with join, set it to the address at which the other nodes reach this one, such as ws://10.0.0.4:7000',
     );
   if (given === undefined && peers !== undefined)
     throw new InvalidArgumentError(
-      `peers has no address for ${id}: it must contain all nodes, and this one too. It has ${Object.keys(peers).join(', ')}`,
+      `peers has no address for ${id}: it must contain all nodes, including this one. It has ${Object.keys(peers).join(', ')}`,
     );
   const address = given ?? 'ws://127.0.0.1:0';
   parseAddress(address, `the address of ${id}`);
@@ -294,7 +294,8 @@ function checkPeers(
   throw new SynodError({
     code: 'IDENTITY_MISMATCH',
     message:
-      `peers has the nodes ${given}, but the cluster of ${directory} was founded with ${founders}${now}: give these again, ` +
-      'and change members with node.members. To found another cluster, use an empty directory on each node',
+      `peers has the nodes ${given}, but the cluster of ${directory} was founded with ` +
+      `${founders}${now}: set peers to these nodes, and change members with node.members. ` +
+      'To create another cluster, use an empty directory on each node',
   });
 }

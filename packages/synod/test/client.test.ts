@@ -89,7 +89,7 @@ it('only what is offered can be used, and only by listed pages', async () => {
   await using _node = await openNode();
   const client = connect<typeof config>(`ws://127.0.0.1:${port}`, { WebSocket });
   await expect(client.commands.reset()).rejects.toThrow(
-    /"reset" is not offered to clients: offered are set, fail/,
+    /"reset" is not offered to clients: clients may use set, fail/,
   );
   await expect(client.watch('secret').next()).rejects.toThrow(/"secret" is not offered/);
   client.close();

@@ -67,7 +67,9 @@ it('a node without the active version stops, and says what to do', async () => {
     await new Promise((resolve) => setTimeout(resolve, 20));
   await cluster.stop('n1');
   const node = await cluster.start('n1', first);
-  await expect(node.failed).rejects.toThrow(/has version 2 of the machine, and this node has 1.*newer code/);
+  await expect(node.failed).rejects.toThrow(
+    /written by version 2 of the machine, but this node has only 1.*newer code/,
+  );
   await cluster.stop('n1');
   const { previous: _, ...withoutPrevious } = second;
   const other = await cluster.start('n1', { ...withoutPrevious, previous: undefined });

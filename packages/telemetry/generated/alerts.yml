@@ -40,7 +40,7 @@ groups:
           severity: warning
         annotations:
           summary: The leader of {{ $labels.job }} changes often
-          description: Writes wait during each election. A rolling restart causes up to one election per node. Read the reasons of the elections in the logs. Look for stalls, slow disks and slow links before you raise the election timeout.
+          description: Writes wait during each election. A rolling restart causes up to one election per node. Read the reasons for the elections in the logs. Look for stalls, slow disks and slow links before you raise the election timeout.
       - alert: SynodWritesStalled
         expr: synod_server_proposals_pending > 0 and changes(synod_server_commit_index[1m]) == 0
         for: 30s
@@ -96,7 +96,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} is full
-          description: The node stores no new entries. Writes fail once a majority of the disks is full. Enlarge the disk, or delete keys or unrelated files. Never delete files of the log. The node resumes by itself.
+          description: The node stores no new entries. Writes fail once a majority of the disks is full. Enlarge the disk, or delete keys or unrelated files. Never delete write-ahead log files. The node resumes by itself.
       - alert: SynodDiskFillingUp
         expr: predict_linear(synod_storage_free_bytes[1h], 4 * 3600) < 0
         for: 10m

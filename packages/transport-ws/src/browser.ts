@@ -57,7 +57,7 @@ export function createBrowserTransport(options: BrowserTransportOptions): WebSoc
   for (const { id } of options.peers) {
     if (id <= options.id)
       throw new InvalidArgumentError(
-        `this page is ${options.id}, which must be smaller than the id of its peer ${id}: the node with the smaller id opens the connection`,
+        `this page has the id ${options.id}, which must be smaller than the id of its peer ${id}: the node with the smaller id opens the connection`,
       );
   }
   return new SocketTransport(settings, options.peers, {

@@ -183,14 +183,14 @@ function encode(value: object): Uint8Array {
 function checkAddress(address: string): string {
   if (isIPv4(address) || (isIPv6(address) && !/[.%]/.test(address))) return address;
   throw new InvalidArgumentError(
-    `ipAddresses holds ${JSON.stringify(address)}: give addresses such as 127.0.0.1 or ::1`,
+    `ipAddresses contains ${JSON.stringify(address)}: use addresses such as 127.0.0.1 or ::1`,
   );
 }
 
 function checkName(name: string, option: string): string {
   if (/^[\x20-\x7e]{1,64}$/.test(name)) return name;
   throw new InvalidArgumentError(
-    `${option} holds ${JSON.stringify(name)}: a name has 1 to 64 printable characters of ASCII`,
+    `${option} contains ${JSON.stringify(name)}: a name must have 1 to 64 printable ASCII characters`,
   );
 }
 
@@ -198,7 +198,7 @@ function readKey(pem: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch {
-    throw new InvalidArgumentError("the authority's key cannot be read: give a private key in PEM");
+    throw new InvalidArgumentError("the authority's key cannot be read: pass a private key in PEM format");
   }
 }
 

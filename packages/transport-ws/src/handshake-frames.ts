@@ -58,7 +58,7 @@ export interface VersionRange {
  * Protocol versions that this code supports. Version 2 added nonces and proofs; without a token both versions are the
  * same.
  */
-export const spokenVersions: VersionRange = { least: 1, greatest: 2 };
+export const supportedVersions: VersionRange = { least: 1, greatest: 2 };
 
 /** First version whose hello carries a nonce. */
 const nonceVersion = 2;

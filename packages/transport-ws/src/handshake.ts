@@ -36,7 +36,7 @@ import {
   sealProof,
   sealRefusal,
   sealWelcome,
-  spokenVersions,
+  supportedVersions,
 } from './handshake-frames.js';
 
 /** Which end of the connection this side is. */
@@ -252,8 +252,8 @@ export class Handshake {
   #upOrWait(send: readonly Uint8Array[]): HandshakeStep {
     const peer = this.#admissionPeer;
     if (peer === undefined || !this.#sentWelcome || !this.#receivedWelcome) return { type: 'wait', send };
-    const theirs = this.#checked?.hello.versions.greatest ?? spokenVersions.least;
-    return { type: 'up', send, peer, version: Math.min(theirs, spokenVersions.greatest) };
+    const theirs = this.#checked?.hello.versions.greatest ?? supportedVersions.least;
+    return { type: 'up', send, peer, version: Math.min(theirs, supportedVersions.greatest) };
   }
 
   #refuse(code: HelloRefusal['code'], reason: string): HandshakeStep {
@@ -266,14 +266,14 @@ export class Handshake {
   #hello(wantedId: NodeId): Uint8Array {
     const { clusterId, id, incarnation, authentication } = this.#terms;
     const nonce = authentication?.nonce ?? noNonce;
-    this.#sentHello = sealHello({ versions: spokenVersions, clusterId, id, wantedId, incarnation, nonce });
+    this.#sentHello = sealHello({ versions: supportedVersions, clusterId, id, wantedId, incarnation, nonce });
     return this.#sentHello;
   }
 }
 
 /** Checks the content of a hello. If several checks would fail, returns the most informative refusal. */
 function checkHello(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefined {
-  const { least, greatest } = spokenVersions;
+  const { least, greatest } = supportedVersions;
   if (hello.versions.greatest < least || hello.versions.least > greatest) {
     return {
       code: 'VERSION_MISMATCH',
@@ -322,7 +322,7 @@ function checkDialer(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefi
   if (!terms.isKnown(hello.id)) {
     return {
       code: 'UNKNOWN_NODE',
-      reason: `${hello.id} is not a peer of ${terms.id}: add it there, or remove ${terms.id} from the peers of ${hello.id}`,
+      reason: `${hello.id} is not a peer of ${terms.id}: add it to that node's peers, or remove ${terms.id} from the peers of ${hello.id}`,
     };
   }
   if (terms.certificateNames?.(hello.id) === false) {

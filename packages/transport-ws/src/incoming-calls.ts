@@ -131,10 +131,10 @@ export class IncomingCalls {
   }
 
   #refusalOf(handler: CallHandler | undefined): Failure {
-    if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: call another one');
+    if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: call another node');
     if (handler === undefined)
       return definiteFailure('NO_SUCH_METHOD', 'this node has no handler for the method');
-    return definiteFailure('TOO_MANY_CALLS', 'too many calls of this peer are in progress: retry later');
+    return definiteFailure('TOO_MANY_CALLS', 'too many calls from this peer are in progress: retry later');
   }
 
   async #serve(id: number, call: ServedCall, handler: CallHandler): Promise<void> {

@@ -270,7 +270,7 @@ function parseListen(listen: ListenOptions): Required<ListenOptions> {
   for (const origin of parseArray(origins, 'listen.origins'))
     if (typeof origin !== 'string')
       throw new InvalidArgumentError(
-        `listen.origins holds ${describeValue(origin)}: give origins such as https://example.org`,
+        `listen.origins contains ${describeValue(origin)}: use origins such as https://example.org`,
       );
   return {
     host,

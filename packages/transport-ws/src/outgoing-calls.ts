@@ -76,7 +76,7 @@ export class OutgoingCalls {
       };
       const onAbort = (): void =>
         abandon(
-          indefiniteFailure('CANCELLED', `the call of ${method} at ${peer} was cancelled`),
+          indefiniteFailure('CANCELLED', `the call to ${method} on ${peer} was cancelled`),
           signal?.reason,
         );
       const stopTimer = this.#clock.after(remainingMs, () =>

@@ -165,7 +165,7 @@ export class PeerLink {
    */
   adopt(connection: Connection): boolean {
     this.#pending = connection;
-    this.#current?.end('replaced by a newer connection of this peer', 'replaced');
+    this.#current?.end('replaced by a newer connection from this peer', 'replaced');
     if (connection.ended) return false;
     this.#pending = undefined;
     this.#current = connection;

@@ -282,10 +282,10 @@ export class StreamTable implements StreamOwner {
   }
 
   #refusalOf(handler: StreamHandler | undefined): Failure | undefined {
-    if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: use another one');
+    if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: use another node');
     if (handler === undefined) return noSuchStream;
     if (this.#streams.size - this.#ownOpen < this.#limits.streamsOpenMax) return undefined;
-    return definiteFailure('TOO_MANY_STREAMS', 'too many streams of this peer are open: retry later');
+    return definiteFailure('TOO_MANY_STREAMS', 'too many streams from this peer are open: retry later');
   }
 
   #onAccepted(stream: StreamEnd, window: number): void {

@@ -218,6 +218,8 @@ function pemText(pem: Pem, subject: string): string {
   if (typeof pem === 'string') return pem;
   // The message does not contain the value, which may be a private key.
   if (!isBytes(pem))
-    throw new InvalidArgumentError(`${subject} is neither a string nor a Uint8Array: pass PEM`);
+    throw new InvalidArgumentError(
+      `${subject} is neither a string nor a Uint8Array: pass the contents of a PEM file`,
+    );
   return Buffer.from(pem).toString('latin1');
 }

@@ -199,7 +199,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const { renewTls } = this.#platform;
     if (renewTls === undefined)
       throw new InvalidArgumentError(
-        'the transport was created without the option tls: create another one with it',
+        'the transport was created without the option tls: create a new transport with tls set',
       );
     renewTls(tls);
   }

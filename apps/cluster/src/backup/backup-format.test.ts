@@ -303,7 +303,7 @@ describe('a restored cluster', () => {
     }
     const made = await makeOfflineBackup({ data: directory, file: path.join(folder, 'x.backup'), nowMs: 1 });
     expect(made.confirmed).toBe(false);
-    expect(made.unreadable.get('n2')).toContain('n1 has recorded another incarnation');
+    expect(made.unreadable.get('n2')).toContain('n1 has recorded a different incarnation');
     expect(made.header).toMatchObject({ node: 'n1', revision: 4 });
   });
 

@@ -155,7 +155,8 @@ export class BackupReader {
     if (chunks !== this.#chunks || bytes !== this.#bytes || checksum !== this.#checksum)
       throw new BackupDamagedError(
         this.#offset,
-        `${this.#chunks} chunks with ${this.#bytes} bytes and checksum ${this.#checksum} precede the trailer, but the trailer has ${chunks}, ${bytes} and ${checksum}`,
+        `${this.#chunks} chunks with ${this.#bytes} bytes and checksum ${this.#checksum} precede the ` +
+          `trailer, but the trailer records ${chunks} chunks, ${bytes} bytes and checksum ${checksum}`,
       );
     this.#trailer = trailer;
   }

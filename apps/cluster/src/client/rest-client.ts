@@ -105,7 +105,7 @@ export class RestClient {
     );
     if (isCluster(document) || isNodeStatus(document)) return document;
     throw new InvalidArgumentError(
-      `${this.#client.url} is neither a gateway nor a node of Synod: check --endpoint`,
+      `${this.#client.url} is neither a Synod gateway nor a Synod node: check --endpoint`,
     );
   }
 

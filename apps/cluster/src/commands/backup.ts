@@ -128,7 +128,7 @@ async function backupDisks(file: string, data: string): Promise<void> {
     );
   printLine(
     paint.red(
-      `  possibly incomplete: the disks of a majority were not available. ${backup.entriesAfter} later entries on ${backup.header.node}, which may have been acknowledged, are not included`,
+      `  possibly incomplete: the available disks are not a majority. ${backup.entriesAfter} later entries on ${backup.header.node}, which may have been acknowledged, are not included`,
     ),
   );
 }

@@ -80,7 +80,7 @@ async function show(cluster: LocalCluster): Promise<'shown'> {
     const back = Buffer.from(valueBase64, 'base64');
     if (!back.equals(value) || modRevision !== put.document.revision) {
       throw new InvariantViolation(
-        `a linearizable read returns the value that was just written, not ${JSON.stringify(back.toString())}`,
+        `a linearizable read must return the value that was just written, not ${JSON.stringify(back.toString())}`,
       );
     }
     printLine(

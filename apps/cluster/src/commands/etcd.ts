@@ -78,7 +78,8 @@ function lostDirectory({ id, data }: NodeOptions): SynodError {
   return new SynodError({
     code: 'INCARNATION_LOST',
     message:
-      `member ${id} has already been bootstrapped with another directory than ${data}, so its votes are lost: run "etcdctl member ` +
-      `remove ${id}" and "etcdctl member add", then start it with --initial-cluster-state existing`,
+      `member ${id} has already been bootstrapped with a directory other than ${data}, ` +
+      `so its votes are lost: run "etcdctl member remove ${id}" and "etcdctl member ` +
+      'add", then start it with --initial-cluster-state existing',
   });
 }

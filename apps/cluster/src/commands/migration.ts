@@ -32,11 +32,11 @@ interface EtcdFlags {
  */
 export function addMigrationCommands(program: Command): void {
   addEtcdFlags(addNewClusterFlags(program.command('import <file-or-url>'), 'raft'))
-    .description('create the directories of a new cluster from a snapshot of etcd, or from a running etcd')
+    .description('create the directories of a new cluster from an etcd snapshot, or from a running etcd')
     .addHelpText('after', importHelp)
     .action(importFromEtcd);
   addEtcdFlags(addEndpointFlags(program.command('export <file-or-url>')))
-    .description('write the data of a running cluster to a snapshot for etcd, or to a running etcd')
+    .description('write the data of a running cluster to an etcd snapshot, or to a running etcd')
     .addHelpText('after', exportHelp)
     .action(exportToEtcd);
 }
@@ -63,7 +63,7 @@ function addEtcdFlags(command: Command): Command {
     .option('--etcd-cacert <file>', 'certificate authorities of the running etcd, in PEM')
     .option('--etcd-cert <file>', 'client certificate to send to etcd, in PEM')
     .option('--etcd-key <file>', 'private key of that certificate, in PEM')
-    .option('--etcd-user <name:password>', 'user of etcd with the role root (environment: ETCDCTL_USER)');
+    .option('--etcd-user <name:password>', 'etcd user with the root role (environment: ETCDCTL_USER)');
 }
 
 async function importFromEtcd(source: string, flags: NewClusterFlags & EtcdFlags): Promise<void> {
@@ -95,7 +95,7 @@ function parseEtcd(fileOrUrl: string, flags: EtcdFlags): EtcdEndpoint | undefine
   if (!fileOrUrl.includes('://')) return undefined;
   const { etcdCacert, etcdCert: cert, etcdKey: key, etcdUser = process.env.ETCDCTL_USER } = flags;
   if ((cert === undefined) !== (key === undefined))
-    throw new InvalidArgumentError('--etcd-cert and --etcd-key belong together: give both or none');
+    throw new InvalidArgumentError('--etcd-cert and --etcd-key must be used together: set both or neither');
   const [name, ...password] = etcdUser?.split(':') ?? [];
   if (name && password.length === 0)
     throw new InvalidArgumentError('--etcd-user has no password: use NAME:PASSWORD');

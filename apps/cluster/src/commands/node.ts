@@ -44,10 +44,7 @@ export function addNodeCommand(program: Command): void {
       '--listen <host:port>',
       'address to listen on for peers (default: the address of this node in --peers)',
     )
-    .option(
-      '--advertise <host>',
-      'with --join: host name or address under which other nodes reach this machine',
-    )
+    .option('--advertise <host>', 'with --join: host name or address at which other nodes reach this machine')
     .option(
       '--client-urls <list>',
       'client addresses of the nodes, to direct clients to the leader, as n1=http://HOST:PORT,…',
@@ -92,7 +89,9 @@ async function readOptions(flags: Flags): Promise<NodeOptions> {
   const { join, cluster, peers } = flags;
   if (join !== undefined) {
     if (peers === undefined && cluster === undefined) return await joinCluster({ ...flags, join });
-    throw new InvalidArgumentError('--join cannot be combined with --cluster and --peers: omit these');
+    throw new InvalidArgumentError(
+      '--join cannot be combined with --cluster and --peers: omit both when joining',
+    );
   }
   if (cluster !== undefined && peers !== undefined) return readNodeOptions({ ...flags, cluster, peers });
   const missing = cluster === undefined ? '--cluster' : '--peers';

@@ -34,7 +34,10 @@ export function addReplayCommands(program: Command): void {
   addEndpointFlags(program.command('recording <file>'))
     .description('download the newest recordings of nodes that run with --record')
     .option('--minutes <n>', 'how far to go back (default: 10)')
-    .option('--bytes <n>', 'size per node after which no older files are added (default: 16 MiB)')
+    .option(
+      '--bytes <n>',
+      "stop adding a node's older files once its recording has this size (default: 16 MiB)",
+    )
     .addHelpText(
       'after',
       `

@@ -48,7 +48,7 @@ export function addClientSecurityFlags(command: Command): Command {
     .option('--key <file>', 'private key of the certificate, in PEM', process.env.SYNOD_KEY)
     .option(
       '--token-file <file>',
-      'file with the token to send in its first line',
+      'file whose first line is the token to send',
       process.env.SYNOD_TOKEN_FILE,
     );
 }

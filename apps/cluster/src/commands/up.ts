@@ -183,7 +183,7 @@ function tooFewNodes(exits: readonly (number | undefined)[]): Error {
   );
   return failure(
     code ?? 'NO_LEADER',
-    'too few nodes are running to elect a leader: the reason of each exit is above',
+    'too few nodes are running to elect a leader: the output above says why each node exited',
   );
 }
 

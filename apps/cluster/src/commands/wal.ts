@@ -177,7 +177,7 @@ async function repair(directory: string, flags: RepairFlags): Promise<void> {
   if (unrepaired !== undefined) {
     const more = options.discardAcknowledged
       ? 'it cannot be repaired, even by discarding acknowledged data'
-      : 'use --discard-acknowledged to see what would be lost by discarding it';
+      : 'use --discard-acknowledged to see what a repair would discard';
     throw failure('STORAGE_CORRUPT', `acknowledged data is damaged, and nothing was changed; ${more}`);
   }
   if (plan.steps.length === 0) return printLine('Nothing to repair.');

@@ -181,7 +181,7 @@ function canonical(name: string): string {
 }
 
 function nearest(name: string): string {
-  return `the nearest flag is --${closest(name, [...isBooleanFlag.keys()])}`;
+  return `the most similar flag is --${closest(name, [...isBooleanFlag.keys()])}`;
 }
 
 function isEnabled(name: string, value: string): boolean {

@@ -64,7 +64,7 @@ client-transport-security:
 });
 
 test.each([
-  ['--data-directory x', 'nearest flag is --data-dir'],
+  ['--data-directory x', 'most similar flag is --data-dir'],
   ['--name', 'needs an argument'],
   ['--client-cert-auth false', 'not a valid flag'],
   ['--client-cert-auth=maybe', 'true or false'],

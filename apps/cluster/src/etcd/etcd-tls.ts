@@ -54,7 +54,7 @@ export async function readEtcdTls(
     flags.notes.push(`--${given} does not protect the ${side} URLs without TLS: anyone can connect to them`);
   if (!urls.some(({ isSecure }) => isSecure)) return {};
   if (restriction !== undefined && !flags.has(ca))
-    throw new InvalidArgumentError(`--${restriction} needs --${ca}, with which certificates are verified`);
+    throw new InvalidArgumentError(`--${restriction} needs --${ca} to verify certificates`);
   const isGenerated = flags.has(auto) && !flags.has(cert) && !flags.has(key);
   if (!isGenerated && !(flags.has(cert) && flags.has(key)))
     throw new InvalidArgumentError(`${side} URLs with TLS need --${cert} and --${key}, or --${auto}`);

@@ -43,7 +43,7 @@ export async function readMemberRecord(data: string): Promise<MemberRecord | und
   const id = fieldOf(record, 'id');
   if (isClusterDescription(record) && isNodeId(id)) return { ...record, id };
   throw new InvalidArgumentError(
-    `${file} is damaged: remove it, and start with the flags of the first start`,
+    `${file} is damaged: remove it, and restart the member with its original flags`,
   );
 }
 

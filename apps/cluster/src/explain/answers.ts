@@ -11,7 +11,7 @@ const harmless = /^(CLOCK_|DISK_FILLING|CERTIFICATE_EXPIRES|SNAPSHOT_FAILED)/;
 
 /** Meaning of refusals by code. The first match counts. */
 const meanings: readonly (readonly [RegExp, string])[] = [
-  [/^NOT_LEADER/, 'It was not the leader: use a gateway, or the leader that the response names.'],
+  [/^NOT_LEADER/, 'The node was not the leader: use a gateway, or the leader that the response names.'],
   [/^(NO_LEADER|NO_HEALTHY_NODE|UNAVAILABLE)/, 'No leader was available: see synod explain leader.'],
   [
     /^(TIMED_OUT|OUTCOME_UNKNOWN|NODE_UNREACHABLE)/,
@@ -87,7 +87,7 @@ function behind(view: ClusterView, faults: readonly Symptom[]): readonly string[
         ? `${node.id} has not answered this leader.`
         : `${node.id} is ${formatAmount(lag, 'entry', 'entries')} behind.`,
       ...(causes.length === 0
-        ? [`No fault of ${node.id} was found; a small lag is normal during writes.`]
+        ? [`No fault was found on ${node.id}; a small lag is normal during writes.`]
         : causes),
     ];
   });

@@ -189,7 +189,7 @@ describe('findings', () => {
 
   it('name a client only if it sends most requests', () => {
     expect(explain(refusing('OVERLOADED', 0)).summary).toContain('10.0.0.7 sends 92 %');
-    expect(explain(refusing('OVERLOADED', 0, 20)).summary).toMatch(/than it can hold\.$/);
+    expect(explain(refusing('OVERLOADED', 0, 20)).summary).toMatch(/than it can handle\.$/);
   });
 });
 

@@ -45,9 +45,9 @@ export function clockFaults({ reports, links }: ClusterView): readonly Symptom[]
       nodes: [id],
       ageMs: hasJumped ? step.ageMs : undefined,
       cause: `The clock of ${id} ${hasJumped ? 'has jumped and is' : 'is'} ${offset}.`,
-      effect: 'Log times and checks of certificates use this clock; elections do not.',
+      effect: 'Log timestamps and certificate checks use this clock; elections do not.',
       evidence: [
-        { node: id, fact: `pings show it ${offset}; the limit is ${limits.clockMs} ms` },
+        { node: id, fact: `pings show that the clock is ${offset}; the limit is ${limits.clockMs} ms` },
         ...(hasJumped ? [{ node: id, fact: describeStep(step.stepMs) }] : []),
       ],
       next: `On ${id}, run: chronyc tracking`,
@@ -68,7 +68,7 @@ function slow({ from, peer }: Link, ends: readonly Link[]): readonly Symptom[] {
       severity: 'warning',
       nodes: [from, peer],
       cause: `Messages between ${from} and ${peer} are ${isLossy ? 'often lost or more than a second late' : `slow: a round trip takes more than ${limits.roundTripMs} ms`}.`,
-      effect: 'Writes that need this link for their majority wait for it.',
+      effect: 'Writes that need this link to reach a majority are delayed.',
       evidence: ends.map((end) => ({
         node: end.from,
         fact: `round trip ${formatDuration(end.roundTripMs ?? 0)}, ${Math.round(end.loss * 100)} % of the pings lost or late`,
@@ -117,7 +117,7 @@ function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Sy
     nodes: [from, peer],
     cause: `Packets from ${from} to ${peer} are lost; the other direction works.`,
     evidence: [
-      { node: from, fact: `answered ${received} of ${peer}, which received no answer` },
+      { node: from, fact: `answered ${received} from ${peer}, which received no answer` },
       ...symptom.evidence,
     ],
     next: `Check the route and outgoing firewall rules of ${from}, and the incoming rules of ${peer}: ip route; nft list ruleset`,

@@ -85,7 +85,7 @@ function expired({ id, status, incoming }: Member, view: ClusterView): Cause | u
   if (expiresAtMs > view.timeMs) return undefined;
   return {
     code: 'CERTIFICATE_EXPIRED',
-    cause: `A certificate of ${id} for connections between nodes expired at ${new Date(expiresAtMs).toISOString()}.`,
+    cause: `A certificate that ${id} uses for connections between nodes expired at ${new Date(expiresAtMs).toISOString()}.`,
     next: adviceFor(view).renewCertificate(id),
   };
 }
@@ -120,8 +120,10 @@ function silent({ id, status, incoming, process }: Member): Cause | undefined {
   if (results.has('silent'))
     return {
       code: 'PROCESS_PAUSED',
-      cause: `The process of ${id} is paused or blocked: its machine accepts connections, but it answers nobody.`,
-      next: `On its machine, run: ps -o stat,wchan,%cpu -p ${process?.pid ?? 'PID'}. State T needs kill -CONT; state D waits for disk or swap.`,
+      cause: `The process of ${id} is paused or blocked: its machine accepts connections, but the process does not respond.`,
+      next:
+        `On its machine, run: ps -o stat,wchan,%cpu -p ${process?.pid ?? 'PID'}. In state T, ` +
+        'resume the process with kill -CONT. In state D, it is waiting for disk or swap.',
     };
   if (!results.has('unreachable')) return undefined;
   return {

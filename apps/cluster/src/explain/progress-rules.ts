@@ -20,7 +20,7 @@ export function unexplainedFault(node: ObservedNode, view: ClusterView): Symptom
       ...about,
       code: 'NO_STATUS',
       cause: `${view.observer} gets no status from ${id}; the cause is unknown.`,
-      effect: `Faults of ${id} may be missing here.`,
+      effect: `This report may be missing faults on ${id}.`,
       evidence: [{ node: view.observer, fact: reason }],
       next: `Ask again in five seconds, or run synod explain with the --endpoint of ${id}.`,
     };
@@ -35,7 +35,7 @@ export function unexplainedFault(node: ObservedNode, view: ClusterView): Symptom
         status.state === 'running' ? `${id} knows no leader.` : `${id} is in the state "${status.state}".`,
       effect: 'Clients must use other nodes.',
       evidence: [{ node: id, fact: status.reason ?? status.state }],
-      next: `If this lasts, read the log of ${id}.`,
+      next: `If this persists, read the log of ${id}.`,
     };
   const lag = lagOf(view, node) ?? 0;
   const needsSnapshot = view.leading?.peers.some((peer) => peer.id === id && peer.state === 'snapshot');
@@ -67,7 +67,8 @@ function noLeader(view: ClusterView): Symptom {
     ageMs: agesMs.length === 0 ? undefined : Math.min(...agesMs),
     cause:
       most < quorum
-        ? `No leader is known to ${observer}: an election needs ${quorum} of ${voters.length} voters, and it finds only ${most} in contact.`
+        ? `No leader is known to ${observer}: an election needs ${quorum} of ${voters.length} ` +
+          `voters, but it finds only ${most} in contact with each other.`
         : `There is no leader: ${most} of ${voters.length} voters are in contact, but none has won an election yet.`,
     effect: 'Writes and linearizable reads wait until they time out.',
     evidence: reports.map(({ id, replica, reason }) => ({
@@ -76,7 +77,7 @@ function noLeader(view: ClusterView): Symptom {
     })),
     next:
       most < quorum
-        ? 'Bring the missing voters back. Ask them too: they may have a leader on the other side of a partition.'
+        ? 'Bring the missing voters back. Run synod explain against them too: they may have a leader on the other side of a partition.'
         : `Ask again in five seconds. If disks or links are slower than the election timeout, raise ${adviceFor(view).electionFlag}.`,
   };
 }
@@ -95,7 +96,7 @@ function writesBlocked(
     nodes: [],
     ageMs: stuckMs,
     cause: `${leader} leads, but fewer than ${quorum} of ${voters.length} voters ${lacksSpace ? 'have space for' : 'store'} new entries.`,
-    effect: 'Writes are refused or time out. One that timed out may still commit later.',
+    effect: 'Writes are refused or time out. A write that timed out may still commit later.',
     evidence: (leading?.peers ?? []).map(({ id, matchIndex }) => ({
       node: leader,
       fact: `${id} has stored ${matchIndex} of ${leading?.lastIndex} entries`,

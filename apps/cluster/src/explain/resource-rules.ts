@@ -27,8 +27,8 @@ export function overloads({ ports, reports }: ClusterView): readonly Symptom[] {
       severity: 'warning',
       nodes: [id],
       ageMs: reports.find((report) => report.id === id)?.signals.lastedMs.overloaded,
-      cause: `${id} receives more requests than it can hold${source ?? ''}.`,
-      effect: 'Requests of any client may be refused. They have no effect and can be repeated.',
+      cause: `${id} receives more requests than it can handle${source ?? ''}.`,
+      effect: 'Requests from any client may be refused. Refused requests have no effect and can be retried.',
       evidence: [
         ...refusals.map(
           ({ code, count, ageMs }) => `${count} refusals with ${code}, the last ${formatDuration(ageMs)} ago`,
@@ -69,7 +69,7 @@ function diskFull({ id, signals }: Report): Symptom {
     cause: `The disk of ${id} is full.`,
     effect: `${id} stores no new values. It continues without a restart when there is space.`,
     evidence: [{ node: id, fact: `a write failed for lack of space; ${describeSpace(signals.disk)}` }],
-    next: `Free space on ${id}, but delete nothing in its data directory: df -h; df -i`,
+    next: `Free up disk space on ${id}, but delete nothing in its data directory: df -h; df -i`,
   };
 }
 
@@ -99,7 +99,7 @@ function diskFilling({ id, signals }: Report): Symptom | undefined {
     cause: `The disk of ${id} is almost full.`,
     effect: `When it is full, ${id} stores no new values.`,
     evidence: [{ node: id, fact: describeSpace(signals.disk) }],
-    next: `Free space on ${id}: df -h`,
+    next: `Free up disk space on ${id}. To check the usage, run: df -h`,
   };
 }
 
@@ -115,7 +115,7 @@ function otherProblems({ id, problems = [] }: Report, view: ClusterView): readon
       evidence: [{ node: id, fact: `its status lists ${code}` }],
       ...(code.startsWith('CERTIFICATE')
         ? {
-            effect: 'After the expiry, open connections stay and new ones fail.',
+            effect: 'Once the certificate has expired, existing connections stay open, but new ones fail.',
             next: adviceFor(view).renewCertificate(id),
           }
         : { effect: `${id} may fail if this continues.`, next: `Read the log of ${id}.` }),

@@ -17,27 +17,27 @@ export interface Advice {
 const forNode: Advice = {
   electionFlag: '--election-ticks',
   flagsByRefusal: {
-    WRONG_CLUSTER: 'the --cluster of the others',
-    UNAUTHENTICATED: 'the --peer-token-file of the others',
+    WRONG_CLUSTER: 'the same --cluster as the other nodes',
+    UNAUTHENTICATED: 'the same --peer-token-file as the other nodes',
     WRONG_CERTIFICATE: 'a --peer-cert that has its id as a DNS name',
-    VERSION_MISMATCH: 'the release of the others',
+    VERSION_MISMATCH: 'the same release as the other nodes',
   },
-  memberFlags: 'the --peers and --engine of the others',
+  memberFlags: 'the same --peers and --engine as the other nodes',
   replace: (id) => `start a node NEW with --join and run: synod member replace ${id} NEW`,
   renewCertificate: (id) =>
-    `Write a new certificate to the same file, which needs no restart: synod certificates --nodes ${id}`,
+    `Write a new certificate to the same file (no restart is needed): synod certificates --nodes ${id}`,
 };
 
 const forEtcd: Advice = {
   electionFlag: '--election-timeout',
   flagsByRefusal: {
-    WRONG_CLUSTER: 'the --initial-cluster and --initial-cluster-token of the others',
+    WRONG_CLUSTER: 'the same --initial-cluster and --initial-cluster-token as the other members',
     WRONG_CERTIFICATE: 'a --peer-cert-file that the others accept',
-    VERSION_MISMATCH: 'the release of the others',
+    VERSION_MISMATCH: 'the same release as the other nodes',
   },
-  memberFlags: 'the --initial-cluster and --engine of the others',
+  memberFlags: 'the same --initial-cluster and --engine as the other members',
   replace: (id) => `replace ${id}: etcdctl member list, then member remove and member add`,
-  renewCertificate: (id) => `Write a new certificate to the same file on ${id}, which needs no restart.`,
+  renewCertificate: (id) => `Write a new certificate to the same file on ${id}. No restart is needed.`,
 };
 
 /** Returns the advice for the command that runs the nodes. */

@@ -45,8 +45,8 @@ export async function forwardBackup(
     }
   }
   if (last instanceof RestError) throw last;
-  const because = last === undefined ? 'no node is healthy' : last.message;
-  const message = `no node returned a backup in time (${because}): check the state of the nodes with GET /v1/cluster`;
+  const reason = last === undefined ? 'no node is healthy' : last.message;
+  const message = `no node returned a backup in time (${reason}): check the state of the nodes with GET /v1/cluster`;
   throw new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true, cause: last });
 }
 

@@ -239,16 +239,16 @@ function isRetryableWrite(
 }
 
 function noHealthyNode(last: Error | undefined): RestError {
-  const because = last === undefined ? 'no node is healthy' : last.message;
-  const message = `no node responded to this read in time (${because}): check the state of the nodes with GET /v1/cluster`;
+  const reason = last === undefined ? 'no node is healthy' : last.message;
+  const message = `no node responded to this read in time (${reason}): check the state of the nodes with GET /v1/cluster`;
   return new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true, cause: last });
 }
 
 function noLeader(last: Error | undefined): RestError {
   // There is a leader, but its disk is full. Return the leader's error, which tells the user what to do.
   if (last instanceof RestError && last.code === 'STORAGE_FULL') return last;
-  const because = last === undefined ? 'a majority of the nodes may be down' : last.message;
-  const message = `no leader accepted this write in time, so it had no effect (${because}): try again`;
+  const reason = last === undefined ? 'a majority of the nodes may be down' : last.message;
+  const message = `no leader accepted this write in time, so it had no effect (${reason}): try again`;
   return new RestError({ code: 'NO_LEADER', message, retryable: true, cause: last });
 }
 

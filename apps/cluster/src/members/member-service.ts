@@ -99,7 +99,7 @@ export class MemberService {
     const payload = encode({ request, timeoutMs: Math.ceil(timeoutMs * 0.75) });
     const response = decode(await this.#parts.transport.call(leader, calls.request, payload, { timeoutMs }));
     if (isMembers(response)) return response;
-    const message = `${leader} sent an unknown response to a request about members: run the same release on all nodes`;
+    const message = `${leader} sent an unknown response to a membership request: run the same release on all nodes`;
     throw new RestError({ code: 'MALFORMED_RESPONSE', message, effect: 'unknown' });
   }
 
@@ -203,8 +203,8 @@ function planSetting(current: Membership, { id, role, urls, replaces }: MemberSe
   const known = current.members.find((member) => member.id === id);
   if (known === undefined && replaces !== id && urls.peer === undefined) {
     const message =
-      `${id} is not a member yet: specify its address for peers, as ${id}=ws://HOST:PORT, or start it with ` +
-      `"synod node --id ${id} --join URL" first`;
+      `${id} is not a member yet: specify its peer address, as ${id}=ws://HOST:PORT, ` +
+      `or start it with "synod node --id ${id} --join URL" first`;
     throw new RestError({ code: 'INVALID_ARGUMENT', message });
   }
   const address = writeAddress({ ...readAddress(known?.address), ...urls });

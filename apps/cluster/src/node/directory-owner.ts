@@ -48,7 +48,7 @@ export function foundersFor(
   if (recorded.clusterId !== undefined && recorded.clusterId !== cluster) {
     throw new WrongDirectoryError(
       `--cluster is ${cluster}, but ${data} belongs to cluster ${recorded.clusterId}: use --cluster ` +
-        `${recorded.clusterId}, or --data the directory of a node of ${cluster}`,
+        `${recorded.clusterId}, or set --data to the directory of a node of ${cluster}`,
     );
   }
   return recorded.founders;

@@ -11,7 +11,7 @@ import type { LogEntryDocument } from '../rest/rest-documents.js';
  */
 export function summaryOf(kind: LogEntryDocument['kind'], data: Uint8Array): string {
   if (kind === 'noop') return 'the first entry of a new leader';
-  if (kind === 'membership') return 'a change of the members';
+  if (kind === 'membership') return 'a membership change';
   try {
     const command = decodeCommand(data, widestKvLimits);
     switch (command.type) {

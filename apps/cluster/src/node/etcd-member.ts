@@ -265,6 +265,6 @@ function throwAsRestError(error: unknown): never {
   if (!(error instanceof RpcError)) throw error;
   if (error.code === status.unavailable)
     throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
-  const message = `${error.message}: authentication is enabled, so this request needs a user with the role root`;
+  const message = `${error.message}: authentication is enabled, so this request needs a user with the root role`;
   throw new RestError({ code: 'UNAUTHORIZED', message });
 }

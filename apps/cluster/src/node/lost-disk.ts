@@ -51,8 +51,7 @@ export function describeReplacement(node: LostNode): string {
     `start a node with a new id with "synod node${formatOptions({ ...node, id, data, join }, nodeOptions)}", and then run ` +
       `"synod member replace ${node.id} ${id} --endpoint ${quote(join)}${formatOptions(node, clientOptions)}"`,
   ];
-  if (node.join === undefined)
-    sentences.push('For URL, use the address for clients of a running node or gateway');
+  if (node.join === undefined) sentences.push('For URL, use the client address of a running node or gateway');
   if (node.peerCert !== undefined) sentences.push(`The certificate in --peer-cert must be issued for ${id}`);
   if (node.cert !== undefined && node.cacert === undefined)
     sentences.push('Add --cacert to both commands if the certificate authority is private');

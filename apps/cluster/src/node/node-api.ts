@@ -306,7 +306,7 @@ function readSequence(request: HttpRequest): SessionSequence | undefined {
   const sequence = request.header('synod-sequence');
   if (session === undefined && sequence === undefined) return undefined;
   if (session === undefined || sequence === undefined) {
-    throw invalid('Synod-Session and Synod-Sequence must be sent together: send both or none');
+    throw invalid('Synod-Session and Synod-Sequence must be sent together: send both or neither');
   }
   return {
     session: parseInteger(Number(session), 'Synod-Session', 1),

@@ -342,7 +342,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const [transport, service] = [this.#transport, this.#members];
     invariant(
       transport !== undefined && service !== undefined,
-      'transport and members are created before the replica',
+      'the transport and the member service must be created before the replica',
     );
     const urlsOf = (id: NodeId) => (id === replica.id ? this.#ownUrls() : this.#addresses.of(id));
     this.etcd.open({ replica, transport, service, urlsOf, onProposal: this.#traceProposal });

@@ -221,7 +221,7 @@ export class ReplicatedStore {
     return await this.#replica.read(() => {
       const { applied } = this.#replica.status();
       if (applied === undefined) {
-        const message = 'the state of this node is being replaced by a snapshot of the leader: try again';
+        const message = 'the state of this node is being replaced by a snapshot from the leader: try again';
         throw new RestError({ code: 'STARTING', message, retryable: true });
       }
       const { revision, keys } = this.#machine.stats();

@@ -56,7 +56,7 @@ export class StoreFile implements BlockStore {
 
   /** Stores a block. */
   write(bytes: Uint8Array): Block {
-    invariant(this.#blocks !== undefined, 'the file is open while the replica runs');
+    invariant(this.#blocks !== undefined, 'the store file must be open while the replica runs');
     return this.#blocks.write(bytes);
   }
 

@@ -31,7 +31,7 @@ describe('describeWaiting', () => {
   it('names the remedy for nodes that were restored separately', () => {
     const refusedBy = [{ peer: 'n1', refusal: { code: 'INCARNATION_LOST', reason: 'unknown' } }] as const;
     const restored: Host = { ...host, admission: { ...host.admission, admitted: true, refusedBy } };
-    expect(describeWaiting(restored, replica(), ['n1'], new PeerProblems())).toMatch(/run it once/);
+    expect(describeWaiting(restored, replica(), ['n1'], new PeerProblems())).toMatch(/run it only once/);
   });
 
   it('reports why incoming connections fail if the peers open the connection', () => {

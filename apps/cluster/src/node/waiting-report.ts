@@ -13,8 +13,8 @@ import type { TransportEvent } from '@synod/transport-ws';
 const reportAfterMs = 3_000;
 
 const restoredSeparately =
-  'If "synod restore" was run on each machine, each run created a different cluster: run it once instead, and move ' +
-  'the directory of each node to its machine';
+  'If "synod restore" was run on each machine, each run created a different cluster: ' +
+  'run it only once, and move the directory of each node to its machine';
 
 /** Keeps the last problem with the connection to each peer. */
 export class PeerProblems {
@@ -89,8 +89,8 @@ export function describeWaiting(
   const { membership, membershipIndex = 0 } = replica?.engine ?? {};
   if (membershipIndex > 0 && membership?.members.some(({ id }) => id === host.id) === false) {
     return (
-      `${host.id} is not a member of the cluster, because it was removed. Stop it, or add it again with "synod member add ` +
-      `${host.id}=URL", where URL is its address for peers`
+      `${host.id} is not a member of the cluster, because it was removed. Stop it, or add ` +
+      `it again with "synod member add ${host.id}=URL", where URL is its peer address`
     );
   }
   const hasLeader = replica?.state === 'running' && replica.engine.leader !== undefined;

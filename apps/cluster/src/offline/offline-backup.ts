@@ -121,7 +121,7 @@ function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, st
   if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
   else if (!identity.admitted) reason = 'the node was never admitted';
   else if (witness !== undefined)
-    reason = `${witness.id} has recorded another incarnation, so the disk was wiped or replaced`;
+    reason = `${witness.id} has recorded a different incarnation of this node, so the disk was wiped or replaced`;
   if (reason === undefined) return disk;
   excluded.set(disk.id, reason);
   return { ...disk, mayVote: false };

@@ -68,7 +68,7 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   const skipped: SkippedBytes[] = [];
   const recorded = readRecording(files, (bytes) => skipped.push(bytes));
   if (new Set(recorded.map(({ engine }) => engine)).size > 1)
-    throw new DecodeError('these are recordings of raft and of paxos: replay them separately');
+    throw new DecodeError('the files mix Raft and Paxos recordings: replay them separately');
   return withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
     const timed: TimedLine[] = [];
     const runs = recorded.map((run) => ({ ...run, ...replayWithLines(run, engine, selection, timed) }));

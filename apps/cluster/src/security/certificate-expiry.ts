@@ -25,24 +25,24 @@ interface Followed {
   /** Days before the expiry at which to warn, in descending order. */
   readonly noticeDays: readonly number[];
   /** Number of warnings that were given. */
-  told: number;
+  warningCount: number;
 }
 
 const dayMs = 86_400_000;
 const noticeDays: readonly number[] = [30, 7, 1, 0];
 /** Time between checks, in milliseconds. */
-const lookMs = 60_000;
+const checkIntervalMs = 60_000;
 
 /** Monitors the certificates of a process. */
 export class CertificateExpiry {
-  readonly #tell: (event: ExpiryEvent) => void;
+  readonly #onEvent: (event: ExpiryEvent) => void;
   readonly #followed = new Map<string, Followed>();
   readonly #timer: NodeJS.Timeout;
 
-  /** @param tell - Called once for each warning. */
-  constructor(tell: (event: ExpiryEvent) => void) {
-    this.#tell = tell;
-    this.#timer = setInterval(() => this.#look(), lookMs);
+  /** @param onEvent - Called once for each warning. */
+  constructor(onEvent: (event: ExpiryEvent) => void) {
+    this.#onEvent = onEvent;
+    this.#timer = setInterval(() => this.#checkExpiry(), checkIntervalMs);
     this.#timer.unref();
   }
 
@@ -58,7 +58,7 @@ export class CertificateExpiry {
     // may still contain expired authorities, so for that file the latest expiry counts.
     this.#set(use, own, Math.min);
     this.#set(`authority of the ${use}`, certificatesIn(ca), Math.max);
-    this.#look();
+    this.#checkExpiry();
   }
 
   /** Returns the monitored certificates with their expiry times. */
@@ -68,8 +68,8 @@ export class CertificateExpiry {
 
   /** Returns the certificates for which a warning was given and that were not renewed since. */
   problems(): readonly ProblemDocument[] {
-    return [...this.#followed].flatMap(([use, { told, expiresAtMs }]) => {
-      if (told === 0) return [];
+    return [...this.#followed].flatMap(([use, { warningCount, expiresAtMs }]) => {
+      if (warningCount === 0) return [];
       const hasExpired = expiresAtMs <= Date.now();
       return [
         {
@@ -94,20 +94,20 @@ export class CertificateExpiry {
     if (certificates.length === 0) return;
     const expiresAtMs = pick(...certificates.map(({ validTo }) => Date.parse(validTo)));
     const found = certificates.find(({ validTo }) => Date.parse(validTo) === expiresAtMs);
-    const lastsMs = expiresAtMs - Date.parse(found?.validFrom ?? '');
+    const lifetimeMs = expiresAtMs - Date.parse(found?.validFrom ?? '');
     // Skip warnings whose lead time is not shorter than the certificate's lifetime. Otherwise a certificate that is
     // valid for two days would trigger a warning as soon as it is issued.
-    const days = noticeDays.filter((day) => day * dayMs < lastsMs);
-    this.#followed.set(use, { expiresAtMs, noticeDays: days, told: 0 });
+    const days = noticeDays.filter((day) => day * dayMs < lifetimeMs);
+    this.#followed.set(use, { expiresAtMs, noticeDays: days, warningCount: 0 });
   }
 
-  #look(): void {
+  #checkExpiry(): void {
     for (const [use, followed] of this.#followed) {
       const leftMs = followed.expiresAtMs - Date.now();
       const due = followed.noticeDays.filter((days) => leftMs <= days * dayMs).length;
-      if (due <= followed.told) continue;
-      followed.told = due;
-      this.#tell({
+      if (due <= followed.warningCount) continue;
+      followed.warningCount = due;
+      this.#onEvent({
         type: leftMs <= 0 ? 'certificateExpired' : 'certificateExpires',
         use,
         expiresAtMs: followed.expiresAtMs,
@@ -120,7 +120,7 @@ export class CertificateExpiry {
 function describe(use: string, expiresAtMs: number): string {
   const leftMs = expiresAtMs - Date.now();
   const at = new Date(expiresAtMs).toISOString();
-  const advice = 'write a new one to the same file, and it is used without a restart';
+  const advice = 'write a new certificate to the same file; it is loaded without a restart';
   if (leftMs <= 0) return `the certificate of the ${use} expired at ${at}, so connections fail: ${advice}`;
   const days = Math.ceil(leftMs / dayMs);
   return `the certificate of the ${use} expires within ${days} ${days === 1 ? 'day' : 'days'}, at ${at}: ${advice}`;

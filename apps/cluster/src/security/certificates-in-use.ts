@@ -14,17 +14,17 @@ export type CertificateListener = (event: {
 
 /** Keeps the certificates of a process up to date. */
 export class CertificatesInUse {
-  readonly #tell: CertificateListener;
+  readonly #onEvent: CertificateListener;
   readonly #expiry: CertificateExpiry;
   readonly #renewals: { close(): void }[] = [];
 
   /**
-   * @param tell - Called with `certificateRenewed`, `certificateRefused`, `certificateExpires` and
+   * @param onEvent - Called with `certificateRenewed`, `certificateRefused`, `certificateExpires` and
    * `certificateExpired`.
    */
-  constructor(tell: CertificateListener) {
-    this.#tell = tell;
-    this.#expiry = new CertificateExpiry(tell);
+  constructor(onEvent: CertificateListener) {
+    this.#onEvent = onEvent;
+    this.#expiry = new CertificateExpiry(onEvent);
   }
 
   /**
@@ -85,9 +85,9 @@ export class CertificatesInUse {
     const renewed = (next: Content): void => {
       take(next);
       this.#expiry.follow(use, next);
-      this.#tell({ type: 'certificateRenewed', use });
+      this.#onEvent({ type: 'certificateRenewed', use });
     };
-    const failed = (reason: string): void => this.#tell({ type: 'certificateRefused', use, reason });
+    const failed = (reason: string): void => this.#onEvent({ type: 'certificateRefused', use, reason });
     this.#renewals.push(new FileRenewal(files, read, renewed, failed));
   }
 }

@@ -56,7 +56,7 @@ function serialNumbersIn(bytes: Buffer, option: string): ReadonlySet<string> {
 function entriesOf(der: Buffer): readonly RevokedCertificate[] {
   const { tbsCertList } = AsnConvert.parse(der, CertificateList, { berOptions: { maxNodes: der.length } });
   // RFC 5280 requires this field, and without it the parser silently drops all entries.
-  if (tbsCertList.nextUpdate?.getTime() === undefined) throw new Error('it has no time of the next update');
+  if (tbsCertList.nextUpdate?.getTime() === undefined) throw new Error('its nextUpdate field is missing');
   return tbsCertList.revokedCertificates ?? [];
 }
 

@@ -74,7 +74,8 @@ export function readTokens(file: string, option: string): readonly string[] {
   const wrong = lines.find((line) => !/^[\x21-\x7e]{16,1024}$/.test(line));
   if (lines.length === 0 || wrong !== undefined)
     throw new InvalidArgumentError(
-      `${option} names ${file}: it must hold tokens of 16 to 1024 printable characters without spaces, one a line; head -c 32 /dev/urandom | base64 makes one`,
+      `${option} names ${file}: the file must contain one token per line, each 16 to 1024 printable ` +
+        'characters without spaces. To generate a token, run: head -c 32 /dev/urandom | base64',
     );
   return lines;
 }
@@ -107,7 +108,7 @@ export class FileRenewal<Content> {
     this.#read = read;
     this.#onRenewed = onRenewed;
     this.#onFailed = onFailed;
-    this.#state = this.#look();
+    this.#state = this.#statFiles();
     this.#timer = setInterval(() => this.#check(), renewalMs);
     this.#timer.unref();
   }
@@ -118,7 +119,7 @@ export class FileRenewal<Content> {
   }
 
   #check(): void {
-    const state = this.#look();
+    const state = this.#statFiles();
     if (state === this.#state) return;
     this.#state = state;
     try {
@@ -131,7 +132,7 @@ export class FileRenewal<Content> {
     }
   }
 
-  #look(): string {
+  #statFiles(): string {
     return this.#files.map(stateOf).join(' ');
   }
 }

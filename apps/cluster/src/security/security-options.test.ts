@@ -52,14 +52,14 @@ describe('the options of certificates and tokens', () => {
 
   it('are refused where they do not belong together or cannot be read, and no message repeats a token', () => {
     const wrong: readonly (readonly [PeerSecurityFlags & ClientPortFlags, string])[] = [
-      [{ peerCert: file('cert') }, '--peer-cert, --peer-key and --peer-ca belong together'],
+      [{ peerCert: file('cert') }, '--peer-cert, --peer-key and --peer-ca must be used together'],
       [
         { peerCert: file('cert'), peerKey: file('key') },
-        '--peer-cert, --peer-key and --peer-ca belong together',
+        '--peer-cert, --peer-key and --peer-ca must be used together',
       ],
       [{ peerTokenFile: file('nowhere') }, '--peer-token-file cannot be read'],
       [{ peerTokenFile: file('short') }, '16 to 1024 printable characters'],
-      [{ cert: file('cert') }, '--cert and --key belong together'],
+      [{ cert: file('cert') }, '--cert and --key must be used together'],
       [{ clientCa: file('ca') }, '--client-ca needs --cert and --key'],
       [{ cert: file('cert'), key: file('empty') }, 'which is empty'],
       [{ tokenFile: file('spaced') }, 'without spaces'],
@@ -71,6 +71,6 @@ describe('the options of certificates and tokens', () => {
       expect(read).toThrow(message);
       expect(read).not.toThrow('sixteen bytes');
     }
-    expect(() => readClientSecurity({ key: file('key') })).toThrow('--cert and --key belong together');
+    expect(() => readClientSecurity({ key: file('key') })).toThrow('--cert and --key must be used together');
   });
 });

@@ -105,7 +105,9 @@ export function readPeerSecurity(flags: PeerSecurityFlags): PeerSecurity {
     peerTokenFile === undefined ? {} : { tokens: readTokens(peerTokenFile, '--peer-token-file') };
   if (cert === undefined && key === undefined && ca === undefined) return tokens;
   if (cert === undefined || key === undefined || ca === undefined)
-    throw new InvalidArgumentError('--peer-cert, --peer-key and --peer-ca belong together: give all or none');
+    throw new InvalidArgumentError(
+      '--peer-cert, --peer-key and --peer-ca must be used together: set all three or none',
+    );
   const files = { cert, key, ca };
   return { ...tokens, tls: { files, material: readTlsFiles(files, '--peer-') } };
 }
@@ -122,11 +124,11 @@ export function readClientPortSecurity(flags: ClientPortFlags): ClientPortSecuri
   if (cert === undefined && key === undefined) {
     if (clientCa === undefined) return tokens;
     throw new InvalidArgumentError(
-      '--client-ca needs --cert and --key: without TLS no client shows a certificate',
+      '--client-ca needs --cert and --key: clients can present a certificate only over TLS',
     );
   }
   if (cert === undefined || key === undefined)
-    throw new InvalidArgumentError('--cert and --key belong together: give both or none');
+    throw new InvalidArgumentError('--cert and --key must be used together: set both or neither');
   const own = readTlsFiles({ cert, key }, '--');
   if (clientCa === undefined) return { ...tokens, tls: { files: { cert, key }, material: own } };
   const material = { ...own, ca: readSecurityFile(clientCa, '--client-ca') };
@@ -142,7 +144,7 @@ export function readClientPortSecurity(flags: ClientPortFlags): ClientPortSecuri
 export function readClientSecurity(flags: ClientSecurityFlags): ClientSecurity {
   const { cacert, cert, key, tokenFile } = flags;
   if ((cert === undefined) !== (key === undefined))
-    throw new InvalidArgumentError('--cert and --key belong together: give both or none');
+    throw new InvalidArgumentError('--cert and --key must be used together: set both or neither');
   const token = tokenFile === undefined ? undefined : readTokens(tokenFile, '--token-file')[0];
   const files = [cacert, cert, key, tokenFile].filter((file) => file !== undefined);
   return {

@@ -179,7 +179,7 @@ export class NodeSignals {
     if (this.#set('overloaded', overloadOf(traffic).length > 0) === 'began')
       this.#publish(
         'clientsRefused',
-        `clients are refused because of overload; the busiest is ${traffic.clients[0]?.address ?? 'unknown'}`,
+        `clients are refused because of overload; the busiest client is ${traffic.clients[0]?.address ?? 'unknown'}`,
       );
   }
 

@@ -39,9 +39,9 @@ export class AttackedCluster {
   /**
    * Starts a cluster.
    *
-   * @param sealed - Whether the nodes use TLS.
+   * @param usesTls - Whether the nodes use TLS.
    */
-  static async start(sealed: boolean): Promise<AttackedCluster> {
+  static async start(usesTls: boolean): Promise<AttackedCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-attacks-'));
     const args = ['up', '--nodes', '3', '--port', '0', '--data', path.join(folder, 'data')];
     const tokens = [
@@ -52,7 +52,7 @@ export class AttackedCluster {
     ];
     const up = spawn(
       process.execPath,
-      [program(), ...args, ...tokens, ...(sealed ? certificates(folder) : [])],
+      [program(), ...args, ...tokens, ...(usesTls ? certificates(folder) : [])],
       {
         stdio: ['ignore', 'pipe', 'inherit'],
         env: { ...process.env, NO_COLOR: '1' },

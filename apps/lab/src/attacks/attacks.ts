@@ -30,9 +30,9 @@ export interface Attack {
   /** Description for the table. */
   readonly name: string;
   /** Whether it targets nodes that use TLS. */
-  readonly sealed: boolean;
+  readonly usesTls: boolean;
   /** Whether the attack must wait for the node's timeouts, so that it is slow even with few inputs. */
-  readonly patient?: boolean;
+  readonly waitsForTimeouts?: boolean;
   /** Expected refusal reasons. The node's counter for at least one of these reasons must grow. */
   readonly refusals: readonly string[];
   /** Runs the attack and returns the number of inputs. */
@@ -45,7 +45,7 @@ const width = 64;
 export const attacks: readonly Attack[] = [
   {
     name: 'random bytes on the peer port',
-    sealed: false,
+    usesTls: false,
     refusals: ['MALFORMED_HTTP'],
     run: ({ peer, scale }) =>
       repeat(4_000 * scale, width, (turn) =>
@@ -54,7 +54,7 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'random bytes after the WebSocket upgrade',
-    sealed: false,
+    usesTls: false,
     refusals: ['MALFORMED_FRAME', 'TOO_MANY_BYTES', 'TIMED_OUT'],
     run: ({ peer, scale }) =>
       repeat(4_000 * scale, width, (turn) =>
@@ -63,7 +63,7 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'forged frames with valid checksums',
-    sealed: false,
+    usesTls: false,
     refusals: ['MALFORMED', 'UNAUTHENTICATED', 'WRONG_NODE', 'UNKNOWN_NODE'],
     run: ({ peer, claim, scale }) =>
       repeat(8_000 * scale, width, (turn) => {
@@ -75,8 +75,8 @@ export const attacks: readonly Attack[] = [
       }),
   },
   {
-    name: 'the name of a peer without the token',
-    sealed: false,
+    name: 'impersonating a peer without the token',
+    usesTls: false,
     refusals: ['UNAUTHENTICATED'],
     run: ({ peer, claim, scale }) =>
       repeat(2_000 * scale, width, (turn) => {
@@ -89,7 +89,7 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'frames of 1 GiB, and messages that never end',
-    sealed: false,
+    usesTls: false,
     refusals: ['MALFORMED_FRAME', 'TOO_MANY_BYTES'],
     run: ({ peer, scale }) =>
       repeat(400 * scale, 16, (turn) => {
@@ -103,32 +103,32 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'half-open connections to the peer port',
-    sealed: false,
-    patient: true,
+    usesTls: false,
+    waitsForTimeouts: true,
     refusals: ['CROWDED_OUT', 'RATE_LIMITED', 'RATE_LIMITED_ADDRESS'],
     run: ({ peer, scale }) => halfOpen(peer, 10_000 * scale),
   },
   {
     name: 'half-open connections to the client port',
-    sealed: false,
-    patient: true,
+    usesTls: false,
+    waitsForTimeouts: true,
     refusals: ['CONNECTION_CROWDED_OUT', 'REQUEST_TIMEOUT'],
     run: ({ client, scale }) => halfOpen(client, 10_000 * scale),
   },
   {
     name: 'slow headers on both ports, one byte at a time',
-    sealed: false,
-    patient: true,
+    usesTls: false,
+    waitsForTimeouts: true,
     refusals: ['TIMED_OUT', 'CROWDED_OUT', 'REQUEST_TIMEOUT'],
     run: async ({ peer, client, scale }) => {
-      const drips = Math.ceil(200 * scale);
-      await Promise.all([sendSlowly(peer, drips), sendSlowly(client, drips)]);
-      return 2 * drips;
+      const connections = Math.ceil(200 * scale);
+      await Promise.all([sendSlowly(peer, connections), sendSlowly(client, connections)]);
+      return 2 * connections;
     },
   },
   {
     name: 'requests without the token',
-    sealed: false,
+    usesTls: false,
     refusals: ['UNAUTHORIZED'],
     run: ({ client, scale }) =>
       repeat(5_000 * scale, width, async (turn) => {
@@ -142,7 +142,7 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'random bytes on the client port',
-    sealed: false,
+    usesTls: false,
     refusals: ['MALFORMED_REQUEST'],
     run: ({ client, scale }) =>
       repeat(4_000 * scale, width, (turn) =>
@@ -151,13 +151,13 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'invalid or missing certificates',
-    sealed: true,
+    usesTls: true,
     refusals: ['TLS_FAILED'],
     run: ({ peer, claim, scale }) => wrongCertificates(peer, claim.id, 1_000 * scale),
   },
   {
     name: 'random bytes on a TLS port',
-    sealed: true,
+    usesTls: true,
     refusals: ['TLS_FAILED'],
     run: ({ peer, scale }) =>
       repeat(2_000 * scale, width, (turn) =>
@@ -193,9 +193,9 @@ async function halfOpen(target: Target, times: number): Promise<number> {
   );
 }
 
-async function sendSlowly(target: Target, drips: number): Promise<void> {
+async function sendSlowly(target: Target, connections: number): Promise<void> {
   const header = Array.from('GET / HTTP/1.1\r\nX: ', (letter) => Buffer.from(letter));
-  await inParallel(drips, drips, async (turn) => {
+  await inParallel(connections, connections, async (turn) => {
     const { from: localAddress } = from(turn);
     await new Promise<void>((resolve) => {
       const socket = connect({ ...target, ...(localAddress === undefined ? {} : { localAddress }) });

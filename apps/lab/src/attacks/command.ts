@@ -35,12 +35,12 @@ const heading = [
 
 async function run({ scale, only = '', brief = false, out }: Flags): Promise<readonly Outcome[]> {
   const outcomes: Outcome[] = [];
-  for (const sealed of [false, true]) {
+  for (const usesTls of [false, true]) {
     const chosen = attacks
-      .filter((attack) => attack.sealed === sealed && attack.name.includes(only))
-      .filter(({ patient = false }) => !brief || !patient);
+      .filter((attack) => attack.usesTls === usesTls && attack.name.includes(only))
+      .filter(({ waitsForTimeouts = false }) => !brief || !waitsForTimeouts);
     if (chosen.length === 0) continue;
-    const cluster = await AttackedCluster.start(sealed);
+    const cluster = await AttackedCluster.start(usesTls);
     try {
       for (const attack of chosen) {
         const outcome = await tryAttack(attack, cluster, scale);
@@ -54,7 +54,7 @@ async function run({ scale, only = '', brief = false, out }: Flags): Promise<rea
   }
   const table = `${[...heading, ...outcomes.map(rowOf)].join('\n')}\n`;
   process.stdout.write(table);
-  if (out !== undefined) await writeFile(out, `${dated(scale)}\n\n${table}`);
+  if (out !== undefined) await writeFile(out, `${measurementNote(scale)}\n\n${table}`);
   return outcomes;
 }
 
@@ -74,7 +74,7 @@ function rowOf(outcome: Outcome): string {
   return `| ${[...cells, refused.join(', ')].join(' | ')} |`;
 }
 
-function dated(scale: number): string {
+function measurementNote(scale: number): string {
   const day = new Date().toISOString().slice(0, 10);
   return `Measured on ${day} by \`npm run lab -- attacks${scale === 1 ? '' : ` --scale ${scale}`}\`, with Node ${process.versions.node} on ${process.platform}.`;
 }

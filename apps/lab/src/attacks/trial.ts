@@ -68,7 +68,7 @@ export async function tryAttack(attack: Attack, cluster: AttackedCluster, scale:
     ...(clientResult.acknowledged === 0 ? ['no write of the legitimate client was acknowledged'] : []),
     ...(attack.refusals.some((reason) => (refused[reason] ?? 0) > 0)
       ? []
-      : [`no input was refused with one of the expected reasons: ${attack.refusals.join(', ')}`]),
+      : [`no input was refused for any of the expected reasons: ${attack.refusals.join(', ')}`]),
   ];
   return { attack: attack.name, inputs, seconds, growthMiB, ...clientResult, undisturbed, refused, problems };
 }
@@ -115,16 +115,16 @@ class MemoryWatch {
     this.#pid = pid;
     this.#before = residentBytes(pid);
     this.#highest = this.#before;
-    this.#timer = setInterval(() => this.#look(), 100);
+    this.#timer = setInterval(() => this.#sample(), 100);
   }
 
   stop(): number {
     clearInterval(this.#timer);
-    this.#look();
+    this.#sample();
     return Math.round((this.#highest - this.#before) / 2 ** 20);
   }
 
-  #look(): void {
+  #sample(): void {
     this.#highest = Math.max(this.#highest, residentBytes(this.#pid));
   }
 }

@@ -48,7 +48,7 @@ export class InMemoryCluster<Message extends EngineMessage> {
   readonly #sent = new ByteWriter(1 << 16);
   readonly #senders: Node<Message>[] = [];
   readonly #receivers: Node<Message>[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   /** Number of delivered messages. */
   messages = 0;
   /** Total size of the delivered messages, in bytes. */
@@ -150,9 +150,9 @@ export class InMemoryCluster<Message extends EngineMessage> {
       const message = messages[position];
       if (message === undefined) break;
       this.#codec.encode(message, this.#sent);
-      this.#senders[this.#underWay] = from;
-      this.#receivers[this.#underWay] = this.#node(message.to);
-      this.#underWay++;
+      this.#senders[this.#inFlight] = from;
+      this.#receivers[this.#inFlight] = this.#node(message.to);
+      this.#inFlight++;
     }
   }
 
@@ -161,13 +161,13 @@ export class InMemoryCluster<Message extends EngineMessage> {
    * keeps views of the copy.
    */
   #deliver(): boolean {
-    const count = this.#underWay;
+    const count = this.#inFlight;
     if (count === 0) return false;
     const reader = new ByteReader(this.#sent.copy());
     this.messages += count;
     this.messageBytes += this.#sent.length;
     this.#sent.clear();
-    this.#underWay = 0;
+    this.#inFlight = 0;
     for (let position = 0; position < count; position++) {
       const from = this.#senders[position];
       const to = this.#receivers[position];

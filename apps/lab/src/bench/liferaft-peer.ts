@@ -83,9 +83,9 @@ async function commitOneByOne(
   const began = performance.now();
   while (performance.now() - began < durationMs) {
     const committed = new Promise<boolean>((resolve) => {
-      const patience = setTimeout(() => resolve(false), 1000);
+      const timeout = setTimeout(() => resolve(false), 1000);
       onCommit = () => {
-        clearTimeout(patience);
+        clearTimeout(timeout);
         resolve(true);
       };
     });

@@ -137,7 +137,7 @@ export async function measureSnapshotPauses(directory: string, keys: number): Pr
         'median ms': median(during),
         'longest call ms': quantile(during, 1),
         'longest event loop delay ms': delay.max / 1e6,
-        'longest call before it ms': quantile(before, 1),
+        'longest call before snapshot ms': quantile(before, 1),
       });
     }
     return rows;

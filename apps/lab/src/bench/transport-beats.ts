@@ -83,7 +83,7 @@ export async function measureBeats(port: number): Promise<BeatFigures> {
   transport.send('b', 0, Uint8Array.of(0));
   const computing = await beatWhile(compute(phaseMs));
   const began = performance.now();
-  const busy = await beatWhile(pour());
+  const busy = await beatWhile(sendStream());
   const mebibytesPerSecond = (streamBytes * 1000) / (1024 * 1024) / (performance.now() - began);
   return {
     idleMedianMs: quantile(idle, 0.5),
@@ -95,7 +95,7 @@ export async function measureBeats(port: number): Promise<BeatFigures> {
     mebibytesPerSecond,
   };
 
-  async function pour(): Promise<void> {
+  async function sendStream(): Promise<void> {
     const part = new Uint8Array(1024 * 1024).fill(7);
     const stream = await transport.openStream('b', 'sink');
     for (let sent = 0; sent < streamBytes; sent += part.length) await stream.write(part);

@@ -90,7 +90,7 @@ export async function measureTransports(durationMs: number): Promise<TransportRe
     messages: ratio(flooded('synod'), flooded(name)),
     processor: ratio(worked('synod'), worked(name)),
   });
-  const poured = (name: string): number[] =>
+  const ratesOf = (name: string): number[] =>
     (large.get(name) ?? []).map(({ messagesPerSecond }) => messagesPerSecond);
   return {
     small: smallNames.map((name) => figuresOf(name, small.get(name) ?? [], flooded('ws'))),
@@ -98,8 +98,8 @@ export async function measureTransports(durationMs: number): Promise<TransportRe
     ofUnchecked: ratiosTo('ws-lengths'),
     large: largeNames.map((name) => ({
       name,
-      mebibytesPerSecond: median(poured(name)) / 16,
-      ofWebSocket: ratio(poured(name), poured('ws')),
+      mebibytesPerSecond: median(ratesOf(name)) / 16,
+      ofWebSocket: ratio(ratesOf(name), ratesOf('ws')),
       processorUsPerMessage: median((large.get(name) ?? []).map((each) => each.processorUsPerMessage)),
     })),
     beats: {
@@ -170,6 +170,6 @@ function firstLine(child: ChildProcess): Promise<string> {
       if (output.includes('\n')) resolve(output.slice(0, output.indexOf('\n')));
     });
     child.on('error', reject);
-    child.on('close', (code) => reject(new Error(`a process of the measurement exited with code ${code}`)));
+    child.on('close', (code) => reject(new Error(`a benchmark process exited with code ${code}`)));
   });
 }

@@ -26,7 +26,7 @@ const perHourMax = 1000;
  * @param curves - The results, one curve for each detector.
  * @returns The picture as SVG.
  */
-export function drawTrade(title: string, curves: readonly Curve[]): string {
+export function drawTradeOff(title: string, curves: readonly Curve[]): string {
   const xOf = linear(0, secondsMax, frame.left, frame.width - frame.right);
   const yOf = logarithmic(perHourMin, perHourMax, frame.height - frame.bottom, frame.top);
   const rates = [perHourMin, 0.1, 1, 10, 100, 1000].map(

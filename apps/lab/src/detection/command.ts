@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
 import { Command } from 'commander';
 import { parseCount } from '../flags.js';
-import { drawTrade } from './chart.js';
+import { drawTradeOff } from './chart.js';
 import { fullEffort, smallEffort } from './effort.js';
 import { makeReport } from './report.js';
 
@@ -40,6 +40,6 @@ async function run({ small, seed, out, page }: Flags): Promise<void> {
   if (out === undefined) return;
   await mkdir(out, { recursive: true });
   const file = path.join(out, 'detection-trade.svg');
-  await writeFile(file, drawTrade('With jitter, loss and pauses', curves));
+  await writeFile(file, drawTradeOff('With jitter, loss and pauses', curves));
   process.stdout.write(`wrote ${file}\n`);
 }

@@ -1,6 +1,6 @@
 /** Results of the papers on failure detectors, with tolerances for few trials. */
 import { describe, expect, it } from 'vitest';
-import { drawTrade } from './chart.js';
+import { drawTradeOff } from './chart.js';
 import { drawTrace, networkConditions } from './heartbeat-trace.js';
 import { measureAccuracy } from './phi-accuracy.js';
 import { families } from './phi-candidates.js';
@@ -97,7 +97,7 @@ describe('a SWIM group', () => {
 
 it('the chart has one curve for each detector', () => {
   const accuracy = { mistakesPerHour: 0, suspectedShare: 0, detectionMs: 2000, longestDetectionMs: 3000 };
-  const svg = drawTrade('x', [{ name: 'one', points: [{ name: 'phi 1', accuracy }] }]);
+  const svg = drawTradeOff('x', [{ name: 'one', points: [{ name: 'phi 1', accuracy }] }]);
   expect(svg.match(/<polyline/g)).toHaveLength(1);
   expect(svg).not.toContain('NaN');
 });

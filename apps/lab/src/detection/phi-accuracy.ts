@@ -96,7 +96,7 @@ interface Detector {
 
 class FixedTimeout implements Detector {
   readonly #timeoutMs: number;
-  #heardAtMs = 0;
+  #lastHeartbeatMs = 0;
   isSuspected = false;
 
   constructor(timeoutMs: number) {
@@ -104,12 +104,12 @@ class FixedTimeout implements Detector {
   }
 
   heartbeat(atMs: number): void {
-    this.#heardAtMs = atMs;
+    this.#lastHeartbeatMs = atMs;
   }
 
   suspects(nowMs: number): boolean {
     const was = this.isSuspected;
-    this.isSuspected = nowMs - this.#heardAtMs >= this.#timeoutMs;
+    this.isSuspected = nowMs - this.#lastHeartbeatMs >= this.#timeoutMs;
     return this.isSuspected && !was;
   }
 

@@ -51,7 +51,7 @@ export function makeReport(effort: Effort, seed: number, progress: (what: string
     spreadTable(effort, seed, progress),
     '### Slow members',
     '',
-    falsehoodTable(effort, seed, progress),
+    falsePositiveTable(effort, seed, progress),
   ];
   return { text: sections.join('\n'), curves };
 }
@@ -140,17 +140,12 @@ function spreadTable(effort: Effort, seed: number, progress: (what: string) => v
     return [members, half.toFixed(2), all.toFixed(2), (all / Math.log2(members)).toFixed(2)];
   });
   return table(
-    [
-      'members',
-      'periods until half of the members know',
-      'until all know',
-      'the latter / log2 of the members',
-    ],
+    ['members', 'periods until half of the members know', 'until all know', 'until all know / log2(members)'],
     rows,
   );
 }
 
-function falsehoodTable(effort: Effort, seed: number, progress: (what: string) => void): string {
+function falsePositiveTable(effort: Effort, seed: number, progress: (what: string) => void): string {
   const totals = configurations.map((configuration) => {
     progress(`slow members: ${configuration.name}`);
     return { configuration, ...falsePositivesOf(configuration, effort, seed) };

@@ -54,7 +54,7 @@ function crash(members: number, seed: number, swim: Partial<SwimOptions>): Crash
   const found: Crash = { pingedMs: unknown, suspectedMs: unknown, diedMs: unknown, knownMs: 0 };
   const crashed = 'm2';
   let crashedAtMs = unknown;
-  let knowing = 0;
+  let informed = 0;
   const group = new SimulatedGroup({
     seed,
     members,
@@ -68,13 +68,13 @@ function crash(members: number, seed: number, swim: Partial<SwimOptions>): Crash
       if (event.type !== 'died') return;
       found.diedMs = Math.min(found.diedMs, atMs - crashedAtMs);
       found.knownMs = atMs - crashedAtMs;
-      knowing++;
+      informed++;
     },
   });
   // Run for a random time first, so that the members are at different positions in their probe rounds.
   group.run(2 * periodMs + new Random(seed).float() * periodMs * Math.min(members, 32));
   group.crash(crashed);
   crashedAtMs = group.nowMs;
-  while (knowing < members - 1) group.run(periodMs);
+  while (informed < members - 1) group.run(periodMs);
   return found;
 }

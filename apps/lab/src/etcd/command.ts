@@ -33,7 +33,7 @@ export const command: Command = new Command('etcd')
   .option('--servers <list>', 'servers to measure', someOf(serverKinds), serverKinds)
   .option('--rounds <count>', 'number of rounds, of which the median is shown', parseCount, 3)
   .option('--leader-only', 'sends requests only to the leader instead of to all nodes')
-  .option('--keys <count>', 'number of keys of the measurement "keys"', parseCount, 2_000_000)
+  .option('--keys <count>', 'number of keys in the measurement "keys"', parseCount, 2_000_000)
   .option('--out <file>', 'also writes the table to a file')
   .addHelpText('after', `\n${requirements}\n\nExample:\n  $ npm run lab -- etcd --only put-64,get`)
   .action(run);

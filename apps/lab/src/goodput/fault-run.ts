@@ -178,13 +178,13 @@ class FaultRun {
     if (this.#random.chance(0.5)) this.#senderCheckpoint = this.#sender.checkpoint();
     for (const segment of effects.send) if (this.#isUp) this.#there.send(this.#bytesOf(segment), this.#nowMs);
     for (const event of effects.events) {
-      if (event.type === 'sessionLost') this.#breakRule(`the session was lost: ${event.reason}`);
+      if (event.type === 'sessionLost') this.#recordViolation(`the session was lost: ${event.reason}`);
       if (event.type === 'segmentRefused')
-        this.#breakRule(`the sender refused a valid segment: ${event.reason}`);
+        this.#recordViolation(`the sender refused a valid segment: ${event.reason}`);
     }
     const { heldBlocks } = this.#sender.status();
     if (heldBlocks > (this.#parameters.sender.windowBlocks ?? 0))
-      this.#breakRule(`the sender holds ${heldBlocks} blocks`);
+      this.#recordViolation(`the sender holds ${heldBlocks} blocks`);
   }
 
   #settleReceiver(): void {
@@ -195,19 +195,20 @@ class FaultRun {
     for (const segment of effects.send) if (this.#isUp) this.#back.send(this.#bytesOf(segment), this.#nowMs);
     for (const event of effects.events) {
       if (event.type === 'segmentRefused')
-        this.#breakRule(`the receiver refused a valid segment: ${event.reason}`);
+        this.#recordViolation(`the receiver refused a valid segment: ${event.reason}`);
     }
     const { heldBlocks } = this.#receiver.status();
     if (heldBlocks > (this.#parameters.receiver.windowBlocks ?? 0))
-      this.#breakRule(`the receiver holds ${heldBlocks} blocks`);
+      this.#recordViolation(`the receiver holds ${heldBlocks} blocks`);
   }
 
   #deliver(number: number): void {
     const { ordered, first, blocks } = this.#parameters;
     if (ordered && number !== this.#due)
-      this.#breakRule(`block ${number} was delivered instead of ${this.#due}`);
-    if (this.#delivered.has(number)) this.#breakRule(`block ${number} was delivered twice`);
-    if (number < first || number >= first + blocks) this.#breakRule(`block ${number} was never offered`);
+      this.#recordViolation(`block ${number} was delivered instead of ${this.#due}`);
+    if (this.#delivered.has(number)) this.#recordViolation(`block ${number} was delivered twice`);
+    if (number < first || number >= first + blocks)
+      this.#recordViolation(`block ${number} was never offered`);
     this.#due++;
     this.#delivered.add(number);
   }
@@ -263,7 +264,7 @@ class FaultRun {
     return this.#writer.copy();
   }
 
-  #breakRule(rule: string): void {
+  #recordViolation(rule: string): void {
     this.#broken ??= rule;
   }
 

@@ -21,7 +21,7 @@ export const command = new Command('histories')
     parseSteps,
   )
   .option('--seconds <n>', 'maximum time for each file; the result is then unknown', parseSeconds, 60)
-  .option('--pictures <dir>', 'folder for a page about each history that is not linearizable')
+  .option('--pictures <dir>', 'folder for an HTML timeline of each history that is not linearizable')
   .addHelpText('after', '\nExample:\n  $ npm run histories -- recordings --pictures failures')
   .action(run);
 
@@ -43,7 +43,7 @@ async function run(place: string, { steps, seconds, pictures }: Flags): Promise<
 function parseSteps(text: string): number {
   const steps = Number(text);
   if (!Number.isSafeInteger(steps) || steps < 1)
-    throw new InvalidArgumentError('It must be an integer from 1.');
+    throw new InvalidArgumentError('It must be an integer, 1 or greater.');
   return steps;
 }
 

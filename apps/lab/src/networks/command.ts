@@ -35,12 +35,12 @@ export const command = new Command('networks')
   .addOption(
     new Option(
       '--network <kind>',
-      'network namespaces require Linux, root and the command ip; any uses them if possible',
+      'network namespaces require Linux, root and the command ip; "any" uses them if possible',
     )
       .choices(['namespaces', 'proxies', 'any'])
       .default('any'),
   )
-  .option('--rounds <count>', 'number of trials for each network; the median counts', parseCount, 1)
+  .option('--rounds <count>', 'number of trials for each network; the median is reported', parseCount, 1)
   .option('--only <names>', 'comma-separated names of networks to test', (text) => text.split(','))
   .option('--no-latency', 'skips slow networks')
   .addOption(new Option('--inside <run>').argParser(Number).hideHelp())
@@ -93,7 +93,7 @@ async function runInNamespaces(): Promise<number> {
 async function check(flags: Flags, openNetwork: () => Promise<Network>): Promise<number> {
   const predictions = readPredictions();
   const situations = predictions.situations.filter(({ name }) => flags.only?.includes(name) ?? true);
-  complainOfUnknown(flags, predictions.situations);
+  rejectUnknownNetworks(flags, predictions.situations);
   const print = (line: string): void => void process.stdout.write(`${line}\n`);
   print(head);
   const wrong: string[] = [];
@@ -103,12 +103,12 @@ async function check(flags: Flags, openNetwork: () => Promise<Network>): Promise
       ...(await runCheck({ engine, openNetwork, situations, latencies, rounds: flags.rounds, print })),
     );
   }
-  for (const complaint of wrong) process.stderr.write(`${complaint}\n`);
+  for (const mismatch of wrong) process.stderr.write(`${mismatch}\n`);
   if (wrong.length === 0) print('\nAll results are as predicted, and no acknowledged write was lost.');
   return wrong.length === 0 ? 0 : 1;
 }
 
-function complainOfUnknown({ only = [] }: Flags, situations: readonly Situation[]): void {
+function rejectUnknownNetworks({ only = [] }: Flags, situations: readonly Situation[]): void {
   const names = situations.map(({ name }) => name);
   for (const name of only) {
     if (!names.includes(name))

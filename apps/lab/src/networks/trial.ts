@@ -9,9 +9,9 @@ const tickMs = 50;
 /** Duration of the partition in ticks when nothing is committed; the same as in the simulator. */
 const watchedTicks = 200;
 /** Duration of the partition after the first commit. */
-const afterwardsMs = 1_000;
+const afterFirstCommitMs = 1_000;
 const warmUpMs = 500;
-const deafTicks = 8;
+const fallBehindTicks = 8;
 
 /** Result of a trial. */
 export interface TrialResult {
@@ -37,7 +37,7 @@ export async function runTrial(
   await sleep(warmUpMs);
   if (situation.behind !== undefined) {
     await network.cut(leader, real(situation.behind));
-    await sleep(deafTicks * tickMs);
+    await sleep(fallBehindTicks * tickMs);
   }
   const cutAt = performance.now();
   for (const [one, other] of situation.cuts) {
@@ -49,7 +49,7 @@ export async function runTrial(
   // ignored.
   const completeAt = performance.now();
   const first = await firstAnswer(writers, completeAt, cutAt + watchedTicks * tickMs);
-  if (first !== undefined) await sleep(afterwardsMs);
+  if (first !== undefined) await sleep(afterFirstCommitMs);
   await writers.stop();
   const healedAt = performance.now();
   await network.heal();

@@ -76,7 +76,7 @@ export function hashTable(keys: number): string {
       'strategy',
       'endpoints',
       'maximum / mean',
-      'keys moved when one leaves, %',
+      'keys moved when a server leaves, %',
       'its share of the keys, %',
       'moved unnecessarily, %',
     ],

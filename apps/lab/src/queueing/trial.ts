@@ -145,9 +145,9 @@ class Trial {
     const { antagonists, servers, speed } = this.#scenario;
     if (antagonists === undefined) return;
     const visit = (before: number | undefined) => {
-      const calm = (server: number) => this.#servers[server]?.speed === speed(server);
+      const isAtFullSpeed = (server: number) => this.#servers[server]?.speed === speed(server);
       let server = this.#neighbours.integer(0, servers);
-      while (!calm(server)) server = (server + 1) % servers;
+      while (!isAtFullSpeed(server)) server = (server + 1) % servers;
       const visited = this.#servers[server];
       if (visited !== undefined) visited.speed = speed(server) * antagonists.speed;
       const left = before === undefined ? undefined : this.#servers[before];

@@ -74,7 +74,7 @@ export function kvWorkload(
     hash: (machine) => String(machine.hash()),
     operate: (client) => clients.operate(client),
     answered: () => clients.answered,
-    judge: () => clients.judge(),
+    checkHistory: () => clients.checkHistory(),
   };
 }
 
@@ -96,14 +96,14 @@ class KvClients {
     };
     this.#memories.set(client.number, memory);
     const what = client.random.float();
-    if (what < 0.01) await this.#readInVain(client);
+    if (what < 0.01) await this.#readWithThrowingQuery(client);
     else if (what < 0.35) await this.#read(client, memory);
     else if (what < 0.45) await this.#readBounded(client, memory);
     else if (what < 0.47) memory.session = undefined;
     else await this.#change(client, memory);
   }
 
-  judge(): string | undefined {
+  checkHistory(): string | undefined {
     if (this.#staleRead !== undefined) return this.#staleRead;
     const { verdict, failure } = checkHistory(this.#model, this.#history.operations(), { stepsMax });
     if (verdict === 'linearizable') return undefined;
@@ -135,8 +135,8 @@ class KvClients {
   }
 
   /** Sends a read whose query function throws. The exception must fail only this call. */
-  async #readInVain(client: Client): Promise<void> {
-    const fault = new Error('an injected fault of a query');
+  async #readWithThrowingQuery(client: Client): Promise<void> {
+    const fault = new Error('an injected query failure');
     const query = () => {
       throw fault;
     };
@@ -168,7 +168,9 @@ class KvClients {
       // The margin is necessary because the clocks of nodes can be up to 10 % slow.
       const least = this.#acknowledgedBefore(calledMs - answer.stalenessMs * 1.15 - 1);
       if (answer.value < least)
-        this.#staleRead ??= `a bounded read at ${calledMs} ms reports a staleness of ${answer.stalenessMs} ms and saw revision ${answer.value}, but revision ${least} was acknowledged before`;
+        this.#staleRead ??=
+          `a bounded read at ${calledMs} ms reports a staleness of ${answer.stalenessMs} ms and saw revision ` +
+          `${answer.value}, but revision ${least} had been acknowledged more than that long ago`;
     } catch (error) {
       await this.#failed(client, memory, error);
     }
@@ -181,7 +183,7 @@ class KvClients {
     const command = encoded(change, sequence);
     const call = this.#history.invoke(client.number, change, client.nowMs());
     const deadlineMs = client.nowMs() + pick(random, [100, 2000, 10_000]);
-    const givesUpEasily = random.chance(0.3);
+    const hasShortTimeout = random.chance(0.3);
     let isUnknown = false;
     while (client.nowMs() < deadlineMs) {
       try {
@@ -196,7 +198,7 @@ class KvClients {
           isUnknown = true;
           // Without a session, a retry could be applied in addition to this attempt.
           if (sequence === undefined) break;
-        } else if (givesUpEasily || code === 'TOO_LARGE') break;
+        } else if (hasShortTimeout || code === 'TOO_LARGE') break;
       }
     }
     if (isUnknown) this.#history.info(call);

@@ -35,7 +35,7 @@ export function paxosSubject(
   const historyChecker = new HistoryChecker();
   return {
     engine: paxosUnderTest(make),
-    workload: { ...registerWorkload(), judge: (history) => historyChecker.check(history) },
+    workload: { ...registerWorkload(), checkHistory: (history) => historyChecker.check(history) },
     historyChecker,
   };
 }

@@ -36,7 +36,7 @@ export function raftSubject(make: MakeRaftEngine = createRaftEngine): RaftSubjec
   const historyChecker = new HistoryChecker();
   return {
     engine: raftUnderTest(make),
-    workload: { ...registerWorkload(), judge: (history) => historyChecker.check(history) },
+    workload: { ...registerWorkload(), checkHistory: (history) => historyChecker.check(history) },
     historyChecker,
   };
 }

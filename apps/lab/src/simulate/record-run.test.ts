@@ -86,6 +86,6 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
     for (let length = 0; length < checkpoint.length; length += 7)
       expect(() => restore(checkpoint.subarray(0, length))).toThrow(DecodeError);
     for (const [, , other] of engines)
-      if (other !== restore) expect(() => other(checkpoint)).toThrow(/another engine/);
+      if (other !== restore) expect(() => other(checkpoint)).toThrow(/a different engine/);
   });
 });

@@ -5,16 +5,16 @@ import type { ConsensusEngine, Effects, EngineMessage } from '@synod/core';
  * Calls a function with all effects of an engine when they are taken.
  *
  * @param engine - The engine. It is modified and returned.
- * @param see - Called with the effects. Must not change them.
+ * @param onEffects - Called with the effects. Must not change them.
  */
 export function observeEffects<Message extends EngineMessage>(
   engine: ConsensusEngine<Message>,
-  see: (effects: Effects<Message>) => void,
+  onEffects: (effects: Effects<Message>) => void,
 ): ConsensusEngine<Message> {
   const take = engine.takeEffects.bind(engine);
   engine.takeEffects = () => {
     const effects = take();
-    if (effects !== undefined) see(effects);
+    if (effects !== undefined) onEffects(effects);
     return effects;
   };
   return engine;

@@ -48,7 +48,7 @@ export function readCheckpoint<State, Result>(
 ): Result {
   const reader = new ByteReader(checkpoint);
   try {
-    if (reader.string() !== kind) throw new DecodeError('they name another engine');
+    if (reader.string() !== kind) throw new DecodeError('a different engine wrote them');
     const state = new ValueReader(reader, [...sharedClasses, ...classes]).value();
     reader.end();
     return restore(state as State);

@@ -14,7 +14,7 @@ export function reasonConflict(memberships: Memberships, expected: LogIndex | un
   if (expected === undefined || expected === index) return undefined;
   return {
     code: 'CONFLICT',
-    reason: `the current membership is in entry ${index}, not ${expected}: read it and try again`,
+    reason: `the current membership is in entry ${index}, not ${expected}: read the membership again and retry`,
   };
 }
 
@@ -28,14 +28,14 @@ export function reasonInvalid(present: Membership, target: Membership): Reason |
     throw error;
   }
   if (target.outgoingVoters.length > 0)
-    return invalid('outgoingVoters of the target must be empty: it contains only the new members');
+    return invalid('outgoingVoters of the target must be empty: the target lists only the new members');
   for (const { id, ordinal } of target.members) {
     const known = present.members.find((member) => member.id === id || member.ordinal === ordinal);
     if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;
     return invalid(
       known.id === id
-        ? `${id} has ordinal ${known.ordinal} which cannot change to ${ordinal}`
-        : `ordinal ${ordinal} belongs to ${known.id}: use one for ${id} that no member has had`,
+        ? `${id} has ordinal ${known.ordinal}, which cannot change to ${ordinal}`
+        : `ordinal ${ordinal} belongs to ${known.id}: give ${id} an ordinal that no member has ever had`,
     );
   }
   if (sameMembership(present, target)) return invalid('the target is equal to the current membership');
@@ -48,7 +48,9 @@ export function reasonTooLarge(membership: Membership, dataBytesMax: number): Re
   if (length <= dataBytesMax) return undefined;
   return {
     code: 'TOO_LARGE',
-    reason: `the entry of ${membership.members.length} members has ${length} bytes: storage and transport accept at most ${dataBytesMax}`,
+    reason:
+      `the membership entry with ${membership.members.length} members has ${length} ` +
+      `bytes: storage and transport accept at most ${dataBytesMax}`,
   };
 }
 

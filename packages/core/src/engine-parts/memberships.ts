@@ -41,7 +41,7 @@ export class Memberships {
   /** The last membership of the log. */
   get latest(): EffectiveMembership {
     const latest = this.#known[this.#known.length - 1];
-    invariant(latest !== undefined, 'a membership is in effect');
+    invariant(latest !== undefined, 'a membership must be in effect');
     return latest;
   }
 
@@ -66,7 +66,7 @@ export class Memberships {
 
   /** Adds the membership of an entry. */
   append({ index, data }: Entry): void {
-    invariant(index > this.latest.index, `the membership at index ${index} is after the previous one`);
+    invariant(index > this.latest.index, `the membership at index ${index} must be after the previous one`);
     this.#known.push({ index, membership: decodeMembership(data) });
   }
 

@@ -167,8 +167,8 @@ export function withTiming<Settings extends SharedSettings>(
   const resolved = resolveTiming({ ...settings, ...timing });
   if (settings.lease !== undefined && resolved.electionTicks !== settings.electionTicks) {
     throw new InvalidArgumentError(
-      `electionTicks is ${settings.electionTicks} and cannot become ${resolved.electionTicks} while leases are on: ` +
-        'all nodes must use the same value, so restart all of them with the new one',
+      `electionTicks is ${settings.electionTicks} and cannot become ${resolved.electionTicks} while ` +
+        'leases are on: all nodes must use the same value, so restart all nodes with the new value',
     );
   }
   return { ...settings, ...resolved };

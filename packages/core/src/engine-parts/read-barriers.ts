@@ -102,7 +102,7 @@ export class ReadBarriers {
    * @param index - Commit index now.
    */
   startRound(round: number, index: LogIndex): void {
-    invariant(this.waiting.length > 0, 'a read round contains at least one read');
+    invariant(this.waiting.length > 0, 'a read round must contain at least one read');
     this.batches.push({ round, index, readers: this.waiting });
     this.waiting = [];
   }

@@ -32,7 +32,7 @@ export function receiveReadAnswer(
 ): void {
   const { from, startNumber, request, index } = answer;
   if (startNumber !== state.startNumber) {
-    const reason = `it answers a request of process start ${startNumber}, but this is process start ${state.startNumber}`;
+    const reason = `it answers a request with start number ${startNumber}, but this node's start number is ${state.startNumber}`;
     return state.outbox.report({ type: 'messageIgnored', from, message: 'readAnswer', reason });
   }
   for (const context of state.reads.answered(request)) {

@@ -42,7 +42,7 @@ export function startTransfer(
   if (to !== undefined && !state.peers.includes(to)) return invalid(`${to} is not a member of the group`);
   if (to !== undefined && !isVoter(to)) return invalid(`${to} is a learner: only a voter can lead`);
   if (state.transfer === undefined) {
-    const reason = to === undefined ? 'it is the most advanced voter' : 'the caller named it';
+    const reason = to === undefined ? 'it is the most up-to-date voter' : 'the caller named it';
     state.transfer = { to: target, ticks: 0, targetAsked: false };
     state.outbox.report({ type: 'transferStarted', to: target, reason });
   } else if (to !== undefined && state.transfer.to !== to) {

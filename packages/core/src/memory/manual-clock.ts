@@ -64,7 +64,9 @@ export class ManualClock implements Clock {
    */
   advance(durationMs: number): void {
     if (!(durationMs >= 0)) {
-      throw new InvalidArgumentError(`clock is advanced by ${durationMs} ms: give a number from 0`);
+      throw new InvalidArgumentError(
+        `the clock cannot advance by ${durationMs} ms: pass a number, 0 or greater`,
+      );
     }
     const endMs = this.#nowMs + durationMs;
     for (;;) {

@@ -60,7 +60,7 @@ export class MemoryLink {
     const attempt = ++this.#attempt;
     const earlier = this.#admissions;
     this.#defer(() => {
-      void earlier.then(() => this.#sayHello(attempt));
+      void earlier.then(() => this.#sendHello(attempt));
     });
   }
 
@@ -110,7 +110,7 @@ export class MemoryLink {
     }
   }
 
-  #sayHello(attempt: number): void {
+  #sendHello(attempt: number): void {
     const { left, right } = this;
     const [atLeft, atRight] = [left.open, right.open];
     if (attempt !== this.#attempt || atLeft === undefined || atRight === undefined) return;

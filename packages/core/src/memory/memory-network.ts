@@ -96,7 +96,7 @@ export class MemoryNetwork {
   transport(id: NodeId): Transport {
     parseNodeId(id, 'transport id');
     if (this.#transports.has(id))
-      throw new InvalidArgumentError(`transport of ${id} is open: close it first`);
+      throw new InvalidArgumentError(`the transport of ${id} is already open: close it first`);
     const transport = new MemoryTransport(id, this.#payloadBytesMax, {
       guard: this.#guard,
       started: (started) => this.#connectAll(started),
@@ -119,7 +119,7 @@ export class MemoryNetwork {
       for (const id of side) this.#sideOf.set(id, number + 1);
     });
     for (const link of this.#links.values()) {
-      if (this.#isParted(link.left.local, link.right.local)) link.disconnect('partitioned');
+      if (this.#isPartitioned(link.left.local, link.right.local)) link.disconnect('partitioned');
     }
     for (const transport of this.#transports.values()) this.#connectAll(transport);
   }
@@ -145,13 +145,13 @@ export class MemoryNetwork {
     return { ...this.#stats };
   }
 
-  #isParted(left: NodeId, right: NodeId): boolean {
+  #isPartitioned(left: NodeId, right: NodeId): boolean {
     return (this.#sideOf.get(left) ?? 0) !== (this.#sideOf.get(right) ?? 0);
   }
 
   #connectAll(transport: MemoryTransport): void {
     for (const other of this.#transports.values()) {
-      if (other === transport || this.#isParted(transport.local, other.local)) continue;
+      if (other === transport || this.#isPartitioned(transport.local, other.local)) continue;
       const key = pair(transport.local, other.local);
       let link = this.#links.get(key);
       if (link === undefined) {

@@ -424,6 +424,6 @@ class MemorySnapshotWriter implements SnapshotWriter {
   }
 
   #afterEnd(): SynodError {
-    return new InvalidArgumentError('the snapshot was committed or aborted before: begin another one');
+    return new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
   }
 }

@@ -52,7 +52,9 @@ export class MemoryTransport implements Transport {
   #start(handler: TransportHandler, incarnation: Incarnation): void {
     if (this.#closed || this.#started !== undefined) {
       const state = this.#closed ? 'closed' : 'already started';
-      throw new InvalidArgumentError(`transport of ${this.local} is ${state}: start it once`);
+      throw new InvalidArgumentError(
+        `the transport of ${this.local} is ${state}: a transport can be started only once`,
+      );
     }
     this.#started = { handler: guardHandler(handler, this.#exchange.guard), incarnation };
     this.#exchange.started(this);

@@ -112,7 +112,7 @@ function readBlock(reader: ByteReader): Block {
   const node = readNodeId(reader);
   const engine = reader.string();
   if (engine !== 'raft' && engine !== 'paxos')
-    throw new DecodeError('the recording is of an unknown engine: it must be raft or paxos');
+    throw new DecodeError('the recording comes from an unknown engine: only raft and paxos are supported');
   return {
     node,
     engine,

@@ -46,7 +46,7 @@ export function readRecording(
   if (typeof files?.[Symbol.iterator] !== 'function' || ArrayBuffer.isView(files))
     throw new InvalidArgumentError('files must be a list of byte arrays');
   const blocks = [...files].flatMap((bytes, file) =>
-    readBlocks(parseBytes(bytes, 'a file of a recording'), (skipped) => onSkipped({ file, ...skipped })),
+    readBlocks(parseBytes(bytes, 'a recording file'), (skipped) => onSkipped({ file, ...skipped })),
   );
   blocks.sort((left, right) => compareOrigins(left, right) || left.sequence - right.sequence);
   const runs: RecordedRun[] = [];

@@ -93,7 +93,7 @@ export function* replayRecords<Message extends EngineMessage>(
       else if (record.type === 'step') {
         effects = engine.takeEffects();
         if (hashEffects(effects) !== record.effectsHash)
-          description = 'the engine returned other effects than the recorded engine';
+          description = 'the engine returned effects that differ from the recorded ones';
       } else if (record.type === 'check') {
         description = compareFingerprints(engine.fingerprint(), record.fingerprint, matched?.step);
         if (description === undefined) [matched, checks] = [record, checks + 1];

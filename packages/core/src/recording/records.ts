@@ -141,7 +141,7 @@ function readContent<Message extends EngineMessage>(
     case tags.end:
       return { type: 'end', failed: reader.boolean(), reason: reader.string() };
     default:
-      throw new DecodeError(`${tag} is not the tag of a record`);
+      throw new DecodeError(`${tag} is not a known record tag`);
   }
 }
 

@@ -92,7 +92,7 @@ function namedEntries<Value>(
 
 /** Returns the contents of a database. The versions of the keys are read lazily, during iteration. */
 export function contentsOf(database: BboltReader): KvContents {
-  if (!database.has('key')) throw new DecodeError('it has no bucket "key", so it is not a database of etcd');
+  if (!database.has('key')) throw new DecodeError('it has no bucket "key", so it is not an etcd database');
   // A compaction that is scheduled may have removed some versions already.
   const compactRevision = Math.max(
     ...compactionKeys.map((name) => Number(database.find('meta', name)?.readBigUInt64BE() ?? 0)),

@@ -51,7 +51,7 @@ export class ArrivalWindow {
     this.#intervals[this.#next] = intervalMs;
     this.#count(intervalMs, 1);
     this.#next = (this.#next + 1) % this.#size;
-    if (this.#next === 0) this.#countAnew();
+    if (this.#next === 0) this.#recomputeSums();
   }
 
   /**
@@ -62,7 +62,7 @@ export class ArrivalWindow {
   restart(intervals: readonly number[]): void {
     this.#intervals = intervals.slice(-this.#size);
     this.#next = 0;
-    this.#countAnew();
+    this.#recomputeSums();
   }
 
   /**
@@ -86,7 +86,7 @@ export class ArrivalWindow {
     this.#squares += sign * difference * difference;
   }
 
-  #countAnew(): void {
+  #recomputeSums(): void {
     this.#reference = this.#intervals.reduce((sum, interval) => sum + interval, 0) / this.#intervals.length;
     this.#sum = 0;
     this.#squares = 0;

@@ -31,7 +31,7 @@ export function refusalOf(
   if (isFinished)
     return {
       code: 'FINISHED',
-      message: 'the sender is finished: offer all blocks before the input finish',
+      message: 'the sender is finished: offer all blocks before the "finish" input',
       blocks,
     };
   if (largest > blockBytesMax) {
@@ -44,6 +44,6 @@ export function refusalOf(
     return { code: 'TOO_LARGE', message, blocks };
   }
   if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
-  const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the event writable`;
+  const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the "writable" event`;
   return { code: 'WINDOW_FULL', message, blocks };
 }

@@ -212,7 +212,7 @@ export function parseReceiverOptions(options: ReceiverOptions): ReceiverSettings
 export function checkTime(nowMs: number): void {
   if (!Number.isFinite(nowMs) || nowMs < 0)
     throw new InvalidArgumentError(
-      `nowMs is ${describeValue(nowMs)}: it must be the time of a monotonic clock in ms, from 0`,
+      `nowMs is ${describeValue(nowMs)}: it must be the time of a monotonic clock in ms, 0 or greater`,
     );
 }
 

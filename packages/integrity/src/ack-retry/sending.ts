@@ -204,13 +204,13 @@ export class Sending {
       const tries = outstanding.tries(sequence);
       const transmission = outstanding.transmission(sequence);
       // The block was acknowledged before its retransmission arrived, so an earlier transmission was late, not lost.
-      if (tries > 1 && transmission > arrived) this.#onNeedlessRetransmission(sequence);
+      if (tries > 1 && transmission > arrived) this.#onSpuriousRetransmission(sequence);
       acknowledged.add(tries, transmission, outstanding.sentAtMs(sequence));
       outstanding.markReceived(sequence);
     }
   }
 
-  #onNeedlessRetransmission(sequence: number): void {
+  #onSpuriousRetransmission(sequence: number): void {
     this.needless++;
     const { reorderBlocksMax } = this.#settings;
     // Go-back-N retransmits many blocks that were not lost, so in that mode an unnecessary retransmission is no

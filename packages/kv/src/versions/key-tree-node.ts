@@ -42,7 +42,7 @@ export class Leaf {
 
   at(index: number): number {
     const entry = this.entries[index];
-    invariant(entry !== undefined, 'the index is within the leaf');
+    invariant(entry !== undefined, 'the index must be within the leaf');
     return entry;
   }
 
@@ -106,13 +106,13 @@ export class Branch {
 
   at(index: number): Node {
     const child = this.children[index];
-    invariant(child !== undefined, 'the index is within the branch');
+    invariant(child !== undefined, 'the index must be within the branch');
     return child;
   }
 
   lowOf(index: number): KeyText {
     const low = this.lows[index];
-    invariant(low !== undefined, 'every child has a lower bound');
+    invariant(low !== undefined, 'every child must have a lower bound');
     return low;
   }
 
@@ -147,6 +147,6 @@ export class Branch {
 /** Returns the lower bound that separates a node from its left neighbour. Must not be called for the leftmost node. */
 export function lowOf(node: Node): KeyText {
   const low = node instanceof Leaf ? node.keys[0] : node.lowOf(0);
-  invariant(low !== undefined, 'a node other than the root is not empty');
+  invariant(low !== undefined, 'a node other than the root must not be empty');
   return low;
 }

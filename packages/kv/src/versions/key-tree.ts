@@ -135,7 +135,7 @@ export class KeyTree {
 
 function absorb(left: Node, right: Node): void {
   if (left instanceof Leaf && right instanceof Leaf) return left.absorb(right);
-  invariant(left instanceof Branch && right instanceof Branch, 'all leaves have the same depth');
+  invariant(left instanceof Branch && right instanceof Branch, 'all leaves must have the same depth');
   left.absorb(right);
 }
 

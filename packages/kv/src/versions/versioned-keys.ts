@@ -265,7 +265,7 @@ export class VersionedKeys implements KeyView {
 
   #kept(id: number): Position {
     const position = this.log.find(id);
-    invariant(position !== undefined, 'the versions of readable revisions are kept');
+    invariant(position !== undefined, 'the versions of readable revisions must be kept');
     return position;
   }
 }

@@ -43,7 +43,7 @@ describe('a picture', () => {
     expect(bars(page)[3]?.title).toContain('process b: read 0 (6 to 7');
     expect(page).toContain('<title>not linearizable</title>');
     expect(page.match(/<line class="failure" id="failure"/g)).toHaveLength(1);
-    expect(page).toContain('Process b was answered “read 0”. All answers before it can be explained');
+    expect(page).toContain('Process b was answered “read 0”. All earlier answers can be explained');
     expect(page).toContain('ends in the state 1. In this state, the answer is not possible.');
   });
 
@@ -124,7 +124,7 @@ describe('a picture', () => {
 
   it('shows if a limit ended the check', () => {
     const result = checkHistory(model, history, { stepsMax: 1 });
-    expect(renderHistory(model, result)).toContain('ended by its limit for steps');
+    expect(renderHistory(model, result)).toContain('stopped at its limit for steps');
   });
 
   it('shows operations and states as JSON if the model has no descriptions', () => {

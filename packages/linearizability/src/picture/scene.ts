@@ -127,7 +127,7 @@ function summaryOf<Input, Output>(
   { operations, linearization }: PartitionReport<Input, Output>,
 ): string {
   const parts = partitions.length === 1 ? 'one partition' : `${partitions.length} partitions`;
-  const ended = limit === undefined ? '' : ` The check was ended by its limit for ${limit}.`;
+  const ended = limit === undefined ? '' : ` The check stopped at its limit for ${limit}.`;
   return (
     `${operations.length} operations, ${linearization.length} of them in the longest valid order that was found. ` +
     `The check covered ${parts} and tried ${stepsTaken} steps.${ended}`
@@ -144,8 +144,8 @@ function findingsOf<State, Input, Output>(
     (other) => !inOrder.has(other) && other !== operation && other.calledAt <= operation.returnedAt,
   );
   const findings = [
-    `Process ${operation.process} was answered “${describeOperation(model, operation)}”. ` +
-      `${isFirst ? 'All' : 'At least all'} answers before it can be explained, but not together with it.`,
+    `Process ${operation.process} was answered “${describeOperation(model, operation)}”. ${isFirst ? 'All' : 'At least all'} ` +
+      'earlier answers can be explained, but no order explains this answer as well.',
     `The numbered order ends in the state ${describeState(model, state)}. In this state, the answer ` +
       `${model.step(state, operation.input, operation.output).ok ? 'would be possible, but it came too late.' : 'is not possible.'}`,
   ];

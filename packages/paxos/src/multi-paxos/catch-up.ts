@@ -93,7 +93,11 @@ export function receiveLearned(state: PaxosState, message: Learned): void {
   if (malformed !== undefined) return ignore(state, message, malformed);
   const before = state.commitIndex;
   if (!learn(state, message.entries))
-    return becomeFollower(state, undefined, `a higher ballot has decided slots, as ${message.from} reports`);
+    return becomeFollower(
+      state,
+      undefined,
+      `${message.from} reports slots that were decided in a higher ballot`,
+    );
   const isMore = state.commitIndex > before && state.commitIndex < message.decided;
   if (isMore && !isReplicatedTo(state)) sendLearn(state, message.from);
 }

@@ -354,6 +354,8 @@ function sum(left: number, right: number): number {
 
 function below(ballot: Term, difference: number): Term {
   if (difference > ballot)
-    throw new DecodeError(`the ballot of a value is ${difference} lower than ballot ${ballot}`);
+    throw new DecodeError(
+      `a value's ballot would be negative: it is encoded as ${difference} less than ballot ${ballot}`,
+    );
   return ballot - difference;
 }

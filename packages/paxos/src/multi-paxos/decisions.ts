@@ -46,7 +46,7 @@ function decideThrough(state: PaxosState, index: LogIndex): void {
   report(state, { type: 'commitAdvanced', from, to: index });
   for (let slot = from + 1; slot <= index; slot++) {
     const entry = state.slots.entryAt(slot);
-    if (entry === undefined) throw new InvariantViolation(`decided slot ${slot} has a value`);
+    if (entry === undefined) throw new InvariantViolation(`decided slot ${slot} must have a value`);
     if (state.role === 'leader') state.uncommittedBytes -= entryBytes(entry);
     state.commitIndex = slot;
     if (state.proposer.adopted.size > 0) state.proposer.adopted.delete(slot);
@@ -105,7 +105,7 @@ export function emitCommitted(state: PaxosState): void {
   const entries: Entry[] = [];
   for (let index = emittedIndex + 1; index <= through; index++) {
     const entry = state.slots.entryAt(index);
-    if (entry === undefined) throw new InvariantViolation(`decided slot ${index} has a value`);
+    if (entry === undefined) throw new InvariantViolation(`decided slot ${index} must have a value`);
     const resolved = state.replaced.size === 0 ? entry : resolveReplacedProposal(state, entry);
     entries.push(resolved.kind === 'membership' ? answered(state, resolved) : resolved);
   }

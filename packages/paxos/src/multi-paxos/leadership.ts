@@ -67,7 +67,7 @@ export function campaign(state: PaxosState, reason: string): void {
 /** Returns this node's next ballot, which is higher than all ballots that it has seen. */
 function ownNextBallot(state: PaxosState): Term {
   const own = state.membership.members.find(({ id }) => id === state.id);
-  invariant(own !== undefined, 'only a member campaigns');
+  invariant(own !== undefined, 'a node must be a member to campaign');
   return nextBallot(state.highestSeen, own.ordinal);
 }
 
@@ -107,7 +107,7 @@ export function receiveProbeAnswer(state: PaxosState, message: ProbeAnswer): voi
   recordBallot(state, message.ballot);
   requestDecisions(state, message.from, message.decided);
   if (state.role !== 'pre-candidate' || message.probe !== state.probe)
-    return ignore(state, message, `this node does not wait for an answer to probe ${message.probe}`);
+    return ignore(state, message, `this node is not waiting for an answer to probe ${message.probe}`);
   const { from, willing, decided, last } = message;
   report(state, { type: 'voteReceived', voter: from, term: message.ballot, preVote: true, granted: willing });
   state.probed.set(from, { willing, decided, last });
@@ -127,7 +127,7 @@ function countProbed(state: PaxosState): void {
   const better = state.yielded ? undefined : mostAdvanced(state);
   if (better === undefined) return prepare(state, 'a phase-1 quorum would promise');
   state.yielded = true;
-  becomeFollower(state, undefined, `${better} is more advanced`);
+  becomeFollower(state, undefined, `${better} is more up to date`);
   // Give the nominated node time for two round trips: its probe and its phase 1. If that node reaches too few nodes,
   // this node campaigns again after this shortened timeout.
   state.electionTimeout = Math.ceil(state.settings.electionTicks / 2);
@@ -167,9 +167,9 @@ export function receiveNominate(state: PaxosState, message: Nominate): void {
   }
   const isOfLeader = message.from === state.leader;
   if (state.role === 'candidate' || (hasActiveLeader(state) && !isOfLeader))
-    return ignore(state, message, 'this node already campaigns, or hears from a leader');
+    return ignore(state, message, 'this node is already campaigning, or has recently heard from a leader');
   state.yielded = true;
-  campaign(state, `${message.from} asked this node to campaign, because it is more advanced`);
+  campaign(state, `${message.from} asked this node to campaign, because this node is more up to date`);
 }
 
 /** Starts phase 1 of a new ballot, which is higher than all ballots that this node has seen. */

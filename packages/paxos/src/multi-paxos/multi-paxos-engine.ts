@@ -268,7 +268,7 @@ function saved(state: PaxosState, receipt: SaveReceipt): void {
 function applied(state: PaxosState, through: number): void {
   if (through > state.emittedIndex)
     throw new InvariantViolation(
-      `applied index ${through} is at most the index of the entries passed to the runtime`,
+      `applied index ${through} must not exceed the last index passed to the runtime`,
     );
   if (through > state.appliedIndex) state.appliedIndex = through;
 }

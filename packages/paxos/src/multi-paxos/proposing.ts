@@ -61,7 +61,7 @@ export function receivePromise(state: PaxosState, message: PromiseGiven): void {
   const { proposer } = state;
   const promiser = proposer.promisers.get(message.from);
   if (message.ballot !== proposer.ballot || promiser === undefined || promiser.complete)
-    return ignore(state, message, `this node does not wait for a promise of ballot ${message.ballot}`);
+    return ignore(state, message, `this node is not waiting for a promise for ballot ${message.ballot}`);
   const malformed = reasonMalformed(message, state.settings.dataBytesMax);
   if (malformed !== undefined) return ignore(state, message, malformed);
   if (message.slot > promiser.position)
@@ -76,7 +76,11 @@ export function receivePromise(state: PaxosState, message: PromiseGiven): void {
   const facts: Entry[] = [];
   for (const { entry } of message.votes) if (entry.index <= message.decided) facts.push(entry);
   if (!learn(state, facts))
-    return becomeFollower(state, undefined, `a higher ballot has decided slots that ${message.from} reports`);
+    return becomeFollower(
+      state,
+      undefined,
+      `${message.from} reports slots that were decided in a higher ballot`,
+    );
   // A new membership among the decisions may have ended this node's campaign.
   if (state.proposer !== proposer) return;
   for (const vote of message.votes) {
@@ -97,7 +101,10 @@ function reasonMalformed(
     if (index <= before || (index <= decided && index !== before + 1))
       return `slot ${index} is out of order after slot ${before}`;
     if (term === 0 || term > vote.ballot || (index > decided && vote.ballot > ballot))
-      return `the vote in slot ${index} is of ballot ${vote.ballot}, its value of ballot ${term}`;
+      return (
+        `the vote in slot ${index} has an invalid combination of ballots: ` +
+        `cast in ${vote.ballot}, for a value first proposed in ${term}`
+      );
     if (data.length > dataBytesMax) return reasonTooLong(index, data, dataBytesMax);
     if (kind === 'membership' && !holdsMembership(data)) return `slot ${index} contains no valid membership`;
     if (index > Math.max(slot, decided) + slotsAheadMax) return `slot ${index} is too far ahead`;
@@ -238,7 +245,7 @@ function putAdopted(state: PaxosState, slot: LogIndex): void {
 function put(state: PaxosState, entry: Entry): void {
   const { proposer } = state;
   const { ballot } = proposer;
-  invariant(entry.index === proposer.nextSlot, 'a value is proposed in the next slot');
+  invariant(entry.index === proposer.nextSlot, 'a value must be proposed in the next slot');
   const replaced = state.slots.vote(entry, ballot);
   if (replaced !== undefined) rememberReplaced(state, replaced);
   proposer.nextSlot = entry.index + 1;

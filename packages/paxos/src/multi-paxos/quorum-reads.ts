@@ -59,7 +59,7 @@ export function receiveVotesAnswer(state: PaxosState, message: VotesAnswer): voi
     return ignore(
       state,
       message,
-      `request ${message.request} of process start ${message.startNumber} is not pending`,
+      `request ${message.request} with start number ${message.startNumber} is not pending`,
     );
   round.answers.set(message.from, message.last);
   countAnswers(state, round);

@@ -94,7 +94,7 @@ export function stepDownWhenRemoved(state: PaxosState): void {
   const { quorums, memberships, emittedIndex } = state;
   if (quorums.isVoter(state.id) || emittedIndex < memberships.latest.index || !newMembersHaveChange(state))
     return;
-  stepDownAndTransfer(state, 'a membership in which this node is not a voter is decided');
+  stepDownAndTransfer(state, 'this node is not a voter in the newly decided membership');
 }
 
 /** Stops replicating to removed nodes once they know of their removal or no longer answer. */

@@ -104,7 +104,7 @@ export function haltForDataLoss(state: PaxosState, reason: string): void {
 
 /** Promises a higher ballot and discards unsent acknowledgements of votes in lower ones. */
 export function adoptBallot(state: PaxosState, ballot: Term, reason: string): void {
-  invariant(ballot > state.promised, 'promised ballots never decrease');
+  invariant(ballot > state.promised, 'a newly promised ballot must be higher than the previous one');
   report(state, { type: 'termChanged', from: state.promised, to: ballot, reason });
   state.promised = ballot;
   state.hardStateChanged = true;

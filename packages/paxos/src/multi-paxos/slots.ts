@@ -83,7 +83,7 @@ export class Slots {
     for (const entry of entries) {
       invariant(
         entry.index > discarded.index,
-        `recovered entry ${entry.index} is after the discarded prefix`,
+        `recovered entry ${entry.index} must be after the discarded prefix`,
       );
       while ((votesAgain[at]?.through ?? Number.POSITIVE_INFINITY) < entry.index) at++;
       const range = votesAgain[at];
@@ -405,7 +405,7 @@ export class Slots {
 
   #put(entry: Entry, ballot: Term, save: number): void {
     const position = entry.index - this.#discarded.index - 1;
-    if (position < 0) throw new InvariantViolation(`slot ${entry.index} is after the discarded prefix`);
+    if (position < 0) throw new InvariantViolation(`slot ${entry.index} must be after the discarded prefix`);
     while (this.#slots.length < position) this.#slots.push(undefined);
     this.#slots[position] = { entry, ballot, save };
   }

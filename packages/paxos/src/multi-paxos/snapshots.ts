@@ -78,13 +78,13 @@ export function receiveInstallSnapshot(state: PaxosState, message: InstallSnapsh
 export function snapshotSaved(state: PaxosState, meta: SnapshotMeta): void {
   invariant(
     meta.index <= state.emittedIndex,
-    `snapshot index ${meta.index} is at most the index of the entries passed to the runtime`,
+    `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
   );
   if (state.snapshot !== undefined && meta.index <= state.snapshot.index) return;
   const membershipInEffect = state.memberships.at(meta.index);
   invariant(
     membershipInEffect === undefined || sameMembership(membershipInEffect, meta.membership),
-    `the snapshot through index ${meta.index} contains the membership in effect at that index`,
+    `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
   );
   state.snapshot = meta;
   state.memberships.forgetBefore(meta.index);

@@ -17,7 +17,7 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const { snapshot } = recovered;
   const slots = new Slots(recovered.discarded, recovered.entries, hardState.votesAgain);
   const covered = snapshot?.index ?? 0;
-  invariant(covered >= slots.discarded.index, 'a snapshot covers the discarded slots');
+  invariant(covered >= slots.discarded.index, 'a snapshot must cover the discarded slots');
   // The snapshot may be ahead of the saved decided index. This node's votes in the slots in between may differ from the
   // decided values, so they are discarded.
   if (snapshot !== undefined && hardState.decided < covered) slots.coverThrough(snapshot);
@@ -81,7 +81,7 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   };
   for (let index = covered + 1; index <= commitIndex; index++) {
     const entry = slots.entryAt(index);
-    invariant(entry !== undefined, `decided slot ${index} was recovered`);
+    invariant(entry !== undefined, `decided slot ${index} must have been recovered`);
     if (entry.kind === 'membership') memberships.append(entry);
   }
   Object.assign(state, membershipInEffect(state));

@@ -146,7 +146,7 @@ export class KeyProposer {
     const [first] = this.#attempts.keys();
     if (first === undefined || found < first) return;
     const reason =
-      'another proposer has changed the register since, possibly based on this change: read the register to find out';
+      'another proposer has changed the register in the meantime: read the register to find out whether this change took effect';
     for (const { id } of this.#batch) {
       answers.push({ type: 'refused', id, code: 'OUTCOME_UNKNOWN', effect: 'unknown', reason });
     }

@@ -70,7 +70,7 @@ export class RegisterNode {
   /**
    * Idle proposers, kept because their next ballot is already promised; the one that has been idle longest comes first.
    */
-  readonly #resting = new Map<string, KeyProposer>();
+  readonly #idleProposers = new Map<string, KeyProposer>();
   /** Highest ballot round issued or seen. */
   #round: number;
   /**
@@ -111,7 +111,7 @@ export class RegisterNode {
     for (const { key, state } of records) {
       const acceptor = RegisterAcceptor.decode(state);
       this.#acceptors.set(key, acceptor);
-      this.#heard(acceptor.promised);
+      this.#observeBallot(acceptor.promised);
     }
     this.#reserved = roundsThrough;
     this.#reservedDurably = roundsThrough;
@@ -162,7 +162,7 @@ export class RegisterNode {
    * @param key - Key of the register.
    */
   status(key: string): RegisterStatus {
-    const proposer = this.#active.get(key) ?? this.#resting.get(key);
+    const proposer = this.#active.get(key) ?? this.#idleProposers.get(key);
     return {
       promised: this.#acceptors.get(key)?.promised ?? 0,
       hasPromise: proposer?.hasPromise ?? false,
@@ -173,7 +173,7 @@ export class RegisterNode {
   #change({ id, key, change }: Extract<RegisterInput, { readonly type: 'change' }>): void {
     const { keyLengthMax, pendingMax } = this.#settings;
     if (!this.#isKey(key)) {
-      const reason = `key has ${key.length} UTF-16 code units: well-formed text of 1 to ${keyLengthMax} is allowed (keyLengthMax)`;
+      const reason = `key has ${key.length} UTF-16 code units: it must be well-formed text of 1 to ${keyLengthMax} code units (keyLengthMax)`;
       this.#answers.push({ type: 'refused', id, code: 'TOO_LARGE', effect: 'none', reason });
       return;
     }
@@ -182,8 +182,9 @@ export class RegisterNode {
       this.#answers.push({ type: 'refused', id, code: 'OVERLOADED', effect: 'none', reason });
       return;
     }
-    const proposer = this.#active.get(key) ?? this.#resting.get(key) ?? new KeyProposer(key, this.#settings);
-    this.#resting.delete(key);
+    const proposer =
+      this.#active.get(key) ?? this.#idleProposers.get(key) ?? new KeyProposer(key, this.#settings);
+    this.#idleProposers.delete(key);
     this.#active.set(key, proposer);
     proposer.add({ id, change });
     this.#pending++;
@@ -213,7 +214,7 @@ export class RegisterNode {
     if (acceptor?.prepare(ballot) === true) {
       this.#dirtyKeys.add(key);
       const { vote } = acceptor;
-      this.#answerOneself({ from: this.id, to: this.id, type: 'promise', key, ballot, vote });
+      this.#deliverToSelf({ from: this.id, to: this.id, type: 'promise', key, ballot, vote });
     }
     this.#sendRequests(proposer);
   }
@@ -240,7 +241,7 @@ export class RegisterNode {
     return acceptor;
   }
 
-  #answerOneself(message: OwnAnswer['message']): void {
+  #deliverToSelf(message: OwnAnswer['message']): void {
     this.#ownAnswers.push({ sequence: this.#sequence + 1, message });
   }
 
@@ -262,7 +263,7 @@ export class RegisterNode {
   #receive(message: RegisterMessage): void {
     invariant(
       message.to === this.id,
-      `messages stepped at ${this.id} are addressed to it, not to ${message.to}`,
+      `a message passed to ${this.id} must be addressed to it, not to ${message.to}`,
     );
     if (!isValidMessage(message, this.#ordinals.get(message.from), this.#settings)) return;
     switch (message.type) {
@@ -275,7 +276,7 @@ export class RegisterNode {
       case 'accepted':
         return this.#receiveVote(message);
       case 'refused':
-        this.#heard(message.promised);
+        this.#observeBallot(message.promised);
         this.#active.get(message.key)?.refused(message.from, message.ballot, this.#quorums, this.#random);
         return;
       default:
@@ -283,7 +284,7 @@ export class RegisterNode {
     }
   }
 
-  #heard(ballot: Term): void {
+  #observeBallot(ballot: Term): void {
     this.#round = Math.max(this.#round, roundOf(ballot));
   }
 
@@ -292,7 +293,7 @@ export class RegisterNode {
     if (acceptor === undefined) return;
     const before = acceptor.promised;
     if (!acceptor.prepare(ballot)) return this.#refuse(from, key, ballot, acceptor);
-    this.#outbid(key, ballot);
+    this.#onPreempted(key, ballot);
     if (acceptor.promised !== before) this.#dirtyKeys.add(key);
     this.#sendAfterSave.push({ from: this.id, to: from, type: 'promise', key, ballot, vote: acceptor.vote });
   }
@@ -302,7 +303,7 @@ export class RegisterNode {
     if (acceptor === undefined) return;
     const before = acceptor.vote;
     if (!acceptor.accept(ballot, value, next)) return this.#refuse(from, key, ballot, acceptor);
-    this.#outbid(key, next);
+    this.#onPreempted(key, next);
     if (acceptor.vote !== before) this.#dirtyKeys.add(key);
     this.#sendAfterSave.push({ from: this.id, to: from, type: 'accepted', key, ballot });
   }
@@ -311,9 +312,9 @@ export class RegisterNode {
     this.#sendAfterSave.push({ from: this.id, to, type: 'refused', key, ballot, promised });
   }
 
-  #outbid(key: string, ballot: Term): void {
-    this.#heard(ballot);
-    this.#resting.get(key)?.preemptedBy(ballot);
+  #onPreempted(key: string, ballot: Term): void {
+    this.#observeBallot(ballot);
+    this.#idleProposers.get(key)?.preemptedBy(ballot);
   }
 
   #receivePromise({ from, key, ballot, vote }: RegisterPromise): void {
@@ -337,7 +338,7 @@ export class RegisterNode {
     if (!acceptor.accept(ballot, value, next))
       return proposer.refused(this.id, ballot, this.#quorums, this.#random);
     this.#dirtyKeys.add(key);
-    this.#answerOneself({ from: this.id, to: this.id, type: 'accepted', key, ballot });
+    this.#deliverToSelf({ from: this.id, to: this.id, type: 'accepted', key, ballot });
   }
 
   #answer(answers: readonly RegisterAnswer[]): void {
@@ -347,7 +348,7 @@ export class RegisterNode {
 
   /** Handles a vote. Votes that arrive after the value was chosen may still complete the promise of the next ballot. */
   #receiveVote({ from, key, ballot }: RegisterAccepted): void {
-    const proposer = this.#active.get(key) ?? this.#resting.get(key);
+    const proposer = this.#active.get(key) ?? this.#idleProposers.get(key);
     const answers = proposer?.voted(from, ballot, this.#quorums);
     if (proposer === undefined || answers === undefined) return;
     this.#answer(answers);
@@ -359,15 +360,15 @@ export class RegisterNode {
     if (proposer.pending > 0) return this.#begin(proposer);
     const { key } = proposer;
     this.#active.delete(key);
-    this.#resting.set(key, proposer);
-    if (this.#resting.size <= this.#settings.promisedKeysMax) return;
-    const [longest] = this.#resting.keys();
-    if (longest !== undefined) this.#resting.delete(longest);
+    this.#idleProposers.set(key, proposer);
+    if (this.#idleProposers.size <= this.#settings.promisedKeysMax) return;
+    const [longest] = this.#idleProposers.keys();
+    if (longest !== undefined) this.#idleProposers.delete(longest);
   }
 
   #saved(sequence: number): void {
     const save = this.#savesUnderWay.shift();
-    invariant(save?.sequence === sequence, `save ${sequence} is the oldest pending one`);
+    invariant(save?.sequence === sequence, `save ${sequence} must be the oldest pending one`);
     this.#reservedDurably = save.roundsThrough ?? this.#reservedDurably;
     while ((this.#ownAnswers[0]?.sequence ?? Number.POSITIVE_INFINITY) <= sequence) {
       const message = this.#ownAnswers.shift()?.message;

@@ -64,7 +64,7 @@ export class SynodNode {
   #parts: Parts;
   #decided: Uint8Array | undefined;
   /** Highest ballot seen in messages. */
-  #heard: Term;
+  #highestSeenBallot: Term;
   #isDirty = false;
   #sequence = 0;
   #savedThrough = 0;
@@ -97,7 +97,7 @@ export class SynodNode {
       learner: new Learner(),
     };
     this.#decided = record?.decided;
-    this.#heard = record?.promised ?? 0;
+    this.#highestSeenBallot = record?.promised ?? 0;
   }
 
   /**
@@ -120,7 +120,7 @@ export class SynodNode {
       case 'tick':
         return this.#tick();
       case 'retry':
-        if (this.#parts.proposer.phase !== 'idle') this.#beginAnew();
+        if (this.#parts.proposer.phase !== 'idle') this.#startNewBallot();
         return;
       default:
         return unreachable(input);
@@ -161,7 +161,7 @@ export class SynodNode {
     const { acceptor, proposer, learner } = this.#parts;
     copy.#parts = { acceptor: acceptor.clone(), proposer: proposer.clone(), learner: learner.clone() };
     copy.#decided = this.#decided;
-    copy.#heard = this.#heard;
+    copy.#highestSeenBallot = this.#highestSeenBallot;
     copy.#isDirty = this.#isDirty;
     copy.#sequence = this.#sequence;
     copy.#savedThrough = this.#savedThrough;
@@ -181,7 +181,7 @@ export class SynodNode {
     const digest = new FingerprintBuilder();
     const { acceptor, proposer, learner } = this.#parts;
     digest.number(acceptor.promised).plain(acceptor.vote).plain(this.#decided);
-    digest.number(this.#heard).boolean(this.#isDirty);
+    digest.number(this.#highestSeenBallot).boolean(this.#isDirty);
     if (view.untimed !== true) digest.number(this.#sequence);
     digest.number(this.#sequence - this.#savedThrough);
     digest.plain(this.#ownAnswers.map(({ sequence, message }) => [this.#sequence - sequence, message]));
@@ -196,39 +196,39 @@ export class SynodNode {
         `value has ${value.length} bytes: at most ${this.#settings.valueBytesMax} are allowed (valueBytesMax)`,
       );
     }
-    if (this.#decided !== undefined) return this.#tell(this.#decided);
+    if (this.#decided !== undefined) return this.#reportDecision(this.#decided);
     this.#parts.proposer.value ??= value;
     this.#begin();
   }
 
   #learn(): void {
-    if (this.#decided !== undefined) return this.#tell(this.#decided);
+    if (this.#decided !== undefined) return this.#reportDecision(this.#decided);
     const { proposer } = this.#parts;
     if (proposer.phase === 'prepare') proposer.learnsAgain = true;
     else this.#begin();
   }
 
-  #tell(value: Uint8Array): void {
+  #reportDecision(value: Uint8Array): void {
     this.#outcomes.push({ type: 'decided', value });
   }
 
   /** Starts a ballot. If a ballot is already in progress, that ballot serves this request too. */
   #begin(): void {
-    if (this.#parts.proposer.phase === 'idle') this.#beginAnew();
+    if (this.#parts.proposer.phase === 'idle') this.#startNewBallot();
   }
 
   /**
    * Starts phase 1 of a new ballot. This node's own promise makes the ballot durable before any other node sees it, so
    * the ballot is never issued again.
    */
-  #beginAnew(): void {
+  #startNewBallot(): void {
     const { proposer, acceptor } = this.#parts;
-    const highest = Math.max(this.#heard, acceptor.promised, proposer.ballot);
+    const highest = Math.max(this.#highestSeenBallot, acceptor.promised, proposer.ballot);
     const ballot = nextBallot(highest, this.#ordinals.get(this.id) ?? 0);
     proposer.begin(ballot);
     acceptor.prepare(ballot);
     this.#isDirty = true;
-    this.#answerOneself({ from: this.id, to: this.id, type: 'promise', ballot, vote: acceptor.vote });
+    this.#deliverToSelf({ from: this.id, to: this.id, type: 'promise', ballot, vote: acceptor.vote });
     this.#sendPrepares();
   }
 
@@ -240,14 +240,14 @@ export class SynodNode {
     }
   }
 
-  #answerOneself(message: OwnAnswer['message']): void {
+  #deliverToSelf(message: OwnAnswer['message']): void {
     this.#ownAnswers.push({ sequence: this.#sequence + 1, message });
   }
 
   #receive(message: SynodMessage): void {
     invariant(
       message.to === this.id,
-      `messages stepped at ${this.id} are addressed to it, not to ${message.to}`,
+      `a message passed to ${this.id} must be addressed to it, not to ${message.to}`,
     );
     if (!this.#isValidMessage(message)) return;
     if (message.type === 'decided') return this.#decide(message.value);
@@ -266,7 +266,7 @@ export class SynodNode {
       case 'accepted':
         return this.#receiveVote(message.from, message.ballot);
       case 'refused':
-        this.#heard = Math.max(this.#heard, message.promised);
+        this.#highestSeenBallot = Math.max(this.#highestSeenBallot, message.promised);
         return proposer.refused(message.from, message.ballot, this.#quorums, learner.votes);
       default:
         return unreachable(message);
@@ -297,7 +297,7 @@ export class SynodNode {
     const { acceptor } = this.#parts;
     const before = acceptor.promised;
     if (!acceptor.prepare(ballot)) return this.#refuse(from, ballot);
-    this.#heard = Math.max(this.#heard, ballot);
+    this.#highestSeenBallot = Math.max(this.#highestSeenBallot, ballot);
     if (acceptor.promised !== before) this.#isDirty = true;
     this.#sendAfterSave.push({ from: this.id, to: from, type: 'promise', ballot, vote: acceptor.vote });
   }
@@ -306,7 +306,7 @@ export class SynodNode {
     const { acceptor } = this.#parts;
     const before = acceptor.vote;
     if (!acceptor.accept(ballot, value)) return this.#refuse(from, ballot);
-    this.#heard = Math.max(this.#heard, ballot);
+    this.#highestSeenBallot = Math.max(this.#highestSeenBallot, ballot);
     if (acceptor.vote !== before) this.#isDirty = true;
     this.#sendAfterSave.push({ from: this.id, to: from, type: 'accepted', ballot });
   }
@@ -327,7 +327,7 @@ export class SynodNode {
     const result = proposer.promised(from, ballot, vote, this.#quorums);
     if (result === 'open') return;
     if (result !== 'nothing') return this.#proposeInBallot(result.ballot, result.value);
-    if (proposer.learnsAgain) return this.#beginAnew();
+    if (proposer.learnsAgain) return this.#startNewBallot();
     proposer.end();
     this.#outcomes.push({ type: 'nothing' });
   }
@@ -342,7 +342,7 @@ export class SynodNode {
     this.#sendAccepts(value);
     if (acceptor.accept(ballot, value)) {
       this.#isDirty = true;
-      this.#answerOneself({ type: 'accepted', ballot });
+      this.#deliverToSelf({ type: 'accepted', ballot });
     } else {
       proposer.refused(this.id, ballot, this.#quorums, learner.votes);
     }
@@ -373,12 +373,12 @@ export class SynodNode {
     this.#decided = value;
     this.#isDirty = true;
     this.#parts.proposer.end();
-    this.#tell(value);
+    this.#reportDecision(value);
   }
 
   #saved(sequence: number): void {
     const isNext = sequence > this.#savedThrough && sequence <= this.#sequence;
-    invariant(isNext, `save ${sequence} is pending`);
+    invariant(isNext, `save ${sequence} must be pending`);
     this.#savedThrough = sequence;
     while ((this.#ownAnswers[0]?.sequence ?? Number.POSITIVE_INFINITY) <= sequence) {
       const message = this.#ownAnswers.shift()?.message;
@@ -391,7 +391,7 @@ export class SynodNode {
   #tick(): void {
     const { proposer } = this.#parts;
     const result = proposer.tick();
-    if (result === 'retry') return this.#beginAnew();
+    if (result === 'retry') return this.#startNewBallot();
     if (result !== 'resend') return;
     if (proposer.phase === 'prepare') this.#sendPrepares();
     else if (proposer.proposed !== undefined) this.#sendAccepts(proposer.proposed);

@@ -92,7 +92,7 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
     this.#parts = new ClusterParts(engine, this.#ids);
     this.always = [{ name: 'safety', holds: (state) => this.#isSafe(state) }];
     this.sometimes = [
-      { name: 'a leader', holds: (state) => this.#some(state, ({ led }) => led.length > 0) },
+      { name: 'a leader', holds: (state) => this.#some(state, ({ termsLed }) => termsLed.length > 0) },
       {
         name: 'every command applied on every node',
         holds: (state) =>
@@ -111,7 +111,7 @@ class Cluster<Message extends EngineMessage> implements ClusterModel {
   initial(): readonly ClusterState[] {
     const nodes = this.#ids.map((id) => {
       const { node, sent } = newNode(this.#setting, id);
-      invariant(sent.length === 0, 'a node sends no messages when it starts for the first time');
+      invariant(sent.length === 0, 'a node must not send messages when it starts for the first time');
       return this.#parts.nodeNumber(node);
     });
     const { commands, campaigns, crashes, duplicates, heartbeats, drops } = this.#budget;

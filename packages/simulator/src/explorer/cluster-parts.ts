@@ -75,13 +75,13 @@ export class ClusterParts<Message extends EngineMessage> {
 
   node(number: number): KnownNode<Message> {
     const node = this.#nodes[number];
-    invariant(node !== undefined, `node ${number} was met`);
+    invariant(node !== undefined, `node state ${number} must have been visited`);
     return node;
   }
 
   message(number: number): KnownMessage<Message> {
     const message = this.#messages[number];
-    invariant(message !== undefined, `message ${number} was sent`);
+    invariant(message !== undefined, `message ${number} must have been sent`);
     return message;
   }
 
@@ -156,7 +156,7 @@ export class ClusterParts<Message extends EngineMessage> {
         digest.text(rename(message.to)).bytes(this.#writer.copy());
       }
     }
-    digest.plain(node.led);
+    digest.plain(node.termsLed);
     const votes = [...node.votes].sort(([left], [right]) => left - right);
     digest.number(votes.length);
     for (const [term, candidate] of votes) digest.number(term).text(rename(candidate));

@@ -43,9 +43,9 @@ function checkPair<Message extends EngineMessage>(
   one: CheckedNode<Message>,
   other: CheckedNode<Message>,
 ): void {
-  for (const term of one.led) {
+  for (const term of one.termsLed) {
     check(
-      !other.led.includes(term),
+      !other.termsLed.includes(term),
       'election safety',
       () => `${one.id} and ${other.id} both lead term ${term}`,
     );
@@ -96,7 +96,7 @@ function checkLeaderCompleteness<Message extends EngineMessage>(
   most: CheckedNode<Message>,
   nodes: readonly CheckedNode<Message>[],
 ): void {
-  const latest = Math.max(...nodes.map(({ led }) => led[led.length - 1] ?? 0));
+  const latest = Math.max(...nodes.map(({ termsLed }) => termsLed[termsLed.length - 1] ?? 0));
   for (const leader of nodes) {
     if (leader.status.role !== 'leader' || leader.status.term !== latest) continue;
     for (const { index, term } of most.applied) {

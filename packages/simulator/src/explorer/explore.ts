@@ -184,7 +184,9 @@ function findUnfulfilled<State, Action>(
   const search = new Search(withoutProperty, options, statesMax);
   search.run();
   const found = search.counterexample;
-  return found === undefined ? undefined : { ...found, message: `a run ends without: ${property.name}` };
+  return found === undefined
+    ? undefined
+    : { ...found, message: `a run ends without reaching this condition: ${property.name}` };
 }
 
 function violationOf<State>(
@@ -302,7 +304,7 @@ class Search<State, Action> {
     let state = this.#model.initial().find((initial) => this.#is(begin, initial));
     const taken: Action[] = [];
     for (const goal of rest) {
-      invariant(state !== undefined, 'a path begins in an initial state');
+      invariant(state !== undefined, 'a path must begin in an initial state');
       const step = this.#stepTo(goal, state);
       taken.push(step.action);
       state = step.state;
@@ -320,7 +322,7 @@ class Search<State, Action> {
       }
       if (state !== undefined && this.#is(goal, state)) return { action, state };
     }
-    invariant(false, 'the model is deterministic, so that a path can be repeated');
+    invariant(false, 'the model must be deterministic, so that a path can be repeated');
   }
 
   #is(number: number, state: State): boolean {

@@ -54,7 +54,7 @@ export interface ExploredNode<Message extends EngineMessage> {
   /** Last index that was applied since the last start. */
   readonly machineIndex: LogIndex;
   /** All terms that the node ever led, in ascending order. */
-  readonly led: readonly Term[];
+  readonly termsLed: readonly Term[];
   /** All its past votes, by term. */
   readonly votes: ReadonlyMap<Term, NodeId>;
   /** The longest sequence of entries that the node ever applied. */
@@ -80,7 +80,7 @@ export function newNode<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   id: NodeId,
 ): NodeOutcome<Message> {
-  const initial = { id, hardState: undefined, disk: [], led: [], votes: new Map(), applied: [] };
+  const initial = { id, hardState: undefined, disk: [], termsLed: [], votes: new Map(), applied: [] };
   return started(setting, initial);
 }
 
@@ -131,7 +131,7 @@ export function restarted<Message extends EngineMessage>(
 /** Returns a log after a write. */
 export function written(log: readonly Entry[], write: DurableWrite): readonly Entry[] {
   const { discardThrough, truncateFrom, entries } = write;
-  invariant(discardThrough === undefined, 'explored nodes have no snapshots');
+  invariant(discardThrough === undefined, 'explored nodes must not use snapshots');
   if (truncateFrom === undefined && entries.length === 0) return log;
   const changed = truncateFrom === undefined ? [...log] : log.slice(0, truncateFrom - 1);
   for (const { index, term, kind, data } of entries) {
@@ -143,7 +143,7 @@ export function written(log: readonly Entry[], write: DurableWrite): readonly En
 
 type PersistentState<Message extends EngineMessage> = Pick<
   ExploredNode<Message>,
-  'id' | 'hardState' | 'disk' | 'led' | 'votes' | 'applied'
+  'id' | 'hardState' | 'disk' | 'termsLed' | 'votes' | 'applied'
 >;
 
 /**
@@ -152,7 +152,7 @@ type PersistentState<Message extends EngineMessage> = Pick<
  */
 function started<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
-  { id, hardState, disk, led, votes, applied }: PersistentState<Message>,
+  { id, hardState, disk, termsLed, votes, applied }: PersistentState<Message>,
 ): NodeOutcome<Message> {
   const recovered = {
     discarded: logStart,
@@ -164,7 +164,7 @@ function started<Message extends EngineMessage>(
     setting.engine.create({ id, group: 0, membership, recovered, seed: 1 }),
   );
   const status = engine.status();
-  const fresh = { id, engine, status, hardState, disk, saves: [], machineIndex: 0, led, votes, applied };
+  const fresh = { id, engine, status, hardState, disk, saves: [], machineIndex: 0, termsLed, votes, applied };
   const turn = new Turn(setting, fresh, engine, fresh);
   turn.settle();
   while (turn.isSaving) turn.completeSave();
@@ -189,7 +189,7 @@ class Turn<Message extends EngineMessage> {
   #hardState: Uint8Array | undefined;
   #disk: readonly Entry[];
   #machineIndex: LogIndex;
-  #led: readonly Term[];
+  #termsLed: readonly Term[];
   #votes: ReadonlyMap<Term, NodeId>;
   #applied: readonly Entry[];
 
@@ -197,7 +197,7 @@ class Turn<Message extends EngineMessage> {
     setting: NodeSetting<Message>,
     before: ExploredNode<Message>,
     engine: ConsensusEngine<Message>,
-    { hardState, disk, saves, machineIndex, led, votes, applied }: ExploredNode<Message>,
+    { hardState, disk, saves, machineIndex, termsLed, votes, applied }: ExploredNode<Message>,
   ) {
     this.#setting = setting;
     this.#before = before;
@@ -205,7 +205,7 @@ class Turn<Message extends EngineMessage> {
     this.#hardState = hardState;
     this.#disk = disk;
     this.#machineIndex = machineIndex;
-    this.#led = led;
+    this.#termsLed = termsLed;
     this.#votes = votes;
     this.#applied = applied;
     const step = (input: EngineInput<Message>) => guardEngine(before.id, () => engine.step(input));
@@ -217,13 +217,13 @@ class Turn<Message extends EngineMessage> {
         },
         // The explorer completes the write later.
         save: () => undefined,
-        sendSnapshot: () => invariant(false, 'explored nodes have no snapshots'),
-        install: () => invariant(false, 'explored nodes have no snapshots'),
+        sendSnapshot: () => invariant(false, 'explored nodes must not use snapshots'),
+        install: () => invariant(false, 'explored nodes must not use snapshots'),
         apply: (entries) => {
           for (const entry of entries) this.#apply(entry);
           step({ type: 'applied', through: this.#machineIndex });
         },
-        answer: () => invariant(false, 'explored nodes receive no reads'),
+        answer: () => invariant(false, 'explored nodes must not receive reads'),
       },
       saves,
     );
@@ -240,7 +240,7 @@ class Turn<Message extends EngineMessage> {
 
   completeSave(): void {
     const [save] = this.#executor.pending;
-    invariant(save !== undefined, 'a completed write was pending');
+    invariant(save !== undefined, 'a completed write must have been pending');
     if (save.write !== undefined) {
       this.#disk = written(this.#disk, save.write);
       this.#hardState = save.write.hardState ?? this.#hardState;
@@ -253,11 +253,7 @@ class Turn<Message extends EngineMessage> {
     for (let rounds = 0; ; rounds++) {
       const effects = guardEngine(this.#before.id, () => this.#engine.takeEffects());
       if (effects === undefined) return;
-      check(
-        rounds < 1_000,
-        'engine',
-        () => `the engine of ${this.#before.id} returns new effects without end`,
-      );
+      check(rounds < 1_000, 'engine', () => `the engine of ${this.#before.id} never stops returning effects`);
       this.#execute(effects);
     }
   }
@@ -279,7 +275,7 @@ class Turn<Message extends EngineMessage> {
       disk: this.#disk,
       saves: [...this.#executor.pending],
       machineIndex: this.#machineIndex,
-      led: this.#led,
+      termsLed: this.#termsLed,
       votes: this.#votes,
       applied: this.#applied,
     };
@@ -295,7 +291,8 @@ class Turn<Message extends EngineMessage> {
   }
 
   #leads(term: Term): void {
-    if (!this.#led.includes(term)) this.#led = [...this.#led, term].sort((left, right) => left - right);
+    if (!this.#termsLed.includes(term))
+      this.#termsLed = [...this.#termsLed, term].sort((left, right) => left - right);
   }
 
   #apply({ index, term, kind, data }: Entry): void {

@@ -54,7 +54,7 @@ export class VisitedStates {
       const parent = this.#parents[at];
       invariant(
         parent !== undefined && path.length <= this.#size,
-        'every state has a path from an initial state',
+        'every state must have a path from an initial state',
       );
       at = parent;
     }

@@ -87,7 +87,7 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
     this.#index = index;
     if (!commands.isSame(index, command))
       fail('equal commands', `${node} applies a different command at index ${index} than the other replicas`);
-    if (throwsAt(index)) throw new Error('an injected fault of the state machine');
+    if (throwsAt(index)) throw new Error('an injected state machine failure');
     const result = this.#machine.apply(index, command);
     if (!commands.applied(index))
       fail('equal commands', `${node} applies the command at index ${index}, which another replica skips`);

@@ -170,7 +170,7 @@ export async function injectFault<Message extends EngineMessage, State extends S
     cluster.nodes[Math.max(0, fault.node) % cluster.nodes.length];
   if (node === undefined) return;
   cluster.world.reach(`fault ${fault.kind}`);
-  cluster.world.say(node.id, () => `FAULT ${fault.kind} for ${fault.durationMs} ms`);
+  cluster.world.log(node.id, () => `FAULT ${fault.kind} for ${fault.durationMs} ms`);
   await injections[fault.kind]({ cluster, node, group, random, durationMs: fault.durationMs });
 }
 

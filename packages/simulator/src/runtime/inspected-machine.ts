@@ -131,8 +131,8 @@ export class InspectedMachine<Machine extends StateMachine<Output>, Output> impl
     const { node, report } = this.#parts;
     report(
       contract,
-      `${node}: the state machine has hasLazySnapshots, but its snapshot at index ${unread.index} changed when ` +
-        `index ${index} was applied before it was read`,
+      `${node}: the state machine has hasLazySnapshots, but its snapshot at index ${unread.index} ` +
+        `changed when index ${index} was applied before the snapshot was read`,
     );
   }
 
@@ -142,8 +142,8 @@ export class InspectedMachine<Machine extends StateMachine<Output>, Output> impl
       const { node, report } = this.#parts;
       report(
         contract,
-        `${node}: the result of index ${before.index} changed when index ${index} was applied: apply() must return values ` +
-          'that do not change any more',
+        `${node}: the result of index ${before.index} changed when index ${index} ` +
+          'was applied: apply() must return values that do not change later',
       );
     }
     const isObject = typeof value === 'object' && value !== null;

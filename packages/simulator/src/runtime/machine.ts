@@ -110,13 +110,13 @@ export class Machine {
   /** Pauses the process. Its events are delayed until the pause ends. */
   pauseFor(delayMs: number): void {
     this.#pausedUntilUs = Math.max(this.#pausedUntilUs, this.#world.nowUs + delayMs * 1000);
-    this.#world.after(delayMs * 1000, () => this.#goOn());
+    this.#world.after(delayMs * 1000, () => this.#resumeEvents());
   }
 
   /** Ends a pause. */
   resume(): void {
     this.#pausedUntilUs = 0;
-    this.#goOn();
+    this.#resumeEvents();
   }
 
   /** Resolves during the next sync, when the written data is not durable yet. */
@@ -151,7 +151,7 @@ export class Machine {
   }
 
   /** Schedules the delayed events, unless the process was paused again. */
-  #goOn(): void {
+  #resumeEvents(): void {
     if (this.#isPaused) return;
     const held = this.#held;
     this.#held = [];

@@ -7,7 +7,7 @@ import type { RuntimeNode } from './runtime-node.js';
 const recoveryMsMax = 10_000;
 
 /** Time between two checks, in virtual milliseconds. */
-const lookMs = 20;
+const pollIntervalMs = 20;
 
 /**
  * Waits until every group has a leader and every member has applied all entries, and compares the states of the
@@ -20,7 +20,7 @@ export async function recover<Message extends EngineMessage, State extends State
 ): Promise<void> {
   const { world } = cluster;
   const startMs = world.nowMs;
-  const why = () => unrest(cluster);
+  const why = () => whyNotRecovered(cluster);
   while (why() !== undefined) {
     // Random loss ends halfway through. Each lost snapshot chunk costs a retry interval, so with continuing loss a
     // correct cluster could miss any deadline.
@@ -29,7 +29,7 @@ export async function recover<Message extends EngineMessage, State extends State
     if (world.nowMs - startMs > recoveryMsMax) {
       return world.fail('recovery', `${recoveryMsMax} ms after everything was repaired, ${why()}`);
     }
-    await world.pause(lookMs);
+    await world.pause(pollIntervalMs);
   }
   checkStates(cluster);
 }
@@ -47,33 +47,33 @@ export async function closeAll<Message extends EngineMessage, State extends Stat
   for (let waits = 0; nodes.some(isOpen); waits++) {
     // Repeated, because a node that is not a member may still be starting.
     for (const node of nodes) void node.close();
-    if (waits * lookMs > recoveryMsMax) {
+    if (waits * pollIntervalMs > recoveryMsMax) {
       const ids = nodes.filter(isOpen).map(({ id }) => id);
-      return world.fail('closes end', `close() of ${ids.join(' ')} does not end`);
+      return world.fail('closes end', `close() of ${ids.join(' ')} never completes`);
     }
-    await world.pause(lookMs);
+    await world.pause(pollIntervalMs);
   }
 }
 
 /** Returns why the cluster has not recovered yet; `undefined` if it has. */
-function unrest<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
+function whyNotRecovered<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
   cluster: RuntimeCluster<Message, State, Result>,
 ): string | undefined {
   for (let group = 0; group < cluster.options.groups; group++) {
-    const reason = unrestOf(cluster, group);
+    const reason = whyGroupNotRecovered(cluster, group);
     if (reason !== undefined) return `group ${group}: ${reason}`;
   }
   return undefined;
 }
 
-function unrestOf<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
+function whyGroupNotRecovered<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
   cluster: RuntimeCluster<Message, State, Result>,
   group: GroupId,
 ): string | undefined {
   const leader = cluster.leaderOf(group)?.replica.status();
   if (leader === undefined) return 'no replica leads';
   const { commitIndex, lastIndex, term, id, membership } = leader.engine;
-  if (membership.outgoingVoters.length > 0) return `${id} has not completed a change of members`;
+  if (membership.outgoingVoters.length > 0) return `${id} has not completed a membership change`;
   if (commitIndex !== lastIndex) return `${id} has committed ${commitIndex} of ${lastIndex} entries`;
   for (const member of membership.members) {
     const replica = cluster.node(member.id)?.groups.get(group)?.replica.status();
@@ -96,9 +96,9 @@ function describeMembers<Message extends EngineMessage, State extends StateMachi
       const { engine, explanation, applied: _, ...rest } = replica.status();
       const { role, term, commitIndex, lastIndex, durableIndex, membership, peers } = engine;
       const members = membership.members.map(({ id }) => id);
-      const standing = { role, term, commitIndex, lastIndex, durableIndex, members, peers };
+      const progress = { role, term, commitIndex, lastIndex, durableIndex, members, peers };
       lines.push(
-        `${replica.id} group ${replica.group}: ${explanation} ${JSON.stringify({ ...rest, ...standing })}`,
+        `${replica.id} group ${replica.group}: ${explanation} ${JSON.stringify({ ...rest, ...progress })}`,
       );
     }
   }
@@ -145,14 +145,14 @@ export async function checkSleep<Message extends EngineMessage, State extends St
     return undefined;
   };
   // A failed snapshot is retried after up to 10 s, and its group cannot become quiescent until then.
-  const patienceMs = 15_000 + 20 * quiesceAfterTicks * tickMs;
-  for (let waitedMs = 0; awake() !== undefined; waitedMs += lookMs) {
-    if (waitedMs > patienceMs)
+  const timeoutMs = 15_000 + 20 * quiesceAfterTicks * tickMs;
+  for (let waitedMs = 0; awake() !== undefined; waitedMs += pollIntervalMs) {
+    if (waitedMs > timeoutMs)
       return world.fail(
         'idle groups quiesce',
-        `${patienceMs} ms after the last command, ${awake()}: ${describeMembers(cluster)}`,
+        `${timeoutMs} ms after the last command, ${awake()}: ${describeMembers(cluster)}`,
       );
-    await world.pause(lookMs);
+    await world.pause(pollIntervalMs);
   }
   world.reach('all groups quiescent');
 }

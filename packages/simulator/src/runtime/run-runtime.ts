@@ -96,7 +96,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     this.#startClients();
     for (const fault of this.#script.faults) this.#plan(fault);
     await world.pause(this.#script.durationMs);
-    world.say('', () => 'all faults end');
+    world.log('', () => 'all faults end');
     this.#cluster.endFaults();
     this.#cluster.network.healAll();
     await world.pause(repairMs);
@@ -114,7 +114,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     await recover(this.#cluster);
     await checkSleep(this.#cluster);
     await closeAll(this.#cluster);
-    this.#judge();
+    this.#checkHistories();
   }
 
   /**
@@ -145,7 +145,10 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     await Promise.all([alone.foundAlone(), ...others.map((node) => node.start())]);
     for (const node of founders) {
       if (node.host?.status().admission.acceptedBy.includes(alone.id) === true)
-        world.fail('identities checked', `${node.id} counts ${alone.id}, which has other founding members`);
+        world.fail(
+          'identities checked',
+          `${node.id} counts ${alone.id} towards its admission, although their founding members differ`,
+        );
       node.crash('process');
       node.replaceDisk();
     }
@@ -211,9 +214,9 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     }
   }
 
-  #judge(): void {
+  #checkHistories(): void {
     this.#cluster.workloads.forEach((workload, group) => {
-      const verdict = workload.judge();
+      const verdict = workload.checkHistory();
       if (verdict !== undefined) this.#cluster.world.fail('history', `group ${group}: ${verdict}`);
     });
   }

@@ -61,7 +61,7 @@ export interface WrongStart {
 }
 
 /** Timeouts of clients, in milliseconds. */
-const patienceMs = [200, 1000, 5000];
+const timeoutChoicesMs = [200, 1000, 5000];
 
 /** Events that are not logged, because they are too frequent. */
 const quietEvents: readonly string[] = ['applied', 'saved', 'proposed', 'committed'];
@@ -127,7 +127,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     if (this.#state !== 'down') return;
     this.#state = 'starting';
     const process = this.machine.begin();
-    this.#parts.world.say(this.id, () => `starts as process ${process} ${JSON.stringify(wrong)}`);
+    this.#parts.world.log(this.id, () => `starts as process ${process} ${JSON.stringify(wrong)}`);
     try {
       await this.#open(process, wrong);
     } catch (error) {
@@ -138,7 +138,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   /** Ends the process without notice. */
   crash(how: 'process' | 'power'): void {
     if (this.#state === 'down') return;
-    this.#parts.world.say(this.id, () => (how === 'power' ? 'loses power' : 'is killed'));
+    this.#parts.world.log(this.id, () => (how === 'power' ? 'loses power' : 'is killed'));
     this.#end(how);
   }
 
@@ -147,7 +147,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     const host = this.#host;
     if (this.#state !== 'up' || host === undefined) return;
     this.#state = 'closing';
-    this.#parts.world.say(this.id, () => 'closes');
+    this.#parts.world.log(this.id, () => 'closes');
     const { process } = this.machine;
     this.closing++;
     const groups = [...this.groups.values()];
@@ -254,7 +254,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       if (this.#state !== 'up') return refuse();
       this.calls.add(unanswered);
       // The client's timeout, in case the node is paused.
-      world.after(pick(random, patienceMs) * 1000, () => {
+      world.after(pick(random, timeoutChoicesMs) * 1000, () => {
         if (this.calls.delete(unanswered)) unanswered();
         else world.pass();
       });
@@ -344,7 +344,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
       tickMs: options.tickMs,
       quiesceAfterTicks: options.quiesceAfterTicks,
       seed: random.uint32(),
-      onEvent: (event) => this.#hear(event),
+      onEvent: (event) => this.#onEvent(event),
     });
     if (machine.disk.owner !== this.id)
       world.fail('identities checked', `${this.id} starts on the disk of ${machine.disk.owner}`);
@@ -374,7 +374,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   #notStarted(error: unknown): void {
     const { world } = this.#parts;
     this.#end('process');
-    world.say(this.id, () => `does not start: ${String(error)}`);
+    world.log(this.id, () => `does not start: ${String(error)}`);
     const code = isSynodError(error) ? error.code : undefined;
     // A misconfigured node must fail with `IDENTITY_MISMATCH`, because only this error tells the operator which option
     // is wrong.
@@ -394,7 +394,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   #replicaFailed(group: GroupId, error: unknown): void {
     const { world, throwing } = this.#parts;
     if (this.#host?.status().state === 'failed') return;
-    world.say(this.id, () => `group ${group} fails: ${String(error)}`);
+    world.log(this.id, () => `group ${group} fails: ${String(error)}`);
     const at = thrownAt(error);
     const reason = at === undefined ? undefined : throwing.reasonOf(group, at.index);
     if (at !== undefined && reason !== undefined) {
@@ -428,7 +428,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     if (this.#host?.status().state !== 'failed') return;
     const { world } = this.#parts;
     const isLost = isSynodError(error) && error.code === 'INCARNATION_LOST';
-    world.say(this.id, () => `fails: ${String(error)}`);
+    world.log(this.id, () => `fails: ${String(error)}`);
     if (isLost && this.isMisconfigured) return world.reach('empty disk refused');
     if (!this.machine.disk.mayFail)
       return world.fail('hosts keep running', `${this.id} failed: ${describeError(error)}`);
@@ -450,20 +450,20 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   /**
    * Makes the disk full while a snapshot arrives. The node must then receive the snapshot again without a long delay.
    */
-  #fillBriefly(): void {
+  #fillDiskBriefly(): void {
     const { world } = this.#parts;
     const { drive } = this.machine;
     this.#isFullAtSnapshot = false;
-    world.say(this.id, () => 'finds its disk full for a moment');
+    world.log(this.id, () => 'finds its disk full for a moment');
     drive.failFrom('write', 1, 'ENOSPC');
     world.after(this.#random.integer(1, 50) * 1000, () => drive.clearFailure());
   }
 
-  #hear({ group, event }: HostEvent): void {
+  #onEvent({ group, event }: HostEvent): void {
     const { world, commands } = this.#parts;
     world.reach(event.type);
     if (event.type === 'snapshotReceiveStarted') {
-      if (this.#isFullAtSnapshot) this.#fillBriefly();
+      if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);
     }
     if (
@@ -482,7 +482,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     )
       world.fail('state machine contract', `${this.id}: ${event.reason}`);
     if (!world.isLogged || quietEvents.includes(event.type)) return;
-    world.say(this.id, () => `${group === undefined ? '' : `group ${group}: `}${eventText(event)}`);
+    world.log(this.id, () => `${group === undefined ? '' : `group ${group}: `}${eventText(event)}`);
   }
 }
 

@@ -167,7 +167,7 @@ export function parseRuntimeScript(text: string): RuntimeScript {
   const parsed: unknown = JSON.parse(text);
   if (isScript(parsed)) return parsed;
   throw new InvalidArgumentError(
-    'this JSON is not a script of the runtime: it needs seed, durationMs and faults',
+    'this JSON is not a runtime simulation script: it needs seed, durationMs and faults',
   );
 }
 

@@ -114,7 +114,7 @@ export interface RuntimeWorkload<Machine extends StateMachine<Result>, Result> {
   /** Number of operations that were answered. */
   readonly answered: () => number;
   /** Checks the complete history at the end of the run. Returns what is wrong with it, or `undefined`. */
-  readonly judge: () => string | undefined;
+  readonly checkHistory: () => string | undefined;
 }
 
 /** Components of a simulation of the runtime. */

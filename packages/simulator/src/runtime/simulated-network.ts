@@ -101,7 +101,7 @@ class Connection {
     this.#directions = [directionOf(left, right), directionOf(right, left)];
     left.connections.set(right.local, this);
     right.connections.set(left.local, this);
-    for (const direction of this.#directions) this.#sayHello(direction);
+    for (const direction of this.#directions) this.#sendHello(direction);
   }
 
   isUpAt(end: End): boolean {
@@ -141,7 +141,7 @@ class Connection {
     this.#network.reconnect(from, to, delayMs);
   }
 
-  #sayHello({ from, to }: Direction): void {
+  #sendHello({ from, to }: Direction): void {
     const hello = { id: from.local, incarnation: from.incarnation };
     this.#carry(this.#outgoing(from), 'protocol', 100, () => {
       void to.handler?.admit(hello).then((refusal) => this.#answerHello(from, to, refusal));
@@ -154,18 +154,18 @@ class Connection {
     this.#carry(this.#outgoing(to), 'protocol', 100, () => {
       if (refusal === undefined) {
         this.#outgoing(from).isWelcome = true;
-        return this.#comeUp(this.#outgoing(from));
+        return this.#markConnected(this.#outgoing(from));
       }
       from.handler?.onRefused(to.local, refusal);
       this.break('refused', 1000);
     });
     if (refusal !== undefined) return;
     this.#outgoing(to).hasAccepted = true;
-    this.#comeUp(this.#outgoing(to));
+    this.#markConnected(this.#outgoing(to));
   }
 
   /** Marks a direction as connected once both ends have accepted each other and `from` knows it. */
-  #comeUp(direction: Direction): void {
+  #markConnected(direction: Direction): void {
     const { hasAccepted, isWelcome, isUp, arrivesUs, from, to } = direction;
     if (isUp || !hasAccepted || !isWelcome || !this.#isOpen) return;
     direction.isUp = true;

@@ -44,7 +44,7 @@ export function workloadClients<Machine extends StateMachine<Output>, Input, Out
     hash: (machine) => stateDigest(machine) ?? '',
     operate: (client) => clients.operate(client),
     answered: () => clients.answered,
-    judge: () => workload.judge?.(clients.history),
+    checkHistory: () => workload.checkHistory?.(clients.history),
   };
 }
 
@@ -123,7 +123,7 @@ class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
         if (appliedIndex < least)
           this.#report(
             'history',
-            `${target} answers a read at index ${appliedIndex}; index ${least} was answered before`,
+            `${target} answers a read at index ${appliedIndex}, but a client had already observed index ${least}`,
           );
         return read.call(this.#workload, machine, input);
       }),

@@ -121,7 +121,7 @@ export class World {
   }
 
   /** Writes a line to the log. */
-  say(who: string, text: () => string): void {
+  log(who: string, text: () => string): void {
     this.#log?.(`${(this.nowMs / 1000).toFixed(6).padStart(11)} ${who.padEnd(4)} ${text()}`);
   }
 
@@ -129,7 +129,7 @@ export class World {
   fail(rule: RuntimeRule, message: string): void {
     if (this.#finding !== undefined) return;
     this.#finding = { rule, message, atMs: this.nowMs };
-    this.say('', () => `FOUND ${rule}: ${message}`);
+    this.log('', () => `FOUND ${rule}: ${message}`);
   }
 
   /** Marks the current event as having had no effect, so that the next one can run without waiting for promises. */

@@ -48,7 +48,7 @@ export function drawnWal(open: (options: WalOptions) => Promise<NodeStorage> = o
       onEvent: ({ type }) => {
         reach(`log ${type}`);
         // Exceptions of listeners must not affect the log.
-        if (settings.chance(0.01)) throw new Error('an injected fault of a listener');
+        if (settings.chance(0.01)) throw new Error('an injected listener failure');
       },
     });
 }

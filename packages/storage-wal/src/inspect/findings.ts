@@ -8,9 +8,9 @@ import { snapshotsDirectory } from '../snapshot-format.js';
 import type { WalFinding, WalFindingKind } from './inspection.js';
 
 const replaceAdvice =
-  'do not run this node on it: restore the undamaged file if a copy of exactly this state exists; otherwise remove this ' +
-  'member and add a new one with a new id and an empty directory, which copies the state from its peers; if too ' +
-  'few peers are left, restore a backup';
+  'do not start a node on this directory: restore the undamaged file if a copy of exactly this ' +
+  'state exists; otherwise remove this member and add a new one with a new id and an empty directory, ' +
+  'which copies the state from its peers; if too few peers are left, restore a backup';
 
 /** Order in which findings are reported. */
 const kindsByWeight: readonly WalFindingKind[] = ['retired', 'corruption', 'tornTail', 'leftover'];
@@ -41,7 +41,7 @@ export function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
     meaning:
       'a crash interrupted the write of the last batch; batches are acknowledged only when they are completely on disk, so no ' +
       'acknowledged data is lost (damage to exactly the last batch after a crash looks the same)',
-    advice: 'none: the node removes it at its next start, and a repair removes it now',
+    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
   };
 }
 
@@ -70,7 +70,7 @@ export function leftoverFinding(file: string, found = 'an incomplete or replaced
     offset: 0,
     found,
     meaning: 'it is not used: a crash interrupted the replacement of a file',
-    advice: 'none: the node removes it at its next start, and a repair removes it now',
+    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
   };
 }
 
@@ -98,7 +98,7 @@ function meaningOf(file: string): string {
   if (file === identityPath)
     return 'the storage does not know whether it may vote, and does not know its peers: a peer whose disk was wiped would be accepted';
   if (file === closedMarkPath)
-    return 'the mark of the last clean close is damaged, so the end of the log cannot be verified';
+    return 'the clean-close mark is damaged, so the end of the log cannot be verified';
   if (file.startsWith(snapshotsDirectory))
     return 'the state through the index of this snapshot cannot be read, and the log before it may be gone';
   return 'acknowledged entries, votes or promises are damaged or missing, and other nodes rely on them';
@@ -106,5 +106,8 @@ function meaningOf(file: string): string {
 
 function adviceFor(file: string): string {
   if (file !== closedMarkPath) return replaceAdvice;
-  return 'this disk has lost data that was synced; if everything else is intact, a repair moves the mark away, and the log is then recovered as after a crash';
+  return (
+    'this disk has lost data that was synced; if everything else is intact, a repair ' +
+    'sets the clean-close mark aside, and the log is then recovered as after a crash'
+  );
 }

@@ -222,7 +222,7 @@ class Inspector {
 
 function noStorageError(): InvalidArgumentError {
   return new InvalidArgumentError(
-    'the directory contains no storage, neither wal nor identity: pass the directory of a node',
+    'the directory contains no storage ("wal" and "identity" are both missing): pass a node\'s data directory',
   );
 }
 

@@ -53,7 +53,7 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
     throw new StorageCorruptError({
       file: identityPath,
       offset: 0,
-      expected: 'the identity of a storage',
+      expected: 'an identity file',
       found: 'no such file',
     });
   }

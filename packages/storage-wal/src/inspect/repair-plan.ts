@@ -138,7 +138,7 @@ class Planner {
   /** If the log is complete, a damaged `closed` mark contains nothing that is needed. */
   #planMark(finding: WalFinding): void {
     const torn = this.#inspection.findings.some(({ kind }) => kind === 'tornTail');
-    const reason = 'the mark is damaged, and the log is intact';
+    const reason = 'the clean-close mark is damaged, but the log is intact';
     if (torn) this.#planLog(finding);
     else this.#steps.push({ type: 'setAside', file: finding.file, reason });
   }

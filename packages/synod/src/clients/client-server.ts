@@ -311,7 +311,7 @@ const overloaded = new SynodError({
 
 function notOffered(what: string, name: string, offered: ReadonlyMap<string, unknown>): SynodError {
   const names = [...offered.keys()].join(', ') || 'none';
-  const message = `the ${what} ${describeValue(name)} is not offered to clients: offered are ${names}`;
+  const message = `the ${what} ${describeValue(name)} is not offered to clients: clients may use ${names}`;
   return new SynodError({ code: 'NOT_OFFERED', message });
 }
 

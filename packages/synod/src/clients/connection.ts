@@ -80,7 +80,8 @@ export class ClientConnection {
    * @param createSocket - Opens a WebSocket.
    */
   constructor(urls: readonly string[], createSocket: (url: string) => ClientSocket) {
-    if (urls.length === 0) throw new InvalidArgumentError('there is no address: give at least one');
+    if (urls.length === 0)
+      throw new InvalidArgumentError('the list of addresses is empty: pass at least one');
     for (const url of urls)
       if (typeof url !== 'string' || !/^wss?:\/\/./.test(url))
         throw new InvalidArgumentError(

@@ -41,6 +41,6 @@ function checkBytes(subject: string, bytes: number, most: number): number {
   if (bytes <= most) return bytes;
   throw new SynodError({
     code: 'TOO_LARGE',
-    message: `${subject} has ${bytes} bytes: at most ${most} are allowed, so divide it`,
+    message: `${subject} has ${bytes} bytes: at most ${most} are allowed, so split it into smaller calls`,
   });
 }

@@ -122,7 +122,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     const kept = this.#kept.get(key);
     if (kept?.command === name) return { type: 'done', result: kept.result };
     if (kept !== undefined) {
-      const message = `the key of this call was used for the command ${kept.command}: use a new key for each request`;
+      const message = `the key of this call was already used for the command ${kept.command}: use a new key for each request`;
       return { type: 'failed', error: new SynodError({ code: 'KEY_REUSED', message }) };
     }
     if (!this.#kept.hasRoomFor(key)) return overloaded('the calls with a key in the last ten minutes');

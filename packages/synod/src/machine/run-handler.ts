@@ -50,8 +50,8 @@ export function runHandler(state: Container, run: HandlerRun): HandlerEffects {
   const second = withoutClocks(() => attempt(state, { ...run, input }));
   if (sameBytes(summaryOf(first), summaryOf(second))) return first;
   throw new NotDeterministicError(
-    `${run.name} had other effects when it was run again on the same state: do not use random numbers or variables ` +
-      'outside of the state. The context has random(), now and index',
+    `${run.name} had different effects when it was run again on the same state: do not use random ` +
+      'numbers or variables outside of the state. The context has random(), now and index',
   );
 }
 

@@ -95,7 +95,7 @@ export async function simulate<State, Commands>(
   }));
   const [first] = inputs;
   if (first === undefined)
-    throw new InvalidArgumentError('commands is empty: give at least one for clients to call');
+    throw new InvalidArgumentError('commands is empty: list at least one command for clients to call');
   const workload: Workload<SimulatedMachine, Request, Outcome | undefined> = {
     createMachine: () => new SimulatedMachine(machine),
     next: ({ client, sequence, random }): Request => {

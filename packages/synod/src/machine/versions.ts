@@ -50,7 +50,7 @@ export class Versions {
     if (version !== undefined) return version;
     const numbers = this.#versions.map((each) => each.number).join(', ');
     throw new VersionMissingError(
-      `the state has version ${number} of the machine, and this node has ${numbers}: start it with ` +
+      `the state was written by version ${number} of the machine, but this node has only ${numbers}: start the node with ` +
         (number > this.newest.number ? 'the newer code' : `the machine of version ${number} as "previous"`),
     );
   }
@@ -87,7 +87,7 @@ export class Versions {
     try {
       const migrated = this.migrate(state, from, to);
       if (!isChecked || isDeepStrictEqual(migrated, this.migrate(state, from, to))) return undefined;
-      return 'migrate had another result when it was run again: do not use random numbers or variables outside of the state';
+      return 'migrate returned a different result when it was run again: do not use random numbers or variables outside of the state';
     } catch (error) {
       return describeThrown(error);
     }

@@ -84,7 +84,7 @@ export async function joinCluster(
     if (performance.now() + againMs > endMs)
       throw new SynodError({
         code: 'JOIN_FAILED',
-        message: `${request.id} cannot join at ${member}: ${problem}. Give the address of a running member`,
+        message: `${request.id} cannot join at ${member}: ${problem}. Set join to the address of a running member`,
         retryable: true,
       });
     await new Promise((resolve) => setTimeout(resolve, againMs));
@@ -186,13 +186,13 @@ export class JoinRequests {
       if (!isEqual(proof, proofOf(token, text)))
         throw refused(
           'UNAUTHENTICATED',
-          `${id} does not have the cluster's token: give all nodes the same one`,
+          `${id} does not have the cluster's token: configure the same token on all nodes`,
         );
     }
     if (certificateNames?.(id) === false)
       throw refused(
         'WRONG_CERTIFICATE',
-        `the certificate of ${id} does not name it: issue one with this DNS name`,
+        `the certificate of ${id} does not contain its id: issue a certificate with the node id as a DNS name`,
       );
     if (request.cluster !== cluster)
       throw refused('WRONG_CLUSTER', `this is a member of the cluster ${cluster}, not of ${request.cluster}`);
@@ -224,9 +224,9 @@ export class JoinRequests {
 export function lostDisk(id: NodeId, member = 'ws://HOST:PORT'): SynodError {
   return refused(
     'INCARNATION_LOST',
-    `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its own directory, but never an older ` +
-      `copy. If it is lost, open a node with a new id and an empty directory, with join: '${member}', and call ` +
-      `node.members.replace('${id}', 'NEW ID')`,
+    `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its original ` +
+      'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
+      `directory, with join: '${member}', and call node.members.replace('${id}', 'NEW ID')`,
   );
 }
 

@@ -213,7 +213,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'staleMs']);
     parseFunction(select, 'the query');
     if (typeof staleMs !== 'number' || !(staleMs >= 0))
-      throw new InvalidArgumentError(`staleMs is ${describeValue(staleMs)}: it must be a number from 0`);
+      throw new InvalidArgumentError(
+        `staleMs is ${describeValue(staleMs)}: it must be a number, 0 or greater`,
+      );
     const query = () => this.#machine.state.read(select);
     return (await this.#read(query, staleMs, parseTimeout(timeoutMs), parseSignal(signal)))();
   }
@@ -430,7 +432,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #propose(request: Uint8Array, refused: (error: SynodError) => void): void {
     if (this.#tasks === undefined) {
-      refused(new SynodError({ code: 'NOT_LEADER', message: `${this.id} does not lead`, retryable: true }));
+      refused(
+        new SynodError({ code: 'NOT_LEADER', message: `${this.id} is not the leader`, retryable: true }),
+      );
       return;
     }
     this.#tasks.propose(request).catch((error: unknown) => {
@@ -506,7 +510,8 @@ function isPassing(error: unknown): boolean {
 
 function diverged(id: NodeId): SynodError {
   const message =
-    `the state of ${id} differs from that of the other nodes: its handlers or initial state are not the same as theirs, ` +
-    `or not deterministic. Correct that and restart it. If it differs again, call node.members.replace('${id}', 'NEW ID')`;
+    `the state of ${id} differs from that of the other nodes: its handlers or initial state ` +
+    'are not the same as theirs, or not deterministic. Fix the machine and restart the node. ' +
+    `If the state differs again, call node.members.replace('${id}', 'NEW ID')`;
   return new SynodError({ code: 'STATE_DIVERGED', message });
 }

@@ -151,7 +151,7 @@ export class MemberService implements Members {
       const leftMs = endMs - clock.now();
       if (leftMs <= 0)
         throw new CallTimeoutError(
-          `the request about members was not complete within ${timeoutMs} ms: ${reason}. Repeat it to continue`,
+          `the membership request did not complete within ${timeoutMs} ms: ${reason}. Repeat the request to continue`,
           isRepeated ? 'unknown' : 'none',
         );
       if (host.status().state !== 'running') throw new ClosedError(`node ${this.#parts.id}`);
@@ -180,7 +180,7 @@ export class MemberService implements Members {
   async #answer(question: Question): Promise<unknown> {
     if (question.type === 'record') return await this.#record(question.peers);
     if (question.type === 'members') return await this.#lead(question.request, question.timeoutMs);
-    const message = `${this.#parts.id} does not know this request: run the same release on all nodes`;
+    const message = `${this.#parts.id} does not support this request: run the same release on all nodes`;
     throw new SynodError({ code: 'UNSUPPORTED', message });
   }
 
@@ -195,7 +195,7 @@ export class MemberService implements Members {
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberAnswer> {
     const { id, replica } = this.#parts;
     if (!replica.isLeader)
-      throw new SynodError({ code: 'NOT_LEADER', message: `${id} does not lead`, retryable: true });
+      throw new SynodError({ code: 'NOT_LEADER', message: `${id} is not the leader`, retryable: true });
     if (request.type === 'list') return this.#members();
     if (request.type === 'transfer') return await this.#transfer(request.from, request.to, timeoutMs);
     const { membership, membershipIndex = 0 } = replica.status().engine;
@@ -232,7 +232,7 @@ export class MemberService implements Members {
     const scheme = this.#parts.addresses?.of(this.#parts.id)?.split('//')[0];
     if (!isMember && replaces !== id && scheme !== undefined && address === undefined)
       throw new InvalidArgumentError(
-        `${id} is not a member yet: open it with "join", or give its address to members.add first`,
+        `${id} is not a member yet: open it with "join", or pass its address to members.add first`,
       );
     if (address !== undefined && scheme !== undefined && !address.startsWith(`${scheme}//`))
       throw new InvalidArgumentError(

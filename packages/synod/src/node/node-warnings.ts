@@ -50,7 +50,7 @@ export class NodeWarnings {
     const { type } = event;
     if (type === 'closed') clearInterval(this.#timer);
     else if (type === 'storageFull') this.#report(type, 'has a full disk: free some space');
-    else if (type === 'snapshotFailed') this.#report(type, `cannot shorten its log: ${event.reason}`);
+    else if (type === 'snapshotFailed') this.#report(type, `cannot compact its log: ${event.reason}`);
     else if (type === 'refusedByPeer' || type === 'peerRefused') this.#refused(event.peer, event.refusal);
   }
 

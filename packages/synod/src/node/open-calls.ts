@@ -201,7 +201,7 @@ export class OpenCalls {
       if (answer === undefined) continue;
       if ('result' in answer) this.answered(session, number, { type: 'done', result: answer.result });
       else {
-        const message = `${command.name} failed; the message was lost, because this node received the outcome in a snapshot`;
+        const message = `${command.name} failed; the error message is not available, because this node received the outcome in a snapshot`;
         this.#take(number)?.reject(new SynodError({ code: answer.code, message }));
       }
     }
@@ -338,7 +338,7 @@ export class OpenCalls {
   #endUnknown(number: number, cause: SynodError = new ClosedError('the session')): void {
     const call = this.#take(number);
     call?.reject(
-      new OutcomeUnknownError(`${call.command.name} was sent and not answered: ${cause.message}`, cause),
+      new OutcomeUnknownError(`${call.command.name} was sent but not answered: ${cause.message}`, cause),
     );
   }
 

@@ -58,12 +58,12 @@ export class RequestChannel implements Transport {
    * Id of the last question sent by `ask`. It starts at a random value, so that a late answer to a question from before
    * a restart is ignored.
    */
-  #lastQuestion = Math.floor(Math.random() * 2 ** 40);
+  #lastRequestId = Math.floor(Math.random() * 2 ** 40);
   /**
    * Random offset for attempt numbers, so that a late refusal of a request from before a restart is not matched to a
    * request of this process.
    */
-  readonly #attemptOffset = this.#lastQuestion;
+  readonly #attemptOffset = this.#lastRequestId;
 
   /**
    * @param transport - The underlying transport.
@@ -143,7 +143,7 @@ export class RequestChannel implements Transport {
    * @throws SynodError when the node could not be reached, did not answer in time, or failed.
    */
   ask(to: NodeId, question: unknown, timeoutMs: number): Promise<unknown> {
-    const number = ++this.#lastQuestion;
+    const number = ++this.#lastRequestId;
     return new Promise((resolve, reject) => {
       const fail = (message: string, effect: Effect) => {
         this.#questions.delete(number);

@@ -154,7 +154,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   ): Promise<Node<NewState, NewCommands>> {
     const storage = this.#storages.get(id);
     if (storage === undefined || this.#nodes.has(id))
-      throw new InvalidArgumentError(`${id} cannot be started: give a node that was stopped`);
+      throw new InvalidArgumentError(`${id} cannot be started: pass the id of a stopped node`);
     this.#storages.set(id, storage.reopen());
     // The cast is needed because all nodes are kept in one list, although their machine versions have different types.
     const started: unknown = await this.#start(id, machine as Machine<State, Commands> | undefined);
@@ -162,10 +162,9 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   }
 
   async join(id: NodeId): Promise<Node<State, Commands>> {
-    if (this.#storages.has(id))
-      throw new InvalidArgumentError(`there is a node ${id} already: give a new id`);
+    if (this.#storages.has(id)) throw new InvalidArgumentError(`node ${id} already exists: use a new id`);
     const [member] = this.nodes;
-    if (member === undefined) throw new InvalidArgumentError('no node runs: start one first');
+    if (member === undefined) throw new InvalidArgumentError('no node is running: start one first');
     this.#addDisk(id);
     const node = await this.#start(id);
     await member.members.add(id);
@@ -174,7 +173,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
 
   wipe(id: NodeId): void {
     if (!this.#storages.has(id) || this.#nodes.has(id))
-      throw new InvalidArgumentError(`${id} cannot be wiped: give a node that was stopped`);
+      throw new InvalidArgumentError(`${id} cannot be wiped: pass the id of a stopped node`);
     this.#addDisk(id);
   }
 
@@ -227,7 +226,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     const node = this.#nodes.get(id);
     if (node !== undefined) return node;
     throw new InvalidArgumentError(
-      `${id} does not run: the running nodes are ${[...this.#nodes.keys()].join(', ')}`,
+      `${id} is not running: the running nodes are ${[...this.#nodes.keys()].join(', ')}`,
     );
   }
 }

@@ -177,9 +177,7 @@ const fastMethods = new Map<
     'sort',
     (draft, [compare = byText], proxy) => {
       if (typeof compare !== 'function')
-        throw new StateAccessError(
-          'the argument of sort is not a function: give one that compares two elements',
-        );
+        throw new StateAccessError('the argument of sort is not a function: pass a comparison function');
       draft.sort((left, right) => Number(Reflect.apply(compare, undefined, [left, right])));
       return proxy;
     },

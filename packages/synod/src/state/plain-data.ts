@@ -109,7 +109,7 @@ class Copier {
     if (isScalar(value)) return copyScalar(value);
     if (typeof value !== 'object' || value === null) throw this.#error(`is ${describe(value)}`);
     if (this.#depth + this.#path.length > depthMax)
-      throw this.#error(`contains itself, or more than ${depthMax} levels`);
+      throw this.#error(`contains itself or is nested more than ${depthMax} levels deep`);
     if (Array.isArray(value))
       return Array.from(value, (element, position) => this.#inside(position, element));
     const prototype: unknown = Object.getPrototypeOf(value);

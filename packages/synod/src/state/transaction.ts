@@ -54,7 +54,7 @@ export class Transaction implements DraftOwner {
   checkReadable(): void {
     if (this.#isOpen) return;
     throw new StateAccessError(
-      'the state was used after its handler had returned: return what you need from it instead of keeping a reference',
+      'the state was used after its handler had returned: return what you need from the handler instead of keeping a reference',
     );
   }
 

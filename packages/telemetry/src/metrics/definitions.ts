@@ -37,7 +37,7 @@ const consensus = {
     'Connected voters, including this node, minus the size of a majority.',
     { panel: 'Failures tolerated' },
   ),
-  synod_server_diverged: gauge('Whether the state of this node differs from that of the others.', {
+  synod_server_diverged: gauge('Whether the state of this node differs from that of the other nodes.', {
     panel: 'Diverged',
   }),
 };
@@ -130,7 +130,7 @@ const network = {
     labels: ['peer'],
   }),
   synod_transport_payloads_dropped_total: counter('Payloads that could not be sent.', { labels: ['reason'] }),
-  synod_transport_refusals_total: counter('Connections that were refused on the port for peers.', {
+  synod_transport_refusals_total: counter('Connections that were refused on the peer port.', {
     labels: ['reason'],
   }),
   synod_transport_refused_by_peers_total: counter('Times that a peer refused this node.'),
@@ -155,8 +155,8 @@ const network = {
 };
 
 const clients = {
-  synod_client_connections: gauge('Open connections of clients.', { panel: 'Client connections' }),
-  synod_client_refusals_total: counter('Connections and REST requests of clients that were refused.', {
+  synod_client_connections: gauge('Open client connections.', { panel: 'Client connections' }),
+  synod_client_refusals_total: counter('Client connections and REST requests that were refused.', {
     labels: ['reason'],
     panel: 'Refused clients',
   }),

@@ -70,7 +70,7 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     summary: 'The leader of {{ $labels.job }} changes often',
     meaning: 'Writes wait during each election. A rolling restart causes up to one election per node.',
     action:
-      'Read the reasons of the elections in the logs. Look for stalls, slow disks and slow links before you raise the election timeout.',
+      'Read the reasons for the elections in the logs. Look for stalls, slow disks and slow links before you raise the election timeout.',
   },
   {
     name: 'SynodWritesStalled',
@@ -141,7 +141,7 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     summary: 'The disk of {{ $labels.instance }} is full',
     meaning: 'The node stores no new entries. Writes fail once a majority of the disks is full.',
     action:
-      'Enlarge the disk, or delete keys or unrelated files. Never delete files of the log. The node resumes by itself.',
+      'Enlarge the disk, or delete keys or unrelated files. Never delete write-ahead log files. The node resumes by itself.',
   },
   {
     name: 'SynodDiskFillingUp',

@@ -2,7 +2,7 @@
 import type { EngineMessage } from '@synod/core';
 import { assert } from './contract-check.js';
 import type { ConformanceCase, EngineUnderTest } from './engine-under-test.js';
-import { assertCommands, clusterOf, ledCluster, proposeAs } from './trial.js';
+import { assertCommands, clusterOf, clusterWithLeader, proposeAs } from './trial.js';
 
 /** Returns the cases about effects and durability. */
 export function effectCases<Message extends EngineMessage>(
@@ -37,7 +37,7 @@ function reportsIdentity<Message extends EngineMessage>(engine: EngineUnderTest<
 }
 
 function givesEffectsOnce<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const leader = cluster.node('n1').engine;
   leader.step({ type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] });
   assert(leader.takeEffects() !== undefined, 'a command leads to effects');
@@ -45,7 +45,7 @@ function givesEffectsOnce<Message extends EngineMessage>(engine: EngineUnderTest
 }
 
 function waitsForQuorum<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.autoSave = false;
   proposeAs(cluster, 'n1', 1, 'x');
   cluster.save('n1');
@@ -61,7 +61,7 @@ function waitsForQuorum<Message extends EngineMessage>(engine: EngineUnderTest<M
 }
 
 function waitsForOwnDisk<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.autoSave = false;
   proposeAs(cluster, 'n1', 1, 'x');
   for (let hops = 0; hops < 4; hops++) {
@@ -75,7 +75,7 @@ function waitsForOwnDisk<Message extends EngineMessage>(engine: EngineUnderTest<
 }
 
 function batches<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const leader = cluster.node('n1').engine;
   for (let proposal = 1; proposal <= 3; proposal++)
     leader.step({ type: 'propose', commands: [{ proposal, data: Uint8Array.of(proposal) }] });
@@ -84,7 +84,7 @@ function batches<Message extends EngineMessage>(engine: EngineUnderTest<Message>
 }
 
 function appliesInOrder<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const texts = Array.from({ length: 50 }, (_, position) => `c${position}`);
   for (const [position, text] of texts.entries()) {
     proposeAs(cluster, 'n1', position + 1, text);

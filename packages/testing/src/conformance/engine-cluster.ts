@@ -74,7 +74,7 @@ export class EngineCluster<Message extends EngineMessage> {
   /** One node. */
   node(id: NodeId): EngineNode<Message> {
     const node = this.nodes.get(id);
-    invariant(node !== undefined, `${id} is a node of the cluster`);
+    invariant(node !== undefined, `${id} must be a node of the cluster`);
     return node;
   }
 
@@ -165,7 +165,7 @@ export class EngineCluster<Message extends EngineMessage> {
   /** Delivers all messages, and those that result from them, until none are in flight. */
   deliverAll(): void {
     for (let rounds = 0; this.network.length > 0; rounds++) {
-      invariant(rounds < 10_000, 'the nodes stop sending messages');
+      invariant(rounds < 10_000, 'the nodes must eventually stop sending messages');
       const messages = this.network;
       this.network = [];
       for (const message of messages) this.deliver(message);
@@ -184,7 +184,7 @@ export class EngineCluster<Message extends EngineMessage> {
   elect(id: NodeId): void {
     this.step(id, { type: 'campaign' });
     this.deliverAll();
-    invariant(this.node(id).role === 'leader', `${id} was elected`);
+    invariant(this.node(id).role === 'leader', `${id} must win the election`);
   }
 
   /** Proposes commands, numbered from 1. */

@@ -154,7 +154,7 @@ export class EngineNode<Message extends EngineMessage> {
   #apply(entry: Entry): void {
     invariant(
       entry.index === this.machineIndex + 1,
-      `${this.id} applies ${entry.index} after ${this.machineIndex}`,
+      `${this.id} must apply entries in order, not ${entry.index} after ${this.machineIndex}`,
     );
     this.machineIndex = entry.index;
     if (entry.kind === 'membership') this.machineMembership = readMembership(new ByteReader(entry.data));

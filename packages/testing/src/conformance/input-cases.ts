@@ -10,7 +10,7 @@ import {
 import { assert } from './contract-check.js';
 import type { EngineCluster } from './engine-cluster.js';
 import type { ConformanceCase, EngineUnderTest } from './engine-under-test.js';
-import { assertCommands, awaitLeader, clusterOf, ledCluster } from './trial.js';
+import { assertCommands, awaitLeader, clusterOf, clusterWithLeader } from './trial.js';
 
 /** Returns the cases about cloning, fingerprints, ticks and decoding. */
 export function inputCases<Message extends EngineMessage>(
@@ -36,7 +36,7 @@ export function inputCases<Message extends EngineMessage>(
 }
 
 function copies<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const original = cluster.node('n1').engine;
   original.step({ type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] });
   const copy = original.clone();
@@ -54,7 +54,7 @@ function copies<Message extends EngineMessage>(engine: EngineUnderTest<Message>)
 }
 
 function digests<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const [left, right] = [ledCluster(engine), ledCluster(engine)];
+  const [left, right] = [clusterWithLeader(engine), clusterWithLeader(engine)];
   assert(digestOf(left) === digestOf(right), 'equal histories lead to equal fingerprints');
   const inputs: readonly EngineInput<Message>[] = [
     { type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] },
@@ -81,7 +81,7 @@ function digestOf<Message extends EngineMessage>(cluster: EngineCluster<Message>
 }
 
 function toleratesPauses<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const { term } = cluster.node('n1');
   for (const id of cluster.nodes.keys()) cluster.step(id, { type: 'tick', missed: 1000 });
   cluster.tick(20);
@@ -172,7 +172,7 @@ function toleratesDamage<Message extends EngineMessage>(engine: EngineUnderTest<
     const message = read(engine, bytes);
     // A snapshot offer may be passed to the engine only after the snapshot was transferred, which did not happen here.
     if (message === undefined || engine.codec.offeredSnapshot(message) !== undefined) continue;
-    const cluster = ledCluster(engine);
+    const cluster = clusterWithLeader(engine);
     const victim = cluster.node('n2').engine;
     victim.step({ type: 'receive', message });
     victim.takeEffects();
@@ -180,7 +180,7 @@ function toleratesDamage<Message extends EngineMessage>(engine: EngineUnderTest<
     processed++;
   }
   assert(processed > 100, `the engine processes some damaged messages: it processed ${processed}`);
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.propose('n1', 'x');
   cluster.tick(5);
   assertCommands(cluster, ['x']);

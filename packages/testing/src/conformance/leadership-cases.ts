@@ -8,7 +8,7 @@ import {
   assertRefused,
   awaitLeader,
   clusterOf,
-  ledCluster,
+  clusterWithLeader,
   proposeAs,
   refusalsOf,
 } from './trial.js';
@@ -21,8 +21,8 @@ export function leadershipCases<Message extends EngineMessage>(
     { name: 'elects a leader and keeps it', run: () => electsStableLeader(engine) },
     { name: 'becomes leader when requested to campaign', run: () => campaigns(engine) },
     { name: 'elects another leader when the leader fails', run: () => replacesLeader(engine) },
-    { name: 'answers each proposal once, also if its leader fails', run: () => settlesOnce(engine) },
-    { name: 'names the leader if it is not the leader', run: () => namesLeader(engine) },
+    { name: 'answers each proposal once, even if its leader fails', run: () => settlesOnce(engine) },
+    { name: 'names the leader when a follower refuses a proposal', run: () => namesLeader(engine) },
     { name: 'includes all earlier commits in reads on every node', run: () => readsOnEveryNode(engine) },
     { name: 'confirms no read on a leader that was replaced', run: () => readsNothingStale(engine) },
     { name: 'transfers the leadership on request', run: () => transfersLeadership(engine) },
@@ -53,7 +53,7 @@ function campaigns<Message extends EngineMessage>(engine: EngineUnderTest<Messag
 }
 
 function replacesLeader<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   proposeAs(cluster, 'n1', 1, 'before');
   cluster.deliverAll();
   cluster.crash('n1');
@@ -67,7 +67,7 @@ function replacesLeader<Message extends EngineMessage>(engine: EngineUnderTest<M
 }
 
 function settlesOnce<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.isolate('n1');
   proposeAs(cluster, 'n1', 7, 'lost or not');
   cluster.tick(200);
@@ -88,17 +88,17 @@ function settlesOnce<Message extends EngineMessage>(engine: EngineUnderTest<Mess
 }
 
 function namesLeader<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const input = { type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] } as const;
   const subject = { type: 'proposal', proposal: 1 } as const;
   const { leader } = assertRefused(cluster, 'n2', input, subject, ['NOT_LEADER']);
-  assert(leader === 'n1', `a follower that refuses names n1, not ${leader}`);
+  assert(leader === 'n1', `a follower's refusal names n1 as the leader, not ${leader}`);
   const alone = clusterOf(engine);
   assertRefused(alone, 'n1', input, subject, ['NO_LEADER']);
 }
 
 function readsOnEveryNode<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   proposeAs(cluster, 'n1', 1, 'x');
   cluster.deliverAll();
   const index = cluster.node('n1').answered(1) ?? Number.POSITIVE_INFINITY;
@@ -126,7 +126,7 @@ function assertRead<Message extends EngineMessage>(
 }
 
 function readsNothingStale<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.isolate('n1');
   cluster.tick(100);
   const next = cluster.leaders().find((id) => id !== 'n1');
@@ -144,7 +144,7 @@ function readsNothingStale<Message extends EngineMessage>(engine: EngineUnderTes
 }
 
 function transfersLeadership<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const input = { type: 'transferLeadership', to: 'n3' } as const;
   const subject = { type: 'transfer' } as const;
   if (engine.lacks?.includes('transferLeadership') === true) {
@@ -160,7 +160,7 @@ function transfersLeadership<Message extends EngineMessage>(engine: EngineUnderT
 }
 
 function forgetsLeader<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   for (const id of cluster.nodes.keys()) cluster.step(id, { type: 'forgetLeader' });
   cluster.tick(20);
   const leader = awaitLeader(cluster);

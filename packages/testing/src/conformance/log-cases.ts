@@ -3,7 +3,14 @@ import { createMembership, type EngineMessage } from '@synod/core';
 import { assert } from './contract-check.js';
 import type { EngineCluster } from './engine-cluster.js';
 import type { ConformanceCase, EngineUnderTest } from './engine-under-test.js';
-import { assertCommands, assertRefused, awaitLeader, clusterOf, ledCluster, proposeAs } from './trial.js';
+import {
+  assertCommands,
+  assertRefused,
+  awaitLeader,
+  clusterOf,
+  clusterWithLeader,
+  proposeAs,
+} from './trial.js';
 
 /** Returns the cases about recovery, snapshots and refused requests. */
 export function logCases<Message extends EngineMessage>(
@@ -53,7 +60,7 @@ function remembersTerm<Message extends EngineMessage>(engine: EngineUnderTest<Me
 }
 
 function recovers<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.propose('n1', 'a', 'b', 'c');
   cluster.tick(5);
   for (const id of cluster.nodes.keys()) {
@@ -67,7 +74,7 @@ function recovers<Message extends EngineMessage>(engine: EngineUnderTest<Message
 }
 
 function survivesPowerLoss<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.propose('n1', 'saved');
   cluster.deliverAll();
   cluster.autoSave = false;
@@ -83,7 +90,7 @@ function survivesPowerLoss<Message extends EngineMessage>(engine: EngineUnderTes
 }
 
 function restoresOwnSnapshot<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine, { retainedEntries: 0 });
+  const cluster = clusterWithLeader(engine, { retainedEntries: 0 });
   cluster.propose('n1', 'a', 'b');
   cluster.tick(5);
   cluster.snapshot('n2');
@@ -105,7 +112,7 @@ function restoresOwnSnapshot<Message extends EngineMessage>(engine: EngineUnderT
 function clusterWithLaggard<Message extends EngineMessage>(
   engine: EngineUnderTest<Message>,
 ): EngineCluster<Message> {
-  const cluster = ledCluster(engine, { retainedEntries: 0 });
+  const cluster = clusterWithLeader(engine, { retainedEntries: 0 });
   cluster.isolate('n3');
   cluster.propose('n1', 'a', 'b', 'c');
   cluster.deliverAll();
@@ -145,7 +152,11 @@ function offersAgain<Message extends EngineMessage>(engine: EngineUnderTest<Mess
 }
 
 function refusesTooMuch<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine, { entryBytesMax: 100, uncommittedBytesMax: 400, pendingReadsMax: 2 });
+  const cluster = clusterWithLeader(engine, {
+    entryBytesMax: 100,
+    uncommittedBytesMax: 400,
+    pendingReadsMax: 2,
+  });
   cluster.isolate('n1');
   const propose = (proposal: number, bytes: number) =>
     ({ type: 'propose', commands: [{ proposal, data: new Uint8Array(bytes) }] }) as const;

@@ -3,7 +3,14 @@ import type { EngineMessage, MembershipChange } from '@synod/core';
 import { assert } from './contract-check.js';
 import { membersOf } from './engine-node.js';
 import type { ConformanceCase, EngineUnderTest } from './engine-under-test.js';
-import { assertCommands, assertRefused, awaitLeader, clusterOf, ledCluster, proposeAs } from './trial.js';
+import {
+  assertCommands,
+  assertRefused,
+  awaitLeader,
+  clusterOf,
+  clusterWithLeader,
+  proposeAs,
+} from './trial.js';
 
 /** Returns the cases about adding, promoting and removing members. */
 export function membershipCases<Message extends EngineMessage>(
@@ -25,13 +32,13 @@ function asking(change: MembershipChange, proposal: number) {
 }
 
 function refusesAll<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   const input = asking({ target: membersOf('n1 n2') }, 1);
   assertRefused(cluster, 'n1', input, { type: 'proposal', proposal: 1 }, ['UNSUPPORTED']);
 }
 
 function addsMember<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine, {}, { spare: ['n4'] });
+  const cluster = clusterWithLeader(engine, {}, { spare: ['n4'] });
   cluster.propose('n1', 'x');
   cluster.deliverAll();
   cluster.change('n1', 'n1 n2 n3 (n4)', 11);
@@ -46,7 +53,7 @@ function addsMember<Message extends EngineMessage>(engine: EngineUnderTest<Messa
 }
 
 function removesVoter<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.change('n1', 'n1 n2', 11);
   cluster.tick(20);
   assert(cluster.node('n1').answered(11) !== undefined, 'a voter can be removed');
@@ -61,7 +68,7 @@ function removesVoter<Message extends EngineMessage>(engine: EngineUnderTest<Mes
 }
 
 function removesLeader<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine);
+  const cluster = clusterWithLeader(engine);
   cluster.change('n1', 'n2 n3', 11);
   cluster.tick(100);
   const leader = awaitLeader(cluster);
@@ -73,7 +80,7 @@ function removesLeader<Message extends EngineMessage>(engine: EngineUnderTest<Me
 }
 
 function refusesUnsafe<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
-  const cluster = ledCluster(engine, {}, { spare: ['n4'] });
+  const cluster = clusterWithLeader(engine, {}, { spare: ['n4'] });
   const refuse = (
     change: MembershipChange,
     proposal: number,

@@ -27,7 +27,10 @@ async function failsForGood({ newDisk }: StorageUnderTest): Promise<void> {
   const first = await assertRejected(storage.group(0).save(writeOf([entryAt(2)])), 'a save whose sync fails');
   assert(first.effect === 'unknown', 'the effect of a save whose sync fails is unknown');
   await assertRejected(storage.group(0).save(writeOf([entryAt(3)])), 'a save after a failed one');
-  await assertRejected(storage.group(1).save(writeOf([entryAt(1)])), 'a save of another group after it');
+  await assertRejected(
+    storage.group(1).save(writeOf([entryAt(1)])),
+    'a save for another group after a failed save',
+  );
   await storage.close().catch(() => undefined);
   const again = await reopen(disk, storage, 'crashed');
   const indexes = again

@@ -35,7 +35,7 @@ export function storageWriteCases(storage: StorageUnderTest): readonly StorageCa
       run: () => takesAnyOrder(storage),
     },
     { name: 'separates groups', run: () => keepsGroupsApart(storage) },
-    { name: 'saves in the order of the calls, also if they overlap', run: () => savesInOrder(storage) },
+    { name: 'saves in the order of the calls, even if they overlap', run: () => savesInOrder(storage) },
     { name: 'recovers a write completely or not at all after a crash', run: () => isAtomic(storage) },
     { name: 'completes pending saves when it is closed, and rejects later ones', run: () => closes(storage) },
     { name: 'matches a simple model for random writes and crashes', run: () => agrees(storage) },

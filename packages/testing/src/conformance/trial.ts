@@ -21,7 +21,7 @@ export function clusterOf<Message extends EngineMessage>(
 }
 
 /** Creates a cluster whose leader is `n1`, and waits until the messages of the election are processed. */
-export function ledCluster<Message extends EngineMessage>(
+export function clusterWithLeader<Message extends EngineMessage>(
   engine: EngineUnderTest<Message>,
   limits: ConformanceLimits = {},
   options: Omit<EngineClusterOptions<Message>, 'create' | 'codec'> = {},

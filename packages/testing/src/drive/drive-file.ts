@@ -21,9 +21,9 @@ class FileImage {
 
   truncate(length: number): void {
     if (length > this.#bytes.length) {
-      const roomier = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
-      roomier.set(this.#bytes.subarray(0, this.length));
-      this.#bytes = roomier;
+      const grown = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
+      grown.set(this.#bytes.subarray(0, this.length));
+      this.#bytes = grown;
     }
     if (length < this.length) this.#bytes.fill(0, length, this.length);
     this.length = length;

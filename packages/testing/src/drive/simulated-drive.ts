@@ -65,7 +65,7 @@ export class SimulatedDrive {
   constructor(options: DriveOptions = {}) {
     const { random = new Random(0), blockBytes = 512, pace = atOnce } = options;
     if (!Number.isSafeInteger(blockBytes) || blockBytes < 1)
-      throw new InvalidArgumentError(`blockBytes is ${blockBytes}: it must be an integer from 1`);
+      throw new InvalidArgumentError(`blockBytes is ${blockBytes}: it must be an integer, 1 or greater`);
     this.#random = random;
     this.#blockBytes = blockBytes;
     this.#pace = pace;

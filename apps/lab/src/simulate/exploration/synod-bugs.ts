@@ -87,7 +87,7 @@ export const synodBugs: readonly SynodBug[] = [
     changes: [
       change(
         'synod/synod-node.ts',
-        'Math.max(this.#heard, acceptor.promised, proposer.ballot)',
+        'Math.max(this.#highestSeenBallot, acceptor.promised, proposer.ballot)',
         'proposer.ballot',
       ),
     ],

@@ -247,9 +247,11 @@ export class SynodModel implements Model<SynodState, SynodAction> {
       if (action.type === 'retry') return `${name} tries a higher ballot`;
       return `${name} crashes and restarts, with ${action.savesKept} of its pending writes on disk`;
     }
-    const verb = { deliver: 'is delivered', deliverCopy: 'is delivered, and will be again', lose: 'is lost' }[
-      action.type
-    ];
+    const verb = {
+      deliver: 'is delivered',
+      deliverCopy: 'is delivered, and will be delivered again',
+      lose: 'is lost',
+    }[action.type];
     return `${describeEnvelope(this.#envelopes.value(action.envelope))} ${verb}`;
   }
 

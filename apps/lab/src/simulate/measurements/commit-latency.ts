@@ -82,7 +82,7 @@ export function measureCommitLatency<Message extends EngineMessage>(
           });
         },
       },
-      workload: { ...subject.workload, judge: () => undefined },
+      workload: { ...subject.workload, checkHistory: () => undefined },
     },
     {
       onInput: (atUs, node, _run, input) => {

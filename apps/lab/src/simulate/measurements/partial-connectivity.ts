@@ -141,7 +141,7 @@ export function runPartially<Message extends EngineMessage>(
       workload: {
         ...subject.workload,
         withoutAnswer: 'giveUp',
-        judge: (all) => {
+        checkHistory: (all) => {
           history = all;
           return undefined;
         },

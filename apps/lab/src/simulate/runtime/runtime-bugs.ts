@@ -116,7 +116,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       'does not tell the sender that there was no disk space for its snapshot',
       {
         file: 'replica/snapshot-receiver.ts',
-        from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#tell(incoming.peer, incoming.transfer, 0, 'refused');",
+        from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
         to: 'this.#emitEnd(incoming.peer, cause.message);',
       },
       {
@@ -386,7 +386,7 @@ function inStore(name: string, about: string, ...changes: readonly SourceChange[
  * @param bug - The bug.
  * @param cpuSecondsMax - Maximum CPU time in seconds.
  */
-export async function huntRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promise<RuntimeKill> {
+export async function searchForRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promise<RuntimeKill> {
   const { faults = runtimeFaultKinds, engine = 'raft', durationMs } = bug;
   const parts = await bug.load();
   const shipped = shippedParts(parts.createTransport !== undefined);

@@ -19,7 +19,7 @@ import { showLine, showProgress } from '../progress.js';
 import { runSeeds } from '../seed-pool.js';
 import type { EngineName } from '../simulation-subject.js';
 import { grouped, listed } from '../summary.js';
-import { huntRuntimeBug, runtimeBugs, runtimeKillHead, runtimeKillRow } from './runtime-bugs.js';
+import { runtimeBugs, runtimeKillHead, runtimeKillRow, searchForRuntimeBug } from './runtime-bugs.js';
 import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 import type { RuntimeOrder, RuntimeResult } from './runtime-worker.js';
 
@@ -50,7 +50,7 @@ const slowestMax = 5;
  */
 export async function runtimeCommand(argv: readonly string[]): Promise<number> {
   const flags = readFlags(argv);
-  if (flags.bugs !== undefined) return huntAll(flags.bugs);
+  if (flags.bugs !== undefined) return searchForBugs(flags.bugs);
   if (flags.script !== undefined || flags.log !== undefined) {
     const { script } = flags;
     return replay(script === undefined ? drawScript(flags.seeds[0], flags) : await readScript(script), flags);
@@ -124,13 +124,13 @@ async function runAll(flags: Flags): Promise<number> {
   return 1;
 }
 
-async function huntAll(names: true | string): Promise<number> {
+async function searchForBugs(names: true | string): Promise<number> {
   const wanted = names === true ? undefined : names.split(',');
   const bugs = runtimeBugs.filter(({ name }) => wanted?.includes(name) ?? true);
   let found = 0;
   for (const line of runtimeKillHead) console.log(line);
   for (const bug of bugs) {
-    const kill = await huntRuntimeBug(bug);
+    const kill = await searchForRuntimeBug(bug);
     if (kill.run !== undefined) found++;
     console.log(runtimeKillRow(kill));
   }
@@ -168,7 +168,7 @@ async function explain(script: RuntimeScript, flags: Flags): Promise<void> {
 function outcomeOf({ script, finding, answered }: RuntimeReport): string {
   const what = `seed ${script.seed}, ${script.faults.length} faults, ${answered} requests answered`;
   if (finding === undefined) return `${what}: every rule held`;
-  return `${what}: ${finding.rule} did not hold at ${(finding.atMs / 1000).toFixed(3)} s: ${finding.message}`;
+  return `${what}: ${finding.rule} was violated at ${(finding.atMs / 1000).toFixed(3)} s: ${finding.message}`;
 }
 
 interface Summary {

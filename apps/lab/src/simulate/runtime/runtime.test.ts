@@ -4,7 +4,7 @@
  */
 import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds, shrinkRuntime } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
-import { huntRuntimeBug, runtimeBugs, runtimeKillRow } from './runtime-bugs.js';
+import { runtimeBugs, runtimeKillRow, searchForRuntimeBug } from './runtime-bugs.js';
 import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 
 function bugNamed(name: string) {
@@ -100,7 +100,7 @@ describe('bugs planted into the runtime', () => {
   ])(
     '%s is found as a violation of: %s',
     async (name, rule) => {
-      const kill = await huntRuntimeBug(bugNamed(name));
+      const kill = await searchForRuntimeBug(bugNamed(name));
       expect(kill.run?.finding?.rule).toBe(rule);
       expect(runtimeKillRow(kill)).toContain(rule);
     },
@@ -114,7 +114,7 @@ describe('bugs planted into the runtime', () => {
 
   it('a failing script is reduced while it violates the same rule', async () => {
     const bug = bugNamed('read-without-barrier');
-    const { run } = await huntRuntimeBug(bug);
+    const { run } = await searchForRuntimeBug(bug);
     if (run === undefined) return expect.unreachable('the bug is found');
     const parts = await bug.load();
     const smallest = await shrinkRuntime(run, (script) => runRuntimeOn(script, 'raft', {}, parts), {

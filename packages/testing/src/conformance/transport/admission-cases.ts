@@ -61,9 +61,12 @@ export function admissionCases(underTest: TransportUnderTest): readonly Transpor
       const [reported] = a.refusals;
       assert(
         reported?.peer === 'b' && reported.refusal.code === refusal.code,
-        'the code is that of the handler',
+        'the refusal has the code that the handler returned',
       );
-      assert(reported.refusal.reason.includes(refusal.reason), 'the reason is the one of the handler');
+      assert(
+        reported.refusal.reason.includes(refusal.reason),
+        'the refusal has the reason that the handler returned',
+      );
       assert(!a.send('b', 0, Uint8Array.of(1)), 'payloads for a node that refused are dropped');
       await trial.quiet();
       for (const node of [a, b]) {

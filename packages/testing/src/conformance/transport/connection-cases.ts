@@ -36,7 +36,10 @@ export function connectionCases(underTest: TransportUnderTest): readonly Transpo
         for (const right of nodes) if (left.id < right.id) await trial.untilConnected(left, right);
       for (const node of nodes) {
         const peers = [...node.transport.connected()];
-        assert(new Set(peers).size === peers.length && peers.length === 4, `${node.id} is connected to four`);
+        assert(
+          new Set(peers).size === peers.length && peers.length === 4,
+          `${node.id} is connected to four peers`,
+        );
         assert(!peers.includes(node.id), `${node.id} is not connected to itself`);
       }
     },

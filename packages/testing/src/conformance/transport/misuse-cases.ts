@@ -36,7 +36,7 @@ export function misuseCases(underTest: TransportUnderTest): readonly TransportCa
         a,
         'TOO_LARGE',
         { payload: new Uint8Array(payloadBytesMax + 1) },
-        'a longer one is rejected',
+        'a payload above payloadBytesMax is rejected',
       );
       const { bytes } = await trial.deliver(a, b, 2 ** 32 - 1, new Uint8Array(payloadBytesMax));
       assert(bytes.length === payloadBytesMax, 'the longest payload arrives completely');

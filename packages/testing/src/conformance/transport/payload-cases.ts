@@ -37,7 +37,7 @@ export function payloadCases(underTest: TransportUnderTest): readonly TransportC
       }
     },
 
-    'copies a payload before send() returns, also if it is a part of a larger array': async (trial) => {
+    'copies a payload before send() returns, even if it is a part of a larger array': async (trial) => {
       const [a, b] = await trial.startPair();
       const whole = pattern(300);
       const part = whole.subarray(100, 200);
@@ -56,11 +56,14 @@ export function payloadCases(underTest: TransportUnderTest): readonly TransportC
       await trial.deliver(a, b, 5000, pattern(1));
       await trial.quiet();
       for (const { group, bytes } of b.payloads) {
-        assert(group < 1000 || group === 5000, `group ${group} was sent to`);
+        assert(
+          group < 1000 || group === 5000,
+          `group ${group} receives a payload only if one was sent to it`,
+        );
         assertBytes(
           bytes,
           pattern(group === 5000 ? 1 : group % 257),
-          `the payload for group ${group} is its own`,
+          `group ${group} receives the payload that was sent to it`,
         );
       }
     },
