@@ -10,12 +10,12 @@ import { startEtcd } from './start-etcd.js';
 const help = `Usage: npx @synod/etcd-server [options] [-- command...]
 
 Runs a cluster with etcd's v3 API (gRPC and JSON) on 127.0.0.1. Data is kept in memory.
-With a command, runs it with ETCDCTL_ENDPOINTS set, and exits with its exit code.
+If you give a command, it runs with ETCDCTL_ENDPOINTS set. The server then exits with the command's exit code.
 
 Options:
   --nodes N        number of nodes, 1 to 9 (default 1)
   --engine NAME    raft or paxos (default raft)
-  --port PORT      port of the first node, 0 for free ports (default 2379; with a command 0)
+  --port PORT      port of the first node; 0 picks free ports (default 2379, or 0 if you give a command)
   -h, --help       show this text
 
 Examples:

@@ -82,7 +82,7 @@ function countVotes(state: RaftState): void {
     becomeFollower(
       state,
       undefined,
-      `a majority refused its ${state.role === 'candidate' ? 'vote' : 'pre-vote'}`,
+      `a majority refused its ${state.role === 'candidate' ? 'vote' : 'pre-vote'} request`,
     );
   } else if (state.role === 'pre-candidate') {
     startElection(state, 'a majority would grant its vote', false);
@@ -207,7 +207,7 @@ export function refuseForActiveLeader(state: RaftState, message: RequestVote): v
     granted: false,
     reason:
       state.leader === undefined
-        ? `a leader that was heard from ${state.ticksSinceLeader} ticks ago may have a lease`
+        ? `this node heard from a leader ${state.ticksSinceLeader} ticks ago, and that leader may have a lease`
         : `${state.leader} leads term ${state.term} and was heard from ${state.electionElapsed} ticks ago`,
   });
   state.outbox.send({

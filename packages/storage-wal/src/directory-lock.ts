@@ -113,8 +113,8 @@ function checkHolderEnded(holder: Holder | 'gone' | 'unknown', directory: string
 }
 
 /**
- * Atomically creates a lock file that names this process, with its complete content; returns `false` if the file
- * exists.
+ * Creates a lock file that names this process. Returns `false` if the file exists. If the file system supports hard
+ * links, other processes never see a partly written file.
  */
 async function create(path: string): Promise<boolean> {
   const holder: Holder = {

@@ -15,7 +15,7 @@ export interface SpeedRow {
   readonly bySize: readonly {
     /** Speed in the best round. */
     readonly gigabytesPerSecond: number;
-    /** Speed of our function relative to this one, median of the rounds; absent for ours. */
+    /** Synod's speed divided by this function's speed (median of all rounds). Absent in Synod's own row. */
     readonly ofOurs?: number;
   }[];
 }

@@ -1,7 +1,9 @@
 /**
  * Jepsen's log of a register test, with one event per line: the logger, then process, type, function and value, such as
- * `INFO  jepsen.util - 3 :invoke :cas [2 4]`. Event types as in Jepsen: `:ok` means answered, `:fail` that the
- * operation definitely did not happen, `:info` that it may have happened or may still happen.
+ * `INFO  jepsen.util - 3 :invoke :cas [2 4]`. The event types have the same meaning as in Jepsen:
+ * - `:ok`: the operation was answered.
+ * - `:fail`: the operation definitely did not happen.
+ * - `:info`: the operation may have happened or may still happen.
  */
 import { DecodeError } from '@synod/core';
 import {

@@ -120,8 +120,8 @@ export interface MemberStatus {
   /** Time at which the other member entered this state, on the local member's monotonic clock. */
   readonly sinceMs: number;
   /**
-   * Members that raised a suspicion against its current incarnation. The list is kept if it dies. At most 16 are
-   * stored.
+   * Members that raised a suspicion against its current incarnation. The list is kept if the suspected member dies.
+   * At most 16 accusers are stored.
    */
   readonly accusers: readonly NodeId[];
   /** Whether the local member's own probes reach it. */

@@ -50,7 +50,7 @@ function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined
   if (message.transferBallot > 0 && message.transferBallot >= state.promised) return undefined;
   if (message.from === state.leader) return undefined;
   if (isBoundByLease(state))
-    return `a leader that was heard from ${state.ticksSinceLeader} ticks ago may have a lease`;
+    return `this node heard from a leader ${state.ticksSinceLeader} ticks ago, and that leader may have a lease`;
   if (hasActiveLeader(state))
     return `${state.leader} leads and was heard from ${state.electionElapsed} ticks ago`;
   return undefined;

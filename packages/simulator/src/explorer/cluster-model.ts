@@ -46,10 +46,12 @@ export interface ClusterModel extends Model<ClusterState, ClusterAction> {
 /**
  * Creates a model of a cluster for `explore`.
  *
- * The model makes these simplifications: nodes take effects after every input; a crashed node restarts immediately,
- * because a stopped node is equivalent to a node without events; the first write after a start is durable before
- * anything else happens; time passes only through elections and heartbeats; there are no snapshots, reads or
- * membership changes.
+ * The model makes these simplifications:
+ * - An engine's effects are collected after every input.
+ * - A crashed node restarts immediately, because a stopped node is equivalent to a node without events.
+ * - The first write after a start is durable before anything else happens.
+ * - Time passes only through elections and heartbeats.
+ * - There are no snapshots, reads or membership changes.
  *
  * @param engine - The engine to explore.
  * @param budget - Limits of the exploration.

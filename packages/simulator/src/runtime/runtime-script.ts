@@ -38,7 +38,7 @@ export const runtimeFaultKinds = [
   'snapshot',
   /** A replica of one group is closed and opened again. */
   'closeGroup',
-  /** A node is started with an empty disk, which its peers must refuse, and then with its own. */
+  /** A node is started with an empty disk, so its peers must refuse it. It is then restarted with its original disk. */
   'emptyDisk',
   /** Clients send no requests, so that idle groups become quiescent. */
   'silence',
@@ -83,7 +83,10 @@ export interface RuntimeScript {
   readonly seed: number;
   /** Virtual milliseconds with faults, before the recovery phase. */
   readonly durationMs: number;
-  /** Whether one node or every node is first started with itself as the only founding member. */
+  /**
+   * Whether the run begins with a misconfiguration in which a node lists only itself as a founding member. The seed
+   * decides whether this affects one node or all nodes.
+   */
   readonly startsAlone: boolean;
   /**
    * Number of founding members. If set, the cluster has a single group. By default, the numbers of members and groups

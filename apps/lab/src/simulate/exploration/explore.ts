@@ -131,8 +131,8 @@ function bugPage(rows: readonly string[]): string {
 
 Each row is a known bug that was put into the Raft engine. The model checker then searched all orders of events in a small cluster,
 breadth-first, so *steps* is the smallest number of events after which a rule is violated.
-The *budget* limits the search. With *network links*, messages between two nodes stay in order. With
-*saves later*, a write becomes durable in a separate step.
+The *budget* limits the search. The setting *network links* means that messages between two nodes stay in order.
+The setting *saves later* means that a write becomes durable in a separate step.
 \`npm run sim -- --explore --bugs --markdown docs/guide/exploration-bugs.md\` writes this page.
 
 ${rows.join('\n')}
