@@ -20,7 +20,7 @@ export const parseCount = countFrom(1);
 /**
  * Creates a parser for a comma-separated list.
  *
- * @param parts - The allowed items, in the order of the result.
+ * @param parts - The allowed items. The parser returns the selected items in this order.
  */
 export function someOf<Part extends string>(parts: readonly Part[]): (text: string) => readonly Part[] {
   return (text) => {

@@ -1,4 +1,4 @@
-/** Waits for conditions of other processes. */
+/** Polls until another process has reached an expected state. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const timeoutMs = 60_000;

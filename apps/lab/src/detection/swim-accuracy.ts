@@ -11,8 +11,8 @@ export interface Configuration {
   readonly name: string;
   readonly swim: Partial<SwimOptions>;
   /**
-   * Whether slow members pause completely, including their timers. By default only their messages are delayed while
-   * their timers run, as in the paper.
+   * Whether slow members pause completely, including their timers. By default, as in the paper, their messages are
+   * delayed but their timers keep running.
    */
   readonly pausesCompletely?: boolean;
 }

@@ -6,7 +6,7 @@ import { SimulatedGroup } from '@synod/failure-detector/simulation';
 /** Results of many crashes in groups of one size. Times are in protocol periods. */
 export interface Detection {
   readonly members: number;
-  /** Period after the crash in which the first failing ping is sent, counted from 1. */
+  /** Number of the period in which the first failing ping is sent. The first period after the crash is 1. */
   readonly firstPeriods: readonly number[];
   /** Time from the crash until the first suspicion. */
   readonly suspectedAfter: readonly number[];

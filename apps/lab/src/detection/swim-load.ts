@@ -28,8 +28,8 @@ const indirectPeers = 3;
  * @param seed - Seed of the run.
  */
 export function measureLoad(members: number, loss: number, periods: number, seed: number): Load {
-  // The formula includes neither the longer periods that local health would cause, nor the extra gossip about dead
-  // members.
+  // The formula includes neither the longer periods that Lifeguard's local health multiplier would cause, nor the extra
+  // gossip about dead members.
   const swim = { syncEveryMs: 0, periodMs, indirectPeers, localHealthMax: 0, deadRetentionMs: 0 };
   const group = new SimulatedGroup({ seed, members, network: { loss }, swim });
   group.run(10 * periodMs);

@@ -1,4 +1,4 @@
-/** Figure 16 of the Raft paper: the fraction of trials that had a new leader, over time. */
+/** Figure 16 of the Raft paper: for each time after the crash, the fraction of trials with a new leader. */
 import {
   colours,
   columns,

@@ -31,7 +31,7 @@ interface Server {
   readonly id: string;
   readonly engine: ConsensusEngine<RaftMessage>;
   readonly executor: EffectExecutor<RaftMessage>;
-  /** Time at which its disk has finished all writes. */
+  /** Time at which the server's disk will have finished all writes. */
   diskIdleAtMs: number;
 }
 
@@ -48,7 +48,7 @@ const logLengths = [6, 5, 4, 3, 2] as const;
 /**
  * Delays of messages and disk writes. The candidate's write, its request, the voter's write and the answer take about 7
  * ms together. In the paper a broadcast took about 15 ms, but the paper does not say how long a vote request took to
- * reach the voters. Only that part of the time causes split votes.
+ * reach the voters. Split votes depend only on that delay.
  */
 const leastDelayMs = 2;
 const delaySpreadMs = 1;

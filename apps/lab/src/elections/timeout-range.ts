@@ -4,7 +4,7 @@
 export interface TimeoutRange {
   readonly leastMs: number;
   readonly mostMs: number;
-  /** Result in the text of the paper; absent if the paper shows only a curve. */
+  /** Result that the paper states in its text; absent if the paper shows only a curve. */
   readonly inPaper?: string;
 }
 

@@ -4,7 +4,7 @@ import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
 import { runLoad } from './load-program.js';
 import { addMemory } from './speed.js';
 
-/** Loads keys into one node by transactions, kills and restarts it, and checks that it has all keys. */
+/** Writes keys to one node in transactions, kills and restarts the node, and checks that no key is missing. */
 export async function measureKeys(kind: ServerKind, keys: number, results: Comparison): Promise<void> {
   const cluster = await EtcdCluster.start(kind, { size: 1 });
   try {

@@ -157,7 +157,7 @@ async function measureRest(cluster: EtcdCluster, rounds: number, results: Compar
 
 /**
  * Measures failover after the leader is killed, and after it is paused. Peers notice a kill immediately, because the
- * connections close. They detect a pause, like a machine failure, only by a timeout.
+ * connections close. A pause resembles a machine failure: peers detect it only by a timeout.
  */
 async function measureFailover(cluster: EtcdCluster, results: Comparison): Promise<void> {
   for (const [workload, signal] of Object.entries({ pause: 'SIGSTOP', kill: 'SIGKILL' })) {

@@ -1,8 +1,8 @@
 /**
  * Theoretical goodput of the three schemes of automatic repeat request (ARQ), as a fraction of the capacity of the
- * link. Bertsekas and Gallager, "Data Networks", 2nd edition (1992), section 2.4, in the notation of Stallings: p is
- * the probability that a frame is lost; a is the propagation delay in frame transmission times, so that an answer
- * arrives 1 + 2a frame times after the start of a frame.
+ * link. The formulas are from Bertsekas and Gallager, "Data Networks", 2nd edition (1992), section 2.4. They use
+ * Stallings' notation: `p` is the probability that a frame is lost, and `a` is the propagation delay divided by the
+ * time to transmit one frame. An answer therefore arrives 1 + 2a frame times after the start of a frame.
  */
 
 /** A retransmission scheme. */
@@ -23,7 +23,7 @@ export const schemeNames: Readonly<Record<Scheme, string>> = {
  *
  * @param scheme - The retransmission scheme.
  * @param loss - Loss probability p, for both frames and acknowledgements.
- * @param delayFrames - Propagation delay a.
+ * @param delayFrames - The propagation delay `a`, in frame times.
  */
 export function theoreticalGoodput(scheme: Scheme, loss: number, delayFrames: number): number {
   switch (scheme) {

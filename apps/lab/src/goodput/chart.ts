@@ -1,4 +1,4 @@
-/** Chart of goodput over loss: points are measured, lines are theoretical. */
+/** Chart of goodput against loss rate: points are measured, lines are theoretical. */
 import {
   columns,
   curve,

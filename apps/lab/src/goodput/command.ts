@@ -1,6 +1,6 @@
 /**
- * `npm run lab -- goodput`: compares goodput under packet loss with theory; flags select long runs, fault injection
- * runs and speed.
+ * `npm run lab -- goodput`: compares the measured goodput under packet loss with the theoretical goodput. With flags,
+ * it executes long runs, injects faults or measures speed.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import * as path from 'node:path';

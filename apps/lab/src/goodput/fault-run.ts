@@ -1,8 +1,8 @@
 /**
  * One fault injection run with a sender and a receiver, drawn from a seed. Datagrams are lost, duplicated, delayed and
- * corrupted, random bytes arrive, links break, and both ends crash, before or after their effects were made durable. In
- * the recovery phase without faults, all blocks must arrive. The run checks that each block is delivered exactly once,
- * in order if the channel is ordered, and neither end holds more than its window.
+ * corrupted, random bytes arrive, links break, and both ends crash, before or after their effects were made durable. A
+ * recovery phase without faults follows, in which all blocks must arrive. The run checks that each block is delivered
+ * exactly once, that an ordered channel keeps the order, and that neither end buffers more than its window allows.
  */
 import { ByteWriter, Random } from '@synod/core';
 import {
@@ -42,8 +42,8 @@ interface RunParameters {
   readonly ordered: boolean;
   readonly faultsMs: number;
   /**
-   * Probabilities per ms of a broken link, a crash of the sender, a crash of the receiver, and random bytes at both
-   * ends.
+   * Probability per millisecond of each fault: the link breaks, the sender crashes, the receiver crashes, and both ends
+   * receive random bytes.
    */
   readonly chances: readonly [number, number, number, number];
 }

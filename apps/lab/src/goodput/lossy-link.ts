@@ -1,6 +1,6 @@
 /**
- * Simulates one direction of a link in virtual time. It loses, duplicates, reorders and corrupts datagrams, as drawn
- * from a seed.
+ * Simulates one direction of a link in virtual time. It loses, duplicates, reorders and corrupts datagrams at random. A
+ * seed determines the faults.
  */
 import type { Random } from '@synod/core';
 

@@ -1,7 +1,7 @@
 /**
- * Measures the blocks per second of processor time from sender to receiver over an ideal link, including encoding and
- * acknowledgements. For comparison, the same blocks are only sealed into frames and opened, which shows the cost of the
- * checksums alone.
+ * Measures how many blocks are delivered over an ideal link per second of CPU time, including encoding and
+ * acknowledgements. A baseline only wraps the same blocks in frames and unwraps them, to show the cost of the checksums
+ * alone.
  */
 import { ByteWriter } from '@synod/core';
 import {
@@ -17,14 +17,14 @@ import {
 export interface Speed {
   readonly blockBytes: number;
   readonly blocksPerProcessorSecond: number;
-  /** Baseline: blocks per second of processor time when the blocks are only sealed into frames and opened again. */
+  /** Baseline: blocks per second of processor time when the blocks are only wrapped in frames and unwrapped again. */
   readonly framesPerProcessorSecond: number;
 }
 
 const offerBlocks = 64;
 const rounds = 4;
 
-/** Measures blocks of one size. Both cases take turns, and the best round counts. */
+/** Measures blocks of one size. Alternates between delivery and the baseline, and reports the best round of each. */
 export function measureSpeed(blockBytes: number, blocks: number): Speed {
   let [delivery, frames] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
   for (let round = 0; round < rounds; round++) {

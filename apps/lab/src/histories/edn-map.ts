@@ -4,7 +4,7 @@
  */
 import { DecodeError } from '@synod/core';
 
-/** A value of such a map. A keyword keeps its colon. */
+/** A value of such a map. A value that is a keyword keeps its leading colon. */
 export type EdnValue = string | number | null;
 
 const token = /[\s,]*(?:"((?:[^"\\]|\\.)*)"|([^\s,{}"]+)|([{}]))/y;
@@ -14,7 +14,7 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '
  * Parses one map, such as `{:process 3, :f :append, :value "x"}`.
  *
  * @param text - Text that contains only the map.
- * @returns Its values by their keywords, without the colon.
+ * @returns The map. Its keys have no leading colon.
  * @throws DecodeError when it is not such a map.
  */
 export function parseEdnMap(text: string): ReadonlyMap<string, EdnValue> {

@@ -6,7 +6,7 @@ export interface Place {
   readonly peerListen: string;
   /** Address on which it listens for clients. */
   readonly clientListen: string;
-  /** Addresses under which it reaches each node, including itself, in the format of `--peers`. */
+  /** Addresses at which this node reaches each node, including itself, in the format of `--peers`. */
   readonly peers: string;
   /** Prefix of the command that starts the node, for example to run the node in its namespace. */
   readonly prefix: readonly string[];

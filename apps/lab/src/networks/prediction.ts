@@ -23,7 +23,7 @@ export interface Situation {
   readonly predictions: readonly RecoveryPrediction[];
 }
 
-/** Times until a command was committed again, over many runs, in ticks. */
+/** Predicted number of ticks until the cluster commits again, from many simulated runs. */
 interface RecoveryPrediction {
   readonly engine: string;
   readonly runs: number;
@@ -54,7 +54,7 @@ const slowerTicks = 8;
  * of runs does not show the true minimum.
  */
 const fasterTicks = 4;
-/** Tolerance for the latency of a command, as a fraction and in ms, because of HTTP, a real disk and late timers. */
+/** Tolerance for a command's latency: a fraction plus a fixed time. Allows for HTTP, a real disk and late timers. */
 const requestShare = 0.25;
 const requestMs = 20;
 

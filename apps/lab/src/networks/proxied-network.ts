@@ -1,7 +1,7 @@
 /**
- * A network of TCP proxies on the loopback interface, for machines without network namespaces and for slow links. There
- * is one proxy for each pair of sender and receiver. A cut direction delivers nothing, but its connections stay open,
- * as with real packet loss.
+ * A network of TCP proxies on the loopback interface. It is used to emulate slow links, and on machines without network
+ * namespaces. There is one proxy for each pair of sender and receiver. A cut direction delivers nothing, but its
+ * connections stay open, as with real packet loss.
  */
 
 import { once } from 'node:events';
@@ -178,7 +178,9 @@ function keyOf(from: string, to: string): string {
   return `${from}>${to}`;
 }
 
-/** Ports that were returned before. They may still look free, because their nodes may not be listening yet. */
+/**
+ * Ports that `freePort` has already returned. They may still look free, because their nodes may not be listening yet.
+ */
 const taken = new Set<number>();
 
 /**

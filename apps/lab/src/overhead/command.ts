@@ -1,7 +1,8 @@
 /**
  * `npm run lab -- overhead`: measures the cost of metrics and recording. Two clusters run side by side and receive the
  * load alternately. The first has recording enabled, and its metrics are scraped once per four seconds of load. The
- * second does not record and is never scraped, so its latency histograms, which start at the first scrape, stay off.
+ * second does not record and is never scraped. Its latency histograms therefore stay off, because only the first scrape
+ * enables them.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import * as os from 'node:os';

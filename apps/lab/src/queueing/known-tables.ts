@@ -1,4 +1,4 @@
-/** Reproduces tables from papers: balls into bins, and the keys that hashing moves when an endpoint leaves. */
+/** Reproduces tables from papers: the balls-into-bins experiment, and how many keys move when an endpoint leaves. */
 import {
   Balancer,
   type Endpoint,
@@ -107,8 +107,8 @@ function hashFigures({ count, create }: HashCase, keys: number) {
 }
 
 /**
- * Returns the largest share of an endpoint relative to the mean. Shares are computed from the strategy's table or ring
- * if there is one, otherwise from the tested keys.
+ * Returns the largest share of the keys that any endpoint gets, divided by the mean share. Shares are computed from the
+ * strategy's table or ring if there is one, otherwise from the tested keys.
  */
 function mostOf(strategy: Strategy, owners: readonly string[], count: number): number {
   if (strategy instanceof Maglev || strategy instanceof RingHash) {

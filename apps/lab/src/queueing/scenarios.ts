@@ -23,7 +23,7 @@ export interface Scenario {
    * needs more than ten times the mean.
    */
   readonly work: 'exponential' | 'lognormal';
-  /** Returns the speed of a server by its number. This is also its weight, for strategies that use weights. */
+  /** Returns the speed of a server by its number. Weighted strategies also use the speed as the server's weight. */
   readonly speed: (server: number) => number;
   /**
    * Noisy neighbours, which slow down different servers over time. The servers' weights do not reflect these slowdowns.

@@ -11,7 +11,7 @@ interface Waiting {
 
 /** A simulated server. */
 export class Server {
-  /** Load report for probes. */
+  /** The load that the server reports when it is probed. */
   readonly load = new ServerLoad();
   /** Amount of work per millisecond. A request that has started keeps the speed that it started with. */
   speed: number;

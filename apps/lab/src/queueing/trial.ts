@@ -9,8 +9,7 @@ import { Server } from './server.js';
 /** Parameters of a trial. */
 export interface TrialOptions {
   /**
-   * Number of measured requests. A quarter as many requests are sent first as a warm-up, so that the queue lengths are
-   * stable.
+   * Number of measured requests. An additional 25 % are sent first as a warm-up, so that the queue lengths stabilize.
    */
   readonly requests: number;
   /** The same seed gives the same requests to every strategy. */

@@ -83,7 +83,7 @@ class KvClients {
   readonly #model = revisionKeyValue();
   readonly #history = History.for(this.#model);
   readonly #memories = new Map<number, Memory>();
-  /** Highest acknowledged revisions with the time of their response, in ascending order. */
+  /** Each revision that was the highest so far when it was acknowledged, with the time. In ascending order. */
   readonly #acknowledged: { readonly atMs: number; readonly revision: number }[] = [];
   #written = 0;
   #staleRead: string | undefined;
@@ -150,8 +150,8 @@ class KvClients {
   }
 
   /**
-   * Sends a read with bounded staleness. If the response reports a staleness of t, it must reflect every write that was
-   * acknowledged more than t earlier.
+   * Sends a read with bounded staleness. If the response reports a staleness of `t` ms, it must reflect every write
+   * that was acknowledged more than `t` ms before the call.
    */
   async #readBounded(client: Client, memory: Memory): Promise<void> {
     const { random } = client;

@@ -47,8 +47,8 @@ function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour 
 }
 
 /**
- * Whether an answer is still possible after other operations: either the register already has the value that was read,
- * or another operation could set that value or append a suffix of that value.
+ * Whether the answer could still become correct after other operations. It could if the register already has the value
+ * that was read, or if another operation sets that value or appends its last part.
  */
 function mayFitLater(
   value: string,

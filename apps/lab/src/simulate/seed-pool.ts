@@ -20,7 +20,7 @@ export interface SeedPool<Order> {
   readonly workers: number;
   /** File of the worker. It responds to each message with one result. */
   readonly worker: URL;
-  /** Returns the message to the worker for a seed. */
+  /** Creates the message that tells a worker to run a seed. */
   readonly orderOf: (seed: number) => Order;
 }
 

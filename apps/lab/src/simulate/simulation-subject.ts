@@ -17,7 +17,7 @@ export interface SimulationSubject<Message extends EngineMessage = EngineMessage
   readonly historyChecker: HistoryChecker;
 }
 
-/** For each engine, the situations (events that the simulator counts to measure coverage) that cannot occur with it. */
+/** The situations that cannot occur, by engine. A situation is an event that the simulator counts as coverage. */
 export const impossibleSituations: Readonly<Record<EngineName, readonly string[]>> = {
   raft: [],
   // Paxos overwrites a slot instead of truncating the log, has no consistency check on the previous entry, and does not

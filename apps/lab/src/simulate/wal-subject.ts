@@ -75,7 +75,7 @@ export const walSituations: readonly string[] = [
   'proposal refused: disk full',
 ];
 
-/** Returns the incarnation of a node's storage. It is random in production; here it is derived from the node's id. */
+/** Returns the incarnation id of a node's storage. It is random in production, but derived from the node id here. */
 function incarnationOf(node: NodeId): string {
   return [...node]
     .map((letter) => letter.charCodeAt(0).toString(16).padStart(2, '0'))

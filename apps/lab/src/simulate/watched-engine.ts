@@ -2,7 +2,7 @@
 import type { ConsensusEngine, Effects, EngineMessage } from '@synod/core';
 
 /**
- * Calls a function with all effects of an engine when they are taken.
+ * Passes an engine's effects to a callback each time they are taken from the engine.
  *
  * @param engine - The engine. It is modified and returned.
  * @param onEffects - Called with the effects. Must not change them.

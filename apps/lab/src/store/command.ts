@@ -137,7 +137,7 @@ async function memoryInUse(): Promise<NodeJS.MemoryUsage> {
     runInNewContext('gc()');
     await sleep(50);
   }
-  // Pages of the LMDB file are not counted (on Linux only), because the system can evict them.
+  // On Linux, pages of the LMDB file are not counted, because the system can evict them.
   const status = process.platform === 'linux' ? fs.readFileSync('/proc/self/status', 'utf8') : '';
   const usage = process.memoryUsage();
   return { ...usage, rss: Number(/RssAnon:\s*(\d+)/.exec(status)?.[1]) * 1024 || usage.rss };

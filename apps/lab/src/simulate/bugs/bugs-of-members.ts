@@ -1,4 +1,4 @@
-/** Planted bugs in membership changes: whose votes count, from which index on, and which nodes are informed. */
+/** Planted bugs in membership changes: whose votes count, when a change takes effect, and which nodes are informed. */
 import type { PlantedRaftBug } from './planted-bug.js';
 import { inRaft } from './raft-bug.js';
 

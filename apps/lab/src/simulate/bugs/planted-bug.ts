@@ -19,7 +19,7 @@ export interface PlantedBug {
   readonly name: string;
   /** What the bug does, and where it occurred or is described. */
   readonly about: string;
-  /** The engine that contains the bug or runs with it. Default: Raft. */
+  /** The engine to run. The bug may be in the engine or in another component. Default: Raft. */
   readonly engine?: EngineName;
   /** Builds the system under test with the bug, for fault injection runs. */
   load(): Promise<SimulationSubject>;

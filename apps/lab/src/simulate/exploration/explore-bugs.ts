@@ -1,6 +1,6 @@
 /**
- * Planted bugs that the explorer (the model checker) finds. Each bug has a budget (limits on the exploration). The
- * budget is large enough to reach the bug's shortest counterexample.
+ * The planted bugs that the explorer (the model checker) can find. Each bug has a budget (limits on the exploration).
+ * The budget is large enough to reach the bug's shortest counterexample.
  */
 import type { ClusterBudget } from '@synod/simulator';
 

@@ -27,8 +27,8 @@ export const defaultSynodBudget: SynodBudget = {
 };
 
 /**
- * The limits under which the number of states matches the count that the model checker stateright publishes for its
- * Paxos example: 16 668 unique states.
+ * Limits that reproduce the Paxos example of the model checker stateright, which has a published count of 16 668 unique
+ * states.
  */
 export const publishedSynodBudget: SynodBudget = {
   ...defaultSynodBudget,

@@ -1,6 +1,6 @@
 /**
- * Clients of an explored single-decree Paxos cluster. Each client puts its own value and, after the response, sends a
- * get. The responses must be linearizable for a register.
+ * Clients of an explored single-decree Paxos cluster. Each client writes its own value with a `put`, waits for the
+ * response, and then sends a `get`. The responses must be linearizable for a register.
  */
 
 /** State of one client. */

@@ -1,8 +1,8 @@
 /**
  * Model of a single-decree Paxos cluster for the explorer, using the production implementation of the nodes. The basic
- * setting is that of stateright's Paxos example (examples/paxos.rs), which has a published state count. The setting
- * consists of servers, clients that each send one put and then one get, and a network that reorders messages but does
- * not duplicate them. Optional additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
+ * setting is that of stateright's Paxos example (examples/paxos.rs), which has a published state count. Each client
+ * sends one put and then one get to the servers. The network reorders messages but does not duplicate them. Optional
+ * additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
  */
 
 import { formatBallot, type SynodMessage } from '@synod/paxos';

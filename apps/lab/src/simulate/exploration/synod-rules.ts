@@ -70,7 +70,8 @@ export class SynodChecker {
   }
 
   /**
-   * SafeAt of the specification: for each lower ballot, a quorum has either voted for this value or can no longer vote.
+   * The specification's SafeAt: each lower ballot has a quorum in which every server either voted for this value or can
+   * no longer vote in that ballot.
    */
   #isSafeAt(servers: readonly SynodServer[], ballot: number, value: number): boolean {
     const below = servers.flatMap(({ issued }) => issued).filter((issued) => issued < ballot);

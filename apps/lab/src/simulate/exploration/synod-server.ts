@@ -38,7 +38,7 @@ export interface SynodServer {
   readonly disk: Uint8Array | undefined;
   /** Saves in progress, oldest first, with the messages to send after each. */
   readonly saves: readonly { readonly save: SynodSave; readonly after: readonly SynodMessage[] }[];
-  /** The client whose put was received since the last start and has no response yet. */
+  /** The client that is waiting for this server to answer its put. Cleared by a restart. */
   readonly client: number | undefined;
   /** The client whose value is known to be chosen. */
   readonly learned: number | undefined;
@@ -92,7 +92,7 @@ export function newServer({ create, membership }: ServerSetting, id: string): Sy
   };
 }
 
-/** Returns a server after an input. */
+/** Returns the state of a server after it has processed an input. */
 export function stepped(
   setting: ServerSetting,
   server: SynodServer,
@@ -104,7 +104,7 @@ export function stepped(
   return work.outcome();
 }
 
-/** Returns a server after its oldest save became durable. */
+/** Returns the state of a server after its oldest save became durable. */
 export function saved(setting: ServerSetting, server: SynodServer): ServerOutcome {
   const work = new ServerWork(setting, { ...server, node: server.node.clone() });
   work.finishSave();
@@ -112,7 +112,7 @@ export function saved(setting: ServerSetting, server: SynodServer): ServerOutcom
 }
 
 /**
- * Returns a server after a crash and restart. The first `savesKept` saves in progress are durable, the others are lost.
+ * Returns the state of a server after a crash and restart. Of the pending saves, only the first `savesKept` survive.
  * Clients with pending requests get no response.
  */
 export function restarted(setting: ServerSetting, server: SynodServer, savesKept: number): ServerOutcome {

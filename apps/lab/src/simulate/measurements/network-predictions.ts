@@ -1,6 +1,6 @@
 /**
- * Predicts recovery times and latencies for partitioned and slow networks with the simulator, using the program's
- * default timing. `npm run lab -- networks` compares real processes with these predictions.
+ * Uses the simulator to predict recovery times and latencies in partitioned and slow networks, with the default
+ * timeouts of `synod`. `npm run lab -- networks` compares real processes with these predictions.
  */
 import type { EngineMessage } from '@synod/core';
 import type { SimulationSubject } from '../simulation-subject.js';

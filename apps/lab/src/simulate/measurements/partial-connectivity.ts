@@ -194,7 +194,7 @@ function scriptOf(situation: PartialConnectivity, seed: number, cutUs: number): 
 class RunWatch {
   nowUs = 0;
   readonly #cutUs: number;
-  /** Time at which each command was first known to be committed, by the command's bytes. */
+  /** Time at which each command was first known to be committed, keyed by the command's bytes. */
   readonly #decidedUs = new Map<string, number>();
   readonly #throughAtCut = new Map<NodeId, number>();
   readonly #termsAfter = new Set<Term>();

@@ -34,7 +34,7 @@ export interface RuntimeParts {
   readonly createTransport?: typeof createSocketTransport;
 }
 
-/** Returns the components without planted bugs, with or without the real transport. */
+/** Returns the unmodified components. They include the real transport only if `hasTransport` is set. */
 export function shippedParts(hasTransport = false): RuntimeParts {
   return hasTransport ? { createTransport: createSocketTransport } : {};
 }

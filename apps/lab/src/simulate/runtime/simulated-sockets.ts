@@ -1,8 +1,8 @@
 /**
  * Runs the real WebSocket transport in the simulation: its handshake, batches, priority queues, heartbeats and
  * reconnection. Only the sockets are simulated. Each packet travels as a payload of the simulated network, with the
- * socket's number in the field that normally holds the group id. Lost packets are not sent again: a socket that finds a
- * gap is reset.
+ * socket's number in the field that normally holds the group id. Lost packets are not sent again: a socket is reset
+ * when it detects a missing packet.
  */
 import { ByteReader, ByteWriter, type Defer, groupIdMax, type NodeId } from '@synod/core';
 import type { RuntimeTransport, TransportEnvironment } from '@synod/simulator';
