@@ -14,7 +14,7 @@ export interface BalancedFetch {
   /** Balancer that chooses the servers; its `status()` describes each of them. */
   readonly balancer: Balancer<ServerEndpoint>;
   /**
-   * Replaces the set of servers. Requests in flight continue, and servers that stay keep their state.
+   * Replaces the set of servers. Requests in flight continue, and the state of the remaining servers is kept.
    *
    * @param servers - The whole new set.
    * @throws InvalidArgumentError when an address is not valid or is given twice.

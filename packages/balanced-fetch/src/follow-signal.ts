@@ -4,7 +4,10 @@
  * long-lived signal leaks one entry per request.
  */
 
-/** Attempts that follow one signal. They share a listener, because Node.js warns about signals with many listeners. */
+/**
+ * The attempts that one signal can abort. They share a listener, because Node.js warns about signals with many
+ * listeners.
+ */
 interface Followers {
   readonly controllers: Set<AbortController>;
   readonly listener: () => void;
@@ -16,8 +19,8 @@ const bodies = new FinalizationRegistry<() => void>((release) => release());
 /**
  * Aborts a controller when a signal aborts.
  *
- * @returns A function to call when the attempt has settled. Pass it the response body, if there is one. The
- * controller then follows the signal until that body is garbage-collected.
+ * @returns A function to call when the attempt has settled. Pass it the response body, if there is one. The signal can
+ *   then still abort the controller until that body is garbage-collected.
  */
 export function followSignal(
   signal: AbortSignal,

@@ -75,8 +75,8 @@ interface CodedError {
 }
 
 /**
- * Tests an error and its causes. An `AggregateError` has one error for each address of a host name; all of them must
- * match.
+ * Returns whether an error or one of its causes matches. An `AggregateError` has one error for each address of a host
+ * name; all of them must match.
  */
 function someCause(error: unknown, matches: (error: CodedError) => boolean): boolean {
   let at = error;

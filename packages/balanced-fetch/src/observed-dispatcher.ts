@@ -46,7 +46,7 @@ export class FetchObserver {
     return this.#requests > 0;
   }
 
-  /** Whether a server has answered with a redirect. The server has then processed the request. */
+  /** Whether a server has answered with a redirect. If so, that server has processed the request. */
   get isRedirected(): boolean {
     return this.#requests > 1;
   }
@@ -71,7 +71,7 @@ export class FetchObserver {
     });
   }
 
-  /** Must be called when the promise of `fetch` has settled: no redirect can follow. */
+  /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
   settled(): void {
     this.#isSettled = true;
     if (this.#end !== undefined) this.#exchange.ended(this.#end);

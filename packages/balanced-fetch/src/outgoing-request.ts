@@ -1,6 +1,6 @@
 /**
- * A request that can be sent to any server. The arguments are validated and copied as `fetch` does it, before a server
- * is chosen. Later changes by the caller have no effect on the request.
+ * A request that can be sent to any server. Before a server is chosen, the arguments are validated and copied in the
+ * same way as in `fetch`. Later changes by the caller have no effect on the request.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { copyBody, isBinary, isReplayable, readBody } from './request-body.js';
@@ -51,7 +51,7 @@ const members = [
  * @param input - A path, a URL (only its path and query are used), or a request.
  * @param init - The second argument of `fetch`.
  * @returns The request. If `input` is a `Request` with a body, returns a promise, because the body must be read first.
- * @throws TypeError when the arguments are not valid, with the error of `fetch`.
+ * @throws TypeError when the arguments are not valid. It is the same error that `fetch` would report.
  * @throws InvalidArgumentError when `input` is a URL whose protocol is not HTTP or HTTPS.
  */
 export function readOutgoing(
@@ -84,7 +84,7 @@ function readRequest(
   const url = new URL(input.url);
   checkProtocol(url);
   // Merges both arguments as `fetch` does, and marks the body of the input as used. Undici's `Request` is a different
-  // class than the global one, and a subclass may have other parameters.
+  // class than the global one, and a subclass may have different constructor parameters.
   const base = input instanceof Request ? Request : Reflect.get(input, 'constructor');
   const merged: Request = Reflect.construct(base, [input, init]);
   const signal = init?.signal === undefined ? input.signal : init.signal;

@@ -79,8 +79,8 @@ export function balance(
 }
 
 /**
- * Passes an error to the handler, as undici does. An exception would end the process when the dispatcher is called from
- * a timer, as for a retry.
+ * Passes an error to the handler, as undici does. Throwing it could end the process, because retries call the
+ * dispatcher from a timer.
  */
 function reportError(handler: Dispatcher.DispatchHandler, error: unknown): boolean {
   const report: unknown = Reflect.get(handler, 'onResponseError') ?? Reflect.get(handler, 'onError');
@@ -90,7 +90,7 @@ function reportError(handler: Dispatcher.DispatchHandler, error: unknown): boole
   return false;
 }
 
-/** Other paths are full URLs, or invalid values that undici reports. */
+/** Returns whether a path starts with a slash. Anything else is a full URL or a value that undici rejects. */
 function isRelative(path: unknown): boolean {
   return typeof path === 'string' && path.startsWith('/');
 }

@@ -8,11 +8,11 @@ import { checkCount, checkDelay, checkRandom, checkShare } from './value-checks.
 
 /** Settings of {@link ActiveChecks}. */
 export interface ActiveChecksOptions {
-  /** Randomizes the time of each check, so that many clients do not check at the same moment. */
+  /** Randomizes the time of each check, so that clients do not all check at the same moment. */
   readonly random: Random;
   /** Time between two checks of an endpoint, in milliseconds. Default 5,000. */
   readonly intervalMs?: number;
-  /** Fraction of the interval by which each interval is randomly extended or shortened, from 0 to 1. Default 0.2. */
+  /** Maximum random deviation from `intervalMs`, as a fraction from 0 to 1. Default 0.2. */
   readonly jitterShare?: number;
   /** Failed checks in a row that make an endpoint unhealthy. Default 3. */
   readonly failuresToFall?: number;

@@ -73,12 +73,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
   /**
    * Replaces the set of endpoints. An endpoint that stays (same id) keeps its requests in flight, its health, its
    * position in the rotation and all other state; its weight and other fields are taken from the new list. An endpoint
-   * that left and returns starts with new state, but requests that are still in flight are counted again. For `Maglev`,
-   * `RingHash` and `Rendezvous` the order of the list has no effect; other strategies follow that order in their first
-   * round.
+   * that is removed and later added again starts with new state, except that its unfinished requests still count as in
+   * flight. For `Maglev`, `RingHash` and `Rendezvous` the order of the list has no effect; other strategies follow that
+   * order in their first round.
    *
    * @param endpoints - The whole new set. May be empty.
-   * @param nowMs - Current time in milliseconds. Default: the most recent time that any call has passed.
+   * @param nowMs - Current time in milliseconds. Default: the latest time given to any method.
    * @throws InvalidArgumentError when an id is empty or occurs twice, a weight, priority or locality is out of range,
    * or the strategy does not support so many endpoints. The set is then unchanged.
    */

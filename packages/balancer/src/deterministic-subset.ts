@@ -1,6 +1,6 @@
 /**
- * Deterministic subsetting (Beyer and others, "Site Reliability Engineering", 2016, chapter 20): each of many clients
- * uses only some of many endpoints, and still every endpoint has about the same number of clients.
+ * Deterministic subsetting (Beyer and others, "Site Reliability Engineering", 2016, chapter 20): each client uses only
+ * a subset of the endpoints. The subsets are chosen so that every endpoint has about the same number of clients.
  */
 import { InvalidArgumentError, Random } from '@synod/core';
 import type { Endpoint } from './endpoint.js';

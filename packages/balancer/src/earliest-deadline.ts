@@ -15,15 +15,16 @@ import { checkRandom } from './value-checks.js';
 /** Settings of {@link EarliestDeadline}. */
 export interface EarliestDeadlineOptions {
   /**
-   * Randomizes the first deadline of each endpoint within its period, so that many clients do not pick the same
-   * endpoints at the same time, as gRFC A58 asks. Default: the first deadline is at the end of the period.
+   * Randomizes the first deadline of each endpoint within its period (1 / weight), as gRFC A58 requires. This keeps
+   * clients from all picking the same endpoints at the same time. Default: the first deadline is at the end of the
+   * period.
    */
   readonly random?: Random;
 }
 
 /**
- * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. Uses earliest deadline
- * first scheduling.
+ * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. Uses
+ * earliest-deadline-first scheduling.
  *
  * @remarks Assume that the weights are integers, the start is not randomized, and the n endpoints and their health do
  *   not change. Then each endpoint gets exactly w picks in every cycle of W picks. At any moment an endpoint is less

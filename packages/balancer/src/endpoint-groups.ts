@@ -122,7 +122,7 @@ export class EndpointGroups<Key extends string | number> {
  * Returns the fraction of all requests that a group can take.
  *
  * @param group - The group.
- * @param overprovisioning - Factor, 1 or more, by which the group is assumed to have more capacity than it needs. With
+ * @param overprovisioning - Assumed ratio of the group's capacity to the capacity that it needs, 1 or more. With
  * 1.4, a group can take all requests while at least 1/1.4 of its endpoints are available.
  * @returns 0 to 1.
  */

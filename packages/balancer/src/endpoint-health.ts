@@ -88,7 +88,7 @@ export class EndpointHealth implements Health {
    *
    * @param id - Id of the endpoint.
    * @param healthy - `false` to stop picking it, `true` to allow it again.
-   * @param nowMs - Time in milliseconds. Default: the most recent time that any call has passed.
+   * @param nowMs - Time in milliseconds. Default: the latest time given to any method.
    * @returns `false` when no endpoint of the set has this id.
    * @throws InvalidArgumentError when `healthy` is not a boolean.
    */

@@ -17,7 +17,7 @@ export class EndpointRecord {
   isOnTrial = false;
   /** Requests in flight that were sent during the trial. */
   trialInFlight = 0;
-  /** Start of the slow start; `undefined` while the endpoint has its full weight. */
+  /** Time at which slow start began; `undefined` while the endpoint has its full weight. */
   startedAtMs: number | undefined;
   /** Failures in a row. */
   failuresInARow = 0;

@@ -1,7 +1,7 @@
 /**
  * An endpoint that fails fast has few requests in flight, so it would attract most of the requests. Therefore each
  * failure keeps counting as a request in flight, and this count decays exponentially. By Little's law (1961) this has
- * the same effect as if each failed request took `failureMs`: an endpoint that fails all requests gets as much traffic
+ * the same effect as if each failed request took `failureMs`: an endpoint whose requests all fail gets as much traffic
  * as an endpoint whose latency is `failureMs`.
  */
 import { describeValue, InvalidArgumentError } from '@synod/core';

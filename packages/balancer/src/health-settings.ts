@@ -31,8 +31,8 @@ export interface EjectionOptions {
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
   readonly ejectionMostMs?: number;
   /**
-   * No further endpoint is ejected once this fraction of the endpoints, from 0 to 1, is ejected. With any value above
-   * 0, one endpoint can always be ejected. Default 0.1.
+   * Limit on the fraction of ejected endpoints, from 0 to 1. Once it is reached, no more are ejected. With any value
+   * above 0, one endpoint can always be ejected. Default 0.1.
    */
   readonly ejectedShareMost?: number;
 }
@@ -42,13 +42,13 @@ export interface EndpointHealthOptions {
   /** Outlier ejection. Default: enabled with its defaults. `undefined` disables it. */
   readonly ejection?: EjectionOptions | undefined;
   /**
-   * Maximum number of requests in flight to an endpoint that has returned from an ejection, until one of these trial
-   * requests succeeds. If a request fails first, the endpoint is ejected again. A positive integer, or `undefined` to
-   * skip this trial period. Default 1.
+   * Maximum number of concurrent requests to an endpoint that has returned from an ejection. The limit applies until
+   * one of these trial requests succeeds. If a request fails first, the endpoint is ejected again. A positive integer,
+   * or `undefined` to skip this trial period. Default 1.
    */
   readonly trialRequests?: number | undefined;
   /**
-   * Maximum number of requests in flight to one endpoint; at this number, other endpoints are picked. A positive
+   * Maximum number of requests in flight to one endpoint. An endpoint at this limit is not picked. A positive
    * integer. Default: no limit.
    */
   readonly inFlightMost?: number | undefined;

@@ -1,6 +1,7 @@
 /**
  * Hedged requests (Dean and Barroso, "The Tail at Scale", 2013): a request that takes longer than nearly all others is
- * sent again to another endpoint, and the first answer is used. Only for requests that may be executed twice.
+ * sent again to another endpoint, and the first answer is used. The second request is called a hedge. Use hedging only
+ * for requests that are safe to execute twice.
  */
 import { describeValue, InvalidArgumentError, parseFunctions, timerDelayMsMax } from '@synod/core';
 import type { RetryBudget } from './retry-budget.js';
@@ -10,7 +11,7 @@ import { checkCount, checkDelay, isNumber } from './value-checks.js';
 export interface HedgingOptions {
   /** Limits the number of hedges, so that requests to a slow fleet are not doubled. Use the same budget for retries. */
   readonly budget: RetryBudget;
-  /** Quantile of the latencies after which a hedge is sent, above 0 and below 1. Default 0.95. */
+  /** A hedge is sent when a request outlasts this quantile of recent latencies. Above 0 and below 1. Default 0.95. */
   readonly quantile?: number;
   /** Number of recent latencies from which the quantile is computed. Default 512. */
   readonly samples?: number;
@@ -76,7 +77,7 @@ export class Hedging {
   }
 
   /**
-   * Delay without an answer after which a hedge should be sent, in milliseconds; `undefined` while too few latencies
+   * Time to wait for an answer before sending a hedge, in milliseconds; `undefined` while too few latencies
    * are known.
    */
   get waitMs(): number | undefined {

@@ -1,4 +1,4 @@
-/** Turns the caller's time readings into a time that never goes back. */
+/** Converts readings of the caller's clock to a time that never decreases. */
 import { MonotonicClock } from '@synod/core';
 
 /**
@@ -27,7 +27,8 @@ export class LenientClock {
   }
 
   /**
-   * Converts a monotonic time back to the caller's clock, assuming that this clock is not set again.
+   * Converts a monotonic time back to the caller's clock, assuming that the caller's clock is not adjusted in the
+   * meantime.
    *
    * @param steadyMs - Monotonic time in milliseconds.
    */

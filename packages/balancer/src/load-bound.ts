@@ -19,8 +19,8 @@ export interface HashOptions {
    */
   readonly seed?: number;
   /**
-   * The factor c of bounded loads: 1.001 to 1000, usually 1.25. Values near 1 distribute the load more evenly but move
-   * more keys to other endpoints. Default: no limit.
+   * Maximum load of an endpoint as a multiple of its fair share (c in the paper): 1.001 to 1000, usually 1.25. Values
+   * near 1 distribute the load more evenly but move more keys to other endpoints. Default: no limit.
    */
   readonly loadFactor?: number;
 }

@@ -24,7 +24,7 @@ export interface LocalityTiersOptions {
    * requests stay in their locality while enough of its endpoints are available.
    */
   readonly callers?: Readonly<Record<string, number>>;
-  /** Factor by which a locality is assumed to have more capacity than it needs, 1 to 100. Default 1.4. */
+  /** Assumed ratio of a locality's capacity to the capacity that it needs, 1 to 100. Default 1.4. */
   readonly overprovisioning?: number;
 }
 

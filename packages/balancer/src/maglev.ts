@@ -55,8 +55,8 @@ export class Maglev extends Hashing {
   }
 
   /**
-   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. This equals the fraction of
-   * the table's rows that the endpoint owns.
+   * Maps each endpoint's id to the fraction of the keys that it gets while all endpoints are healthy. This equals the
+   * fraction of the table's rows that the endpoint owns.
    */
   keyShares(): ReadonlyMap<string, number> {
     const shares = new Map<string, number>();

@@ -1,7 +1,7 @@
 /**
- * Peak EWMA, as in Finagle (`PeakEwma.scala`): compares endpoints by latency times requests in flight. The latency is a
- * moving average with exponential decay. The average jumps to any higher sample immediately but falls slowly. So an
- * endpoint that becomes slow is avoided after its first slow answer.
+ * Peak EWMA, as in Finagle (`PeakEwma.scala`): compares endpoints by their latency multiplied by their number of
+ * requests in flight. The latency is a moving average with exponential decay. The average jumps to any higher sample
+ * immediately but falls slowly. So an endpoint that becomes slow is avoided after its first slow answer.
  */
 import { describeValue, InvalidArgumentError, type Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -19,8 +19,8 @@ export interface PeakEwmaOptions {
   /** Number of endpoints to compare, 1 to 100. Default 2. */
   readonly choices?: number;
   /**
-   * Time constant of the average, in milliseconds above 0: after this time, the weight of a latency sample has decayed
-   * to 1/e. Default 10,000.
+   * Time constant of the average, in milliseconds, greater than 0. After this time, the weight of a latency sample has
+   * decayed to 1/e. Default 10,000.
    */
   readonly decayMs?: number;
   /**

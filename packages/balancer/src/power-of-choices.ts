@@ -1,8 +1,8 @@
 /**
  * The power of two choices (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001): compares a
  * few random endpoints. When n balls are thrown into n bins, the fullest bin holds about ln n / ln ln n balls with one
- * random choice per ball, and about ln ln n / ln 2 with two. The cost does not depend on the number of endpoints, and
- * clients that do not know of each other's requests do not all pick the same least loaded endpoint.
+ * random choice per ball, and about ln ln n / ln 2 with two. The cost does not depend on the number of endpoints. The
+ * randomness also keeps independent clients from all picking the same least loaded endpoint.
  */
 import type { Random } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';

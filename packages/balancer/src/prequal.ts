@@ -23,13 +23,13 @@ export interface PrequalOptions extends FailurePenaltyOptions {
   readonly probesPerPick?: number;
   /** Maximum number of answers in the pool, 2 to 1000. Default 16. */
   readonly poolSize?: number;
-  /** Age at which an answer is removed, in milliseconds above 0. Default 1000. */
+  /** Age at which an answer is removed, in milliseconds, greater than 0. Default 1000. */
   readonly probeAgeMs?: number;
   /** Number of answers removed per request, alternately the oldest and the worst, 0 to 100. Default 1. */
   readonly removalsPerPick?: number;
   /**
-   * Fraction of recent answers that count as cold, 0 to 1. A lower value gives requests in flight more influence.
-   * Default 2^-0.25, about 0.84.
+   * Fraction of recent answers that count as cold, 0 to 1. With a lower value, picks depend more on the number of
+   * requests in flight and less on latency. Default 2^-0.25, about 0.84.
    */
   readonly coldShare?: number;
 }
@@ -67,8 +67,7 @@ export class Prequal implements Strategy {
   #dueProbes = 0;
   #removals = 0;
   /**
-   * Offset between the balancer's monotonic time, which picks use, and the caller's clock, which timestamps the probe
-   * answers.
+   * Offset between the balancer's monotonic time (used for picks) and the caller's clock (used for probe answers).
    */
   #offsetMs = 0;
   #view: EndpointView | undefined;

@@ -19,7 +19,7 @@ export interface PriorityTiersOptions {
   readonly strategy: (priority: number) => Strategy;
   /** Random source for the choice of the tier. */
   readonly random: Random;
-  /** Factor by which a tier is assumed to have more capacity than it needs, 1 to 100. Default 1.4. */
+  /** Assumed ratio of a tier's capacity to the capacity that it needs, 1 to 100. Default 1.4. */
   readonly overprovisioning?: number;
 }
 

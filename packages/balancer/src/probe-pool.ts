@@ -9,7 +9,7 @@ import type { Slot } from './slot.js';
 export interface Probe {
   /** Slot of the endpoint that answered. */
   readonly slot: Slot;
-  /** Requests in flight at the endpoint: the reported number plus the requests sent there since. */
+  /** Requests in flight at the endpoint: the reported number plus the requests sent to it since the report. */
   inFlight: number;
   /** Reported latency in milliseconds. */
   readonly latencyMs: number;
@@ -40,7 +40,7 @@ const hotScore = 1e9;
 export class ProbePool {
   readonly #options: ProbePoolOptions;
   readonly #probes: Probe[] = [];
-  /** Requests in flight from the most recent answers, as a ring buffer. */
+  /** Ring buffer with the number of requests in flight that each recent answer reported. */
   readonly #recent = new Float64Array(recentMost);
   readonly #sorted = new Float64Array(recentMost);
   #recentCount = 0;

@@ -14,8 +14,8 @@ import { noSlot, type Slot } from './slot.js';
 /** Settings of {@link RingHash}. */
 export interface RingHashOptions extends HashOptions {
   /**
-   * Number of points of an endpoint with weight 1, 1 to 10,000. With v points, the most loaded of n endpoints has about
-   * 1 + √(2 ln n / v) times its share of the keys. Default 160.
+   * Number of points on the ring per unit of weight: 1 to 10,000. With v points, the most loaded of n endpoints has
+   * about 1 + √(2 ln n / v) times its share of the keys. Default 160.
    */
   readonly pointsPerWeight?: number;
   /** Maximum number of points on the ring, 8 bytes each: 1 to 8,388,608 (default). */
@@ -71,8 +71,8 @@ export class RingHash extends Hashing {
   }
 
   /**
-   * Returns the fraction of all keys that each endpoint gets while all are healthy, by id. This fraction is the total
-   * length of the endpoint's arcs.
+   * Maps each endpoint's id to the fraction of the keys that it gets while all endpoints are healthy. This fraction is
+   * the total length of the endpoint's arcs.
    */
   keyShares(): ReadonlyMap<string, number> {
     const shares = new Map<string, number>();

@@ -8,7 +8,7 @@ import { Turn } from './turn.js';
 
 /** Settings of {@link RoundRobin}. */
 export interface RoundRobinOptions {
-  /** Random source for the first endpoint, so that many clients do not pick the same endpoints at the same time. */
+  /** Chooses the first endpoint at random, so that clients do not all pick the same endpoints at the same time. */
   readonly random: Random;
 }
 

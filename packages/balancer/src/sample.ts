@@ -14,7 +14,7 @@ const drawsMost = 8;
 export class Sample {
   readonly #random: Random;
   readonly #choices: number;
-  /** Slots of the last sample. Only the first elements are valid; {@link draw} returns their number. */
+  /** Slots of the last sample. Only the first n elements are valid, where n is the result of {@link draw}. */
   readonly slots: Slot[] = [];
 
   /**

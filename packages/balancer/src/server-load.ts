@@ -19,7 +19,7 @@ const keptMost = 16;
  */
 export class ServerLoad {
   #inFlight = 0;
-  /** Recent latencies, oldest first, indexed by the requests in flight at arrival. */
+  /** Recent latencies for each concurrency level, oldest first. A request's level is taken when it arrives. */
   readonly #latenciesMs: (number[] | undefined)[] = [];
 
   /**

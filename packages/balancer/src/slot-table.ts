@@ -125,7 +125,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
    *
    * @param endpoints - The whole new set.
    * @param check - Validates the weights; throws to refuse the set.
-   * @throws InvalidArgumentError when the set is not valid. Nothing has changed then.
+   * @throws InvalidArgumentError when the set is not valid. In that case, the table is unchanged.
    */
   replace(endpoints: readonly E[], check: (weights: readonly number[]) => void): void {
     const wanted = checkEndpoints(endpoints);

@@ -1,9 +1,9 @@
-/** Slow start: an endpoint that is new or returns gets its full weight gradually, because its caches are cold. */
+/** Slow start: a new or recovered endpoint gets its full weight gradually, because its caches are cold. */
 import { checkShare, checkTime } from './value-checks.js';
 
 /** Settings of a slow start. */
 export interface SlowStartOptions {
-  /** Time until an endpoint has its full weight, in milliseconds above 0. */
+  /** Time until an endpoint has its full weight, in milliseconds, greater than 0. */
   readonly windowMs: number;
   /** Shape of the increase, above 0: 1 is linear, greater values rise faster at first. Default 1. */
   readonly aggression?: number;

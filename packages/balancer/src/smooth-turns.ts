@@ -1,7 +1,7 @@
 /**
  * Smooth weighted round robin, as in nginx (`ngx_http_upstream_round_robin.c`, since 1.3.1). At each turn every
  * candidate's credit grows by its weight. The candidate with the most credit is picked, and the sum of all weights is
- * subtracted from its credit. The credit of endpoints that are left out does not change.
+ * subtracted from its credit. The credit of endpoints that are not candidates does not change.
  *
  * Credit is relative to the sum of weights: a credit of 1000 is worth half a pick when the weights sum to 2000, and a
  * hundred picks when they sum to 10. So when the sum changes, all credits are scaled by the same factor.

@@ -13,8 +13,9 @@ import { checkRandom } from './value-checks.js';
 /** Settings of {@link SmoothWeightedRoundRobin}. */
 export interface SmoothWeightedRoundRobinOptions {
   /**
-   * Random source for the start within the cycle, so that many clients do not pick the same endpoints at the same time.
-   * Default: the start of the cycle, as in nginx: the weights 5, 1, 1 then give a a b a c a a.
+   * Chooses a random starting point in the cycle, so that clients do not all pick the same endpoints at the same time.
+   * By default, the cycle starts at its beginning, as in nginx. Endpoints with the weights 5, 1, 1 are then picked in
+   * the order `a a b a c a a`.
    */
   readonly random?: Random;
 }

@@ -36,7 +36,7 @@ export interface Strategy {
    *
    * @param context - Context of the request.
    * @param nowMs - Time in milliseconds; never decreases.
-   * @returns A slot of the view whose weight is above 0; {@link noSlot} when there is none.
+   * @returns A slot that has a weight above 0 in the view; {@link noSlot} when there is none.
    */
   choose(context: PickContext, nowMs: number): Slot;
 

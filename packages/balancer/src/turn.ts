@@ -5,7 +5,7 @@ import type { Slot } from './slot.js';
 import { checkRandom } from './value-checks.js';
 
 /**
- * Position in the slots of a view. The initial position is random, so that many clients do not pick the same endpoints
+ * Position in the slots of a view. The initial position is random, so that clients do not all pick the same endpoints
  * at the same time.
  */
 export class Turn {

@@ -1,7 +1,7 @@
 /**
  * Weighted least request: weighted round robin whose weights decrease with the requests in flight. This is what Envoy's
- * least request does for endpoints of unequal weight (API `LeastRequestLbConfig.active_request_bias`), except that all
- * weights are recomputed for each pick.
+ * least-request balancer does for endpoints of unequal weight (API `LeastRequestLbConfig.active_request_bias`), except
+ * that all weights are recomputed for each pick.
  */
 import { describeValue, InvalidArgumentError } from '@synod/core';
 import type { EndpointView } from './endpoint-view.js';
@@ -15,8 +15,8 @@ import { isNumber } from './value-checks.js';
 /** Settings of {@link WeightedLeastRequest}. */
 export interface WeightedLeastRequestOptions extends FailurePenaltyOptions {
   /**
-   * Influence of requests in flight: 0 (none: smooth weighted round robin) or more. The greater the value, the closer
-   * to strict least request. Default 1.
+   * How strongly requests in flight reduce a weight, 0 to 100. With 0, the strategy is plain smooth weighted round
+   * robin. Greater values make it behave more like `LeastRequest`. Default 1.
    */
   readonly bias?: number;
 }
