@@ -123,7 +123,7 @@ function typedArrayNameOf(value: unknown): unknown {
  * @param options - The object.
  * @param subject - Its name in the error.
  * @param names - The allowed keys.
- * @throws InvalidArgumentError when it is not an object or has another key.
+ * @throws InvalidArgumentError when it is not an object or has an unknown key.
  */
 export function parseKnown<Options extends object>(
   options: Options,

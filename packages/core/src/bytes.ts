@@ -169,7 +169,7 @@ export class ByteWriter {
   }
 
   /**
-   * Discards all bytes from a position on.
+   * Discards everything after the first `length` bytes.
    *
    * @param length - Number of bytes to keep.
    */

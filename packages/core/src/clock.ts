@@ -8,7 +8,7 @@ export interface Clock {
   /**
    * Calls a function once after a delay.
    *
-   * @param delayMs - Milliseconds from now, at least 0. Implementations on platform timers pass it through
+   * @param delayMs - Milliseconds from now, at least 0. A clock that uses platform timers limits the value with
    * {@link timerDelayMs}.
    * @param callback - The function to call.
    * @returns Function that cancels the timer if it has not fired yet.

@@ -2,8 +2,8 @@
  * The contract between engines and storage. An engine requests a {@link DurableWrite}; the storage makes it durable
  * atomically, and the engine then gets the write's receipt as confirmation. Messages that depend on a write are sent
  * only after that. One format serves both protocols: a Raft log is contiguous and is truncated on conflict, while
- * Multi-Paxos accepts slots out of order and may accept a slot again under a higher ballot. Therefore an entry replaces
- * the previous one at its index, and truncation is always explicit.
+ * Multi-Paxos accepts slots out of order and may accept a slot again under a higher ballot. Therefore writing an entry
+ * replaces only the entry stored at that index, and truncation is always explicit.
  */
 import type { Entry } from './entry.js';
 import type { EngineKind, GroupId, Incarnation, LogIndex, LogPosition, NodeId } from './ids.js';
@@ -37,20 +37,20 @@ export interface GroupIdentity {
 }
 
 /**
- * One atomic change of a group's durable state. The fields are applied in the order below; after a crash either all of
- * them are there or none.
+ * One atomic change of a group's durable state. The fields are applied in the order below; either all of them survive a
+ * crash or none does.
  */
 export interface DurableWrite {
   /** Returned to the engine in a `saved` input when the write is durable. */
   readonly receipt: SaveReceipt;
   /**
-   * Deletes all entries up to and including this position: a snapshot covers them. The log then starts after it, unless
-   * it already starts later.
+   * Deletes all entries up to and including this position, because a snapshot covers them. The log then starts after
+   * this position, unless it already starts later.
    */
   readonly discardThrough?: LogPosition | undefined;
   /** Deletes all entries from this index on. */
   readonly truncateFrom?: LogIndex | undefined;
-  /** Entries to store, in ascending order; each replaces the previous one at its index. */
+  /** Entries to store, in ascending order; each replaces any entry stored at the same index. */
   readonly entries: readonly Entry[];
   /**
    * The engine's hard state (Raft: term, vote, commit index; Paxos: promise, decided index); replaces the previous one.
@@ -131,7 +131,7 @@ export interface GroupStorage {
    *
    * @remarks Calls may overlap: writes become durable in the order of the calls. Writes that are pending at the same
    * time share one sync of the disk, across all groups of the storage.
-   * @returns Resolves when the write is durable; if the disk is full, not before there is space again. A rejection is
+   * @returns Resolves when the write is durable. If the disk is full, the write waits for free space. A rejection is
    * final: the storage has failed and the node must stop, because the content of the disk is unknown.
    */
   save(write: DurableWrite): Promise<void>;
@@ -146,8 +146,9 @@ export interface GroupStorage {
 }
 
 /**
- * Identifies a storage's node and that node's original cluster. Written once, when the node is first admitted to vote.
- * Every later start must match this record, because the log is valid only for this node id and these founding members.
+ * Records which node owns a storage, and which nodes founded its cluster. Written once, when the node is first admitted
+ * to vote. Every later start must match this record, because the log is valid only for this node id and these founding
+ * members.
  */
 export interface NodeIdentity {
   /** The node's id. */
@@ -193,7 +194,7 @@ export interface IncarnationRegister {
    * Records, in one atomic change, this node's identity and its admission as a voter. Resolves when the change is
    * durable.
    *
-   * @param identity - Identity of the node. Replaces the recorded one, so compare them first.
+   * @param identity - Identity of the node. Replaces the recorded one, so the caller must first check that they match.
    */
   admit(identity: NodeIdentity): Promise<void>;
 }
@@ -204,7 +205,7 @@ export interface IncarnationRegister {
  * {@link StorageSpace.isFull} is true.
  */
 export interface StorageSpace {
-  /** Whether the disk is full. Saves may still succeed, from the space that the storage has reserved. */
+  /** Whether the disk is full. Saves may still succeed by using the space that the storage has reserved. */
   readonly isFull: boolean;
   /**
    * While the disk is full, the remaining share of the reserved space, from 0 to 1. If absent, only essential writes,

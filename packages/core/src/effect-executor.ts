@@ -52,7 +52,8 @@ export interface EffectHandlers<Message extends EngineMessage> {
    */
   readonly sendSnapshot: (offer: SnapshotOffer<Message>) => void;
   /**
-   * Restores the state machine from the stored snapshot, now or later. Entries to apply continue from there.
+   * Restores the state machine from the stored snapshot, now or later. The next entry to apply is the first one after
+   * the snapshot.
    *
    * @param meta - The snapshot.
    */
@@ -64,7 +65,7 @@ export interface EffectHandlers<Message extends EngineMessage> {
    */
   readonly apply: (entries: readonly Entry[]) => void;
   /**
-   * Answers reads as soon as the state machine has applied the index of their barrier.
+   * Answers each read as soon as the state machine has applied the log up to its read index.
    *
    * @param reads - The reads.
    */
@@ -141,8 +142,8 @@ export class EffectExecutor<Message extends EngineMessage> {
   }
 
   /**
-   * Stops the executor permanently, when its process ends or fails. No handler is called afterwards, and pending saves
-   * are forgotten. May be called from within a handler.
+   * Stops the executor permanently. Call this when its process ends or fails. No handler is called afterwards, and
+   * pending saves are forgotten. May be called from within a handler.
    */
   stop(): void {
     this.#isStopped = true;

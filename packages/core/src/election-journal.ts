@@ -9,7 +9,7 @@ import type { NodeId, Term } from './ids.js';
 import { MajorityQuorum, majority } from './quorum.js';
 import type { EngineStatus } from './status.js';
 
-/** The leader, if any, and the reasons for missing progress. */
+/** The leader, if any, and the reasons why the group makes no progress. */
 export interface LeadershipExplanation {
   /** The leader that a majority of voters follows; `undefined` when there is none. */
   readonly leader: NodeId | undefined;
@@ -80,7 +80,7 @@ export class ElectionJournal {
   /**
    * Returns the leader, or explains why there is none.
    *
-   * @param statuses - States of all nodes that can be reached now, each once; any other node counts as unreachable.
+   * @param statuses - One status for each node that can be reached now. Any other node counts as unreachable.
    */
   explain(statuses: readonly EngineStatus[]): LeadershipExplanation {
     const leader = findLeader(statuses);

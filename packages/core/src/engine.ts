@@ -30,8 +30,8 @@ export interface EngineMessage {
 /** A command that a caller proposes for the log. */
 export interface ProposedCommand {
   /**
-   * Number that the caller chose, unique among pending proposals. The committed entry or the refusal carries the same
-   * number.
+   * Number that the caller chose, unique among pending proposals. The resulting committed entry or refusal carries the
+   * same number.
    */
   readonly proposal: ProposalId;
   /** The command's bytes. Not copied: the caller must not change them afterwards. */
@@ -66,8 +66,8 @@ export interface MembershipChange {
    */
   readonly admitLagging?: boolean;
   /**
-   * Makes the change conditional: it is refused with `CONFLICT` unless the current membership is the entry at this
-   * index (`membershipIndex` of the status; 0 for the founding members). This way two operators who change members at
+   * Makes the change conditional: it is refused with `CONFLICT` unless the current membership was written at this log
+   * index (`membershipIndex` in the status; 0 for the founding members). This way two operators who change members at
    * the same time cannot undo each other's change. Use a `membershipIndex` that is already committed.
    */
   readonly ifMembershipIndex?: LogIndex;
@@ -84,14 +84,14 @@ export interface EngineTiming {
 /** All inputs of an engine. */
 export type EngineInput<Message extends EngineMessage> =
   /**
-   * One unit of logical time passed. The caller decides how long it is. `missed` is the number of further ticks that
-   * passed before this one while the process was suspended. They do not advance timeouts, so a pause starts no
+   * One unit of logical time passed. The caller decides how long a tick is. `missed` is the number of further ticks
+   * that passed before this one while the process was suspended. They do not advance timeouts, so a pause starts no
    * election, but they do end a leader's lease.
    */
   | { readonly type: 'tick'; readonly missed?: number }
   /**
-   * A message arrived. The caller has authenticated its sender as `message.from`, and it is addressed to this node. If
-   * the message offers a snapshot, the caller must first store that snapshot durably.
+   * A message arrived. The caller has authenticated its sender as `message.from`, and checked that it is addressed to
+   * this node. If the message offers a snapshot, the caller must first store that snapshot durably.
    */
   | { readonly type: 'receive'; readonly message: Message }
   /** Proposes commands for the log. */
@@ -105,9 +105,9 @@ export type EngineInput<Message extends EngineMessage> =
   | { readonly type: 'saved'; readonly receipt: SaveReceipt }
   /** The state machine has applied all entries up to and including this index. */
   | { readonly type: 'applied'; readonly through: LogIndex }
-  /** A snapshot that this node took of its own state machine is durable: the log up to it may be discarded. */
+  /** This node has durably stored a snapshot of its own state machine. The entries that it covers may be discarded. */
   | { readonly type: 'snapshotSaved'; readonly meta: SnapshotMeta }
-  /** Reports whether the snapshot transfer that a `send` effect requested has reached the peer's disk. */
+  /** A transfer requested by a `send` effect has ended. `delivered` tells whether the peer stored the snapshot. */
   | { readonly type: 'snapshotSent'; readonly peer: NodeId; readonly delivered: boolean }
   /** Changes the members of the group. */
   | { readonly type: 'changeMembership'; readonly change: MembershipChange; readonly proposal: ProposalId }
@@ -130,9 +130,9 @@ export type EngineInput<Message extends EngineMessage> =
    * The state machine of this node is damaged and must be replaced by a peer's snapshot, even though the log would be
    * sufficient to catch up. The engine stops returning committed entries and waits for a snapshot beyond the last entry
    * that it returned. It then returns an `install` effect. Meanwhile the node still appends entries, votes and sends
-   * acknowledgements. A leader ignores this input, and a node that becomes leader cancels the request and returns
-   * committed entries again: transfer the leadership first, then repeat the request. Engines without this feature
-   * ignore it.
+   * acknowledgements. A leader ignores this input. A node that becomes leader cancels the request and resumes returning
+   * committed entries. In both cases, transfer the leadership and then repeat the request. Engines without this feature
+   * ignore the input.
    */
   | { readonly type: 'requestSnapshot' }
   /** The transport lost the connection to a peer, or dropped messages to it. */
@@ -212,17 +212,17 @@ export type SnapshotOffer<Message extends EngineMessage> = Extract<
 >;
 
 /**
- * Everything to be done since effects were last taken. The runtime must keep this order:
+ * The work that the engine has requested since the last call of `takeEffects`. The runtime must keep this order:
  * 1. `save`, and in parallel `sendNow`;
  * 2. when this save and all earlier ones are durable: pass the input `saved` to the engine, then send `sendAfterSave`.
- *    Effects without a `save` also wait for the earlier ones;
+ *    Effects without a `save` also wait for the earlier saves;
  * 3. execute the `snapshots` of type `install`, then apply `committed`, then answer `reads` that wait for the applied
  *    index.
  *
  * {@link EffectExecutor} implements this order. `refused` and `events` may be processed at any time.
  *
- * `committed` contains only entries that are durable here. An engine that starts from a recovered snapshot returns an
- * `install` in its first effects, so the runtime needs only one way to restore a state machine.
+ * `committed` contains only entries that are durable on this node. An engine that starts from a recovered snapshot
+ * returns an `install` in its first effects, so the runtime needs only one way to restore a state machine.
  */
 export interface Effects<Message extends EngineMessage> {
   /** What must become durable. */
@@ -260,7 +260,8 @@ export interface ConsensusEngine<Message extends EngineMessage> {
   /** The group that this engine replicates. */
   readonly group: GroupId;
   /**
-   * Processes one input. State changes in no other way. Never blocks, and never throws because of a peer's message.
+   * Processes one input. The engine has no other source of input. Never blocks, and never throws because of a peer's
+   * message.
    *
    * @param input - The input.
    * @throws {@link InvariantViolation} when the caller broke the contract or the engine has a bug: the node must stop.
@@ -313,7 +314,7 @@ export interface MessageCodec<Message extends EngineMessage> {
    * Returns a copy of a snapshot offer that describes a different snapshot. Used when the stored snapshot is newer than
    * the one that the engine asked to send.
    *
-   * @param message - A message of a `send` effect.
+   * @param message - The `message` field of a `send` effect.
    * @param meta - The snapshot that is actually sent.
    */
   withSnapshot(message: Message, meta: SnapshotMeta): Message;

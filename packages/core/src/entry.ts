@@ -28,8 +28,8 @@ export interface Entry {
   /** The command or encoded membership; empty for a no-op. Not copied: do not modify. */
   readonly data: Uint8Array;
   /**
-   * Set only in memory on the node that proposed the entry, until it restarts; never stored or sent. A committed entry
-   * with this number completes that pending proposal.
+   * Id of the proposal that created the entry. It exists only in the proposing node's memory and is never stored or
+   * sent. When the entry is committed, the id tells the caller which pending proposal has succeeded.
    */
   readonly proposal?: ProposalId;
 }
@@ -41,8 +41,8 @@ export interface Entry {
 const entryOverheadBytes = 32;
 
 /**
- * Returns the entry size that all limits use. It is an upper bound for the size in messages and on disk, so an entry
- * within the limits can be sent and stored. An empty command has a size too.
+ * Returns the size of an entry for the purpose of size limits. It is an upper bound for the size in messages and on
+ * disk, so an entry within the limits can be sent and stored. Even an empty command has a size above 0.
  *
  * @param dataBytes - Length of the entry's data.
  */

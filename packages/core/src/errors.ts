@@ -21,7 +21,7 @@ export interface SynodErrorInit {
   readonly message: string;
   /** Whether the operation may have taken effect. Default `none`. */
   readonly effect?: Effect;
-  /** Whether a later retry can succeed without a change by the caller. Default `false`. */
+  /** Whether a later retry of the same request can succeed. Default `false`. */
   readonly retryable?: boolean;
   /** The error that caused this one. */
   readonly cause?: unknown;
@@ -40,7 +40,7 @@ export class SynodError extends Error {
   readonly code: string;
   /** Whether the operation may have taken effect. */
   readonly effect: Effect;
-  /** Whether a later retry can succeed without a change by the caller. */
+  /** Whether a later retry of the same request can succeed. */
   readonly retryable: boolean;
 
   /** @param init - Code, message and other fields. */
@@ -81,8 +81,8 @@ export class DecodeError extends SynodError {
 }
 
 /**
- * The disk of this node is full. Definite: nothing of the request was stored, and acknowledged data is not affected.
- * Code `STORAGE_FULL`; retry when there is space again, or immediately on another node.
+ * The disk of this node is full. The request had no effect: no part of it was stored, and acknowledged data is not
+ * affected. Code `STORAGE_FULL`; retry when there is space again, or immediately on another node.
  */
 export class StorageFullError extends SynodError {
   /**

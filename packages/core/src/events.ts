@@ -60,7 +60,7 @@ export type EngineEvent =
       readonly at: LogPosition;
       readonly hint: LogPosition;
     }
-  /** The leader's replication state of a peer changed. */
+  /** The replication state that the leader keeps for a peer has changed. */
   | {
       readonly type: 'progressChanged';
       readonly peer: NodeId;
@@ -70,7 +70,7 @@ export type EngineEvent =
     }
   /** The commit index advanced (Paxos: all slots up to it are chosen). */
   | { readonly type: 'commitAdvanced'; readonly from: LogIndex; readonly to: LogIndex }
-  /** A read barrier was confirmed or cancelled. */
+  /** A read barrier was confirmed. */
   | { readonly type: 'readConfirmed'; readonly index: LogIndex; readonly reads: number }
   /** A snapshot is offered to a peer that needs entries which this node has discarded. */
   | { readonly type: 'snapshotOffered'; readonly peer: NodeId; readonly index: LogIndex }
@@ -94,8 +94,8 @@ export type EngineEvent =
   | { readonly type: 'dataLossFound'; readonly reason: string }
   /**
    * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not
-   * (Raft §6). With outgoing voters, the change is still in progress. A lower index than before means that the entry of
-   * the last change was truncated.
+   * (Raft §6). If there are outgoing voters, the change is still in progress. If the index is lower than in the
+   * previous event, the latest membership entry was truncated.
    */
   | {
       readonly type: 'membershipChanged';

@@ -59,7 +59,8 @@ export interface FileSystem {
    */
   makeDirectory(path: string): Promise<void>;
   /**
-   * Renames a file and replaces an existing one. Atomic, but durable only after {@link FileSystem.syncDirectory}.
+   * Renames a file, replacing any file at the new path. Atomic, but durable only after
+   * {@link FileSystem.syncDirectory}.
    *
    * @param from - Old path.
    * @param to - New path.

@@ -17,8 +17,8 @@ export interface FingerprintView {
    */
   readonly untimed?: boolean;
   /**
-   * Returns the id to use for a node. For model checkers that treat states as equal if they differ only by a
-   * permutation of the nodes. Encoded memberships and untaken effects keep the original ids.
+   * Maps a node id to the id that is hashed in its place. Intended for model checkers that treat states as equal if
+   * they differ only by a permutation of the nodes. Encoded memberships and untaken effects keep the original ids.
    */
   readonly rename?: (id: NodeId) => string;
 }

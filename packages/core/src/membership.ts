@@ -85,7 +85,7 @@ export function nextOrdinal(membership: Membership): number {
 }
 
 /**
- * Makes the next membership of a group, so that ordinals of former members are never reused.
+ * Creates the next membership of a group. It keeps track of the ordinals used so far, so that none is reused.
  *
  * @param present - The current membership.
  * @param members - The new members, in any order.

@@ -1,7 +1,7 @@
 /**
- * Monotonic time from a caller's clock that may be set back. A reading slightly earlier than the latest one is replaced
- * by the latest: packets carry their arrival time and may be processed out of order. A reading much earlier means that
- * the clock was set back: time then continues from the latest value.
+ * Monotonic time from a caller's clock that may be set back. A reading slightly earlier than the latest one is treated
+ * as equal to it, because packets carry their arrival time and may be processed out of order. A much earlier reading
+ * means that the clock was set back: time then continues from the latest value.
  */
 import { describeValue } from './describe-value.js';
 import { InvalidArgumentError } from './errors.js';
@@ -21,7 +21,7 @@ export class MonotonicClock {
   /**
    * Returns the monotonic time of a reading.
    *
-   * @param reading - Milliseconds by any clock.
+   * @param reading - Time on the caller's clock, in milliseconds.
    * @returns Monotonic time in milliseconds, never less than an earlier result.
    * @throws InvalidArgumentError when the reading is not a number or is outside the safe integer range.
    */
@@ -37,7 +37,7 @@ export class MonotonicClock {
   }
 
   /**
-   * Returns the reading of the caller's clock at a monotonic time, provided that the clock is not set again.
+   * Returns the reading of the caller's clock at a monotonic time, provided that the clock is not adjusted before then.
    *
    * @param monotonicMs - Monotonic time in milliseconds.
    * @returns A reading whose monotonic time is not before `monotonicMs`.

@@ -33,7 +33,7 @@ const tags = {
 
 const depthMax = 32;
 
-/** A node in the prefix tree that stores every field name list written so far. */
+/** A node in the prefix tree that stores every list of field names written so far. */
 interface Shape {
   id: number | undefined;
   readonly next: Map<string, Shape>;

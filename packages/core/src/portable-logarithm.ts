@@ -3,8 +3,8 @@
  * operations. ECMAScript leaves the result of `Math.log` to each engine ("implementation-approximated", ECMA-262
  * §21.3.2), and a difference of one bit in a random delay changes a whole simulation run.
  *
- * x = m * 2^k with m from 1/sqrt(2) to sqrt(2), and ln m = 2 artanh s = 2 (s + s^3/3 + s^5/5 + ...) with s = (m - 1) /
- * (m + 1). Since |s| < 0.172, the terms after the twelfth are below the rounding error.
+ * The argument is split into m * 2^k, with m between 1/sqrt(2) and sqrt(2). With s = (m - 1) / (m + 1), ln m is 2
+ * artanh s = 2 (s + s^3/3 + s^5/5 + ...). Since |s| < 0.172, the terms after the twelfth are below the rounding error.
  */
 
 /** 1/23, 1/21 and so on down to 1/3, for Horner's method. */

@@ -28,7 +28,7 @@ export function majority(voters: number): number {
  * ```
  */
 export class MajorityQuorum {
-  /** The sets of voters, each of which must reach a majority: one, or two during joint consensus. */
+  /** The sets of voters in which a majority is needed. There are two sets during joint consensus, otherwise one. */
   readonly configurations: readonly (readonly NodeId[])[];
   readonly #sorted: number[] = [];
 
@@ -40,7 +40,7 @@ export class MajorityQuorum {
   }
 
   /**
-   * Counts a vote.
+   * Tallies the votes received so far.
    *
    * @param voteOf - Returns the vote of a node: granted, refused, or `undefined` while unknown.
    * @returns `won` when every configuration has a majority of granted votes, `lost` when some configuration can no

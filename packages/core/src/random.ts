@@ -114,7 +114,9 @@ function numberHash(seed: number): number {
   return (seed ^ Math.imul(Math.floor(seed / 0x100000000), 0x9e3779b9)) >>> 0;
 }
 
-/** FNV-1a over the UTF-16 code units: only needs to give different labels different seeds. */
+/**
+ * FNV-1a over the UTF-16 code units. A simple hash is enough: it only has to map different labels to different seeds.
+ */
 function stringHash(text: string): number {
   let hash = 0x811c9dc5;
   for (let position = 0; position < text.length; position++) {

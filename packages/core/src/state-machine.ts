@@ -58,12 +58,12 @@ export interface StateMachine<Result> {
   /**
    * Applies one committed command.
    *
-   * @remarks Must not throw: return a result that reports an invalid command. An exception stops this node, and every
-   * other node will stop when it applies the same command.
+   * @remarks Must not throw. If a command is invalid, report that in the result. An exception stops this node, and
+   *   every other node will stop when it applies the same command.
    * @param index - Index of the command in the log; ascending, possibly with gaps.
    * @param command - The command's bytes.
-   * @returns The result for the proposer, passed by reference: do not change it afterwards. A promise or an iterator
-   * stops the node like an exception.
+   * @returns The result for the proposer, passed by reference: do not change it afterwards. Returning a promise or an
+   *   iterator stops the node, just as throwing does.
    */
   apply(index: LogIndex, command: Uint8Array): Result;
   /**
@@ -77,15 +77,15 @@ export interface StateMachine<Result> {
   /**
    * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
    * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
-   * group opens. A log with commands cannot be opened with other settings, because the commands could then produce
-   * results that differ from the acknowledged ones. If a value must be changeable, store it in the state and change it
-   * with a command.
+   * group opens. Once a log contains commands, it cannot be opened with different settings, because the commands could
+   * then produce results that differ from the acknowledged ones. If a value must be changeable, store it in the state
+   * and change it with a command.
    */
   readonly settings?: Readonly<Record<string, number | string>>;
   /**
    * Returns a digest of the whole state. Equal states must have equal digests; different states should have different
    * ones. Replicas compare digests periodically, and a replica that differs from the majority stops serving. Called
-   * between two commands, so it must be cheap: update it while applying commands, or omit this method.
+   * between two commands, so it must be cheap: update the digest while applying commands, or omit this method.
    */
   digest?(): number | bigint | string;
 }

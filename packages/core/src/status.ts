@@ -7,7 +7,7 @@ import type { Membership } from './membership.js';
 export interface PeerProgress {
   /** The peer. */
   readonly id: NodeId;
-  /** Last index known to be durable there. */
+  /** Last index known to be durable on the peer. */
   readonly matchIndex: LogIndex;
   /** Index of the next entry to send. */
   readonly nextIndex: LogIndex;
@@ -26,7 +26,7 @@ export interface PeerProgress {
 
 /** Settings that leases depend on; must be the same on every node of a group. */
 export interface LeaseTerms {
-  /** Ticks for which a voter that has heard from a leader votes for no other node. */
+  /** Number of ticks for which a voter refuses to vote for another node after it has heard from a leader. */
   readonly electionTicks: number;
   /** Maximum clock drift between two nodes during that time, in ticks. */
   readonly driftTicks: number;
@@ -66,8 +66,8 @@ export interface EngineStatus {
   readonly appliedMembership?: Membership;
   /**
    * Whether a leader cannot decide entries yet: the membership changed after its election, and too few of the new
-   * members have promised its ballot. Absent on other nodes, and in engines whose elections remain valid after a
-   * membership change.
+   * members have sent a promise for its ballot. Absent on other nodes, and in engines whose elections remain valid
+   * after a membership change.
    */
   readonly awaitsPromises?: boolean;
   /** Target of a leadership transfer in progress. */

@@ -25,9 +25,8 @@ const refusalCodes: Readonly<Record<HelloRefusalCode, true>> = {
  *
  * @param handler - Handler provided by the user.
  * @param guard - Reports failures.
- * @returns A handler whose functions never throw. Only `admit` can reject, with a SynodError of code
- * `ADMISSION_FAILED`: when the user's function fails, or returns neither `undefined` nor a refusal. The peer must then
- * not be admitted.
+ * @returns A handler whose functions never throw. Only `admit` can reject. It rejects with the code `ADMISSION_FAILED`
+ *   if the user's function fails or returns neither `undefined` nor a refusal. The peer must then not be admitted.
  * @throws {@link InvalidArgumentError} when a function is missing.
  */
 export function guardHandler(handler: TransportHandler, guard: CallbackGuard): TransportHandler {

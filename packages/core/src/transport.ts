@@ -43,9 +43,9 @@ export type HelloRefusalCode =
   | 'WRONG_CERTIFICATE'
   /** The peer did not prove that it knows the cluster's token, or only one of the two sides has a token. */
   | 'UNAUTHENTICATED'
-  /** The peer is known under another incarnation: it has lost its disk. */
+  /** The peer's incarnation differs from the recorded one, so the peer has lost its disk. */
   | 'INCARNATION_LOST'
-  /** The peer was founded with other members, or differs in settings that must be the same on all nodes. */
+  /** The peer has a different list of founding members, or differs in settings that must be the same on all nodes. */
   | 'IDENTITY_MISMATCH'
   /** The peer's first frame was not a hello. */
   | 'MALFORMED';
@@ -68,8 +68,8 @@ export interface TransportHandler {
    * settles. Resolving with `undefined` tells the peer that its incarnation is durably recorded here.
    *
    * @param hello - The peer's introduction.
-   * @returns `undefined` to accept the peer, or the reason to refuse it. After a rejection or any other result the peer
-   * is not connected, and it retries.
+   * @returns `undefined` to accept the peer, or the reason to refuse it. If the promise rejects or resolves with
+   *   anything else, the connection attempt fails and the peer retries.
    */
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
   /**

@@ -1,9 +1,12 @@
-/** UTF-8 (RFC 3629), by the platform's encoder and decoder. They exist in every JavaScript runtime and are deterministic. */
+/**
+ * UTF-8 (RFC 3629). Uses `TextEncoder` and `TextDecoder`, which exist in every JavaScript runtime and are
+ * deterministic.
+ */
 import { parseBytes } from './arguments.js';
 import { describeValue } from './describe-value.js';
 import { DecodeError, InvalidArgumentError } from './errors.js';
 
-// Declared here, because the types of this package contain only ECMAScript.
+// Declared here, because this package is compiled without the type definitions of Node.js or the DOM.
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new (
   label: 'utf-8',
@@ -37,7 +40,7 @@ export function encodeUtf8(text: string): Uint8Array {
  * @param text - Any string.
  * @param target - Destination; needs `text.length` bytes of space from `offset`.
  * @param offset - Offset of the first byte in `target`.
- * @returns Whether the text contains only ASCII. If not, the space has undefined content.
+ * @returns Whether the text contains only ASCII. If not, `target` may have been partly overwritten.
  */
 export function writeAscii(text: string, target: Uint8Array, offset: number): boolean {
   for (let position = 0; position < text.length; position++) {

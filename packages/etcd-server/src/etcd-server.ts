@@ -57,7 +57,7 @@ export class EtcdServer {
   readonly #timer: NodeJS.Timeout;
   readonly #unsubscribe: () => void;
   #leaderSeenMs = performance.now();
-  /** The compact revision up to which unused space has been freed. */
+  /** Revision up to which the space of compacted history has been freed. */
   #reclaimed = 0;
 
   /**
@@ -130,7 +130,7 @@ export class EtcdServer {
   /**
    * Serves `/version` and `/health`.
    *
-   * @returns `false`, without using the request, for any other path.
+   * @returns `false` for any other path. The caller must then handle the request.
    */
   handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
     const [path] = request.url?.split('?') ?? [];

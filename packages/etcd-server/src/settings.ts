@@ -25,7 +25,7 @@ export interface EtcdSettings {
   readonly corruptAlarm: boolean;
   /** Cost factor of password hashes, 4 to 31. Default 10. */
   readonly bcryptCost: number;
-  /** Kind of authentication tokens. Default: `simple` with 300 seconds. */
+  /** Kind of authentication tokens. Default: `simple`, with a TTL of 300 seconds. */
   readonly tokens: TokenSettings;
   /** Whether the common name of a client certificate is used as the user name. Default `false`. */
   readonly commonNameAuth: boolean;

@@ -185,7 +185,7 @@ class Node implements EtcdNode {
   #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'));
   /** Functions that release what was opened, in the order of opening. */
   readonly #closers: (() => unknown)[] = [];
-  /** Starts and stops run one at a time. */
+  /** Ensures that calls of `start` and `stop` run one at a time. */
   #lastChange: Promise<void> = Promise.resolve();
 
   constructor(cluster: Cluster, name: string, port: number) {

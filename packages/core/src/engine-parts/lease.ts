@@ -1,7 +1,7 @@
 /**
  * Leader leases (Raft dissertation §6.4.1): voters that hear from a leader elect no other node for an election timeout.
  * So after a quorum has acknowledged its heartbeats, a leader may serve reads locally for nearly an election timeout.
- * The lease starts when the answered heartbeats were sent, not when the answers arrived. Leases work in Paxos too:
+ * The lease starts when those heartbeats were sent, not when the answers arrived. Leases work in Paxos too:
  * every phase-1 quorum intersects the phase-2 quorum that has just answered.
  *
  * Rules that make leases safe here, beyond the dissertation:
@@ -11,7 +11,7 @@
  *   ticks;
  * - once a leader has told another node to take over, that node may be elected at any time, so the leader has no lease
  *   for the rest of its term;
- * - ticks that the process missed while it was suspended count too (`missed` of a tick).
+ * - ticks that the process missed while it was suspended count too (the field `missed` of a tick input).
  */
 
 import type { FingerprintBuilder, FingerprintView } from '../fingerprint.js';
@@ -66,7 +66,7 @@ export class Lease {
     for (const { round, tick } of this.#sent) digest.number(round).number(ticks - tick);
   }
 
-  /** Records that the heartbeats of a round are sent. */
+  /** Records the tick at which the heartbeats of a round were sent. */
   sent(round: number, tick: number): void {
     const last = this.#sent[this.#sent.length - 1];
     if (last?.tick !== tick) this.#sent.push({ round, tick });

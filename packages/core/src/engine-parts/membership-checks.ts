@@ -18,7 +18,10 @@ export function reasonConflict(memberships: Memberships, expected: LogIndex | un
   };
 }
 
-/** Returns a refusal if the target is malformed, changes or reuses an ordinal, or changes nothing. */
+/**
+ * Returns a refusal if the target membership is malformed or equals the current one, or if it changes or reuses a
+ * member's ordinal.
+ */
 export function reasonInvalid(present: Membership, target: Membership): Reason | undefined {
   const invalid = (reason: string): Reason => ({ code: 'INVALID', reason });
   try {

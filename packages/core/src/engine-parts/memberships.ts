@@ -26,7 +26,7 @@ export class Memberships {
     this.#known = [first];
   }
 
-  /** Returns an independent copy, for the copy of an engine. */
+  /** Returns an independent copy. Used when an engine is cloned. */
   clone(): Memberships {
     const copy = new Memberships(this.latest);
     copy.#known = [...this.#known];

@@ -4,12 +4,12 @@ import { InvalidArgumentError } from '../errors.js';
 import { parseInteger } from '../ids.js';
 import type { Random } from '../random.js';
 
-/** Clock bound on which leader leases rely. */
+/** The limit on clock drift that leader leases assume. */
 export interface LeaseBound {
   /**
-   * Ticks by which clocks may drift apart within an election timeout, 2 to `electionTicks` - 1: while any voter counts
-   * `electionTicks` ticks, every leader must count at least `electionTicks - driftTicks`. The minimum is 2, because the
-   * leader and the voter can each be off by one tick through rounding.
+   * Maximum drift between clocks during one election timeout, in ticks: from 2 to `electionTicks - 1`. While any voter
+   * counts `electionTicks` ticks, every leader must count at least `electionTicks - driftTicks`. The minimum is 2,
+   * because the leader and the voter can each be off by one tick through rounding.
    */
   readonly driftTicks: number;
 }
@@ -31,7 +31,7 @@ export interface SharedLimits {
   readonly heartbeatTicks?: number;
   /**
    * Maximum size of a command in bytes; longer ones are refused with `TOO_LARGE`. Default: the runtime's limit, or 2
-   * MiB without one.
+   * MiB if the runtime sets none.
    */
   readonly entryBytesMax?: number;
   /**
@@ -43,7 +43,7 @@ export interface SharedLimits {
   readonly bytesInFlightMax?: number;
   /**
    * Maximum bytes of uncommitted entries; further commands are refused with `OVERLOADED`. Default: the runtime's limit,
-   * or 64 MiB without one.
+   * or 64 MiB if the runtime sets none.
    */
   readonly uncommittedBytesMax?: number;
   /**
@@ -74,9 +74,10 @@ export interface SharedLimits {
    */
   readonly saveTicksMax?: number;
   /**
-   * Lets a leader answer reads of mode `lease` without asking a quorum, for nearly an election timeout after a quorum
-   * has answered it (Raft dissertation §6.4.1). This relies on clocks: set the same value on every node of the group,
-   * and only where the bound holds. Off by default; such reads are then confirmed by a quorum.
+   * Lets a leader answer reads of mode `lease` without asking a quorum. It may do so for nearly an election timeout
+   * after sending heartbeats that a quorum acknowledged (Raft dissertation §6.4.1). This relies on clocks: set the same
+   * value on every node of the group, and only if the clocks stay within this drift. Off by default; such reads are
+   * then confirmed by a quorum.
    */
   readonly lease?: LeaseBound;
 }

@@ -54,7 +54,7 @@ export class Outbox<Message extends EngineMessage> {
     this.events = withItem(this.events, event);
   }
 
-  /** Returns an independent copy, for the copy of an engine. */
+  /** Returns an independent copy. Used when an engine is cloned. */
   clone(): Outbox<Message> {
     const copy = new Outbox<Message>();
     copy.sendNow = copyOf(this.sendNow);
@@ -73,7 +73,7 @@ export class Outbox<Message extends EngineMessage> {
     this.sendAfterSave = kept?.length === 0 ? undefined : kept;
   }
 
-  /** Adds all pending effects to the fingerprint. This is cheap when the effects have been taken before. */
+  /** Adds all pending effects to the fingerprint. This is cheap when the outbox is empty. */
   addTo(digest: FingerprintBuilder): void {
     const { sendNow, sendAfterSave, committed, reads, refused, snapshots, events } = this;
     for (const list of [sendNow, sendAfterSave, committed, reads, refused, snapshots, events])

@@ -51,7 +51,7 @@ export class ReadBarriers {
   #forwarded: ForwardedReads[] = [];
   #requests = 0;
 
-  /** Returns an independent copy, for the copy of an engine. */
+  /** Returns an independent copy. Used when an engine is cloned. */
   clone(): ReadBarriers {
     const copy = new ReadBarriers();
     copy.round = this.round;
@@ -108,8 +108,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Returns all unconfirmed reads to the waiting list after a membership change, because the reads must be confirmed by
-   * a quorum of the new members.
+   * Moves all unconfirmed reads back to the waiting list after a membership change, because the reads must be confirmed
+   * by a quorum of the new members.
    */
   restart(): void {
     this.waiting = [...this.batches.flatMap(({ readers }) => readers), ...this.waiting];
@@ -147,7 +147,7 @@ export class ReadBarriers {
     return expired;
   }
 
-  /** Removes and returns all reads that were forwarded or wait to be. */
+  /** Removes and returns both the forwarded reads and those that are waiting to be forwarded. */
   takeForwarded(): readonly ReadContext[] {
     const contexts = [...this.#forwarded.flatMap((reads) => reads.contexts), ...this.unforwarded];
     this.#forwarded = [];

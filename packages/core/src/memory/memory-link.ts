@@ -1,4 +1,4 @@
-/** The connection between two memory transports: a hello in both directions, then payloads in order. */
+/** The connection between two memory transports: both sides send a hello message, and payloads then arrive in order. */
 import type { Defer } from '../clock.js';
 import type { GroupId, NodeId } from '../ids.js';
 import type { HelloRefusal, Lane } from '../transport.js';

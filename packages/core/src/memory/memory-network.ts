@@ -1,6 +1,6 @@
 /**
- * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before any
- * payload, payloads are copied, and payloads in flight are lost with the connection. Tests can partition it.
+ * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before they
+ * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
  */
 import { parseFunction } from '../arguments.js';
 import { type CallbackFailure, CallbackGuard } from '../callback-guard.js';
@@ -48,7 +48,7 @@ export interface MemoryNetworkStats {
  * Connects transports in one process. Each pair of started transports connects immediately, unless a partition
  * separates them.
  *
- * @remarks After a refusal, a pair is tried again when either transport restarts or the network heals, not on a timer.
+ * @remarks A refused connection is retried only when either transport restarts or the network heals.
  *
  * @example Partition one node from the others, then heal.
  * ```ts
@@ -134,7 +134,7 @@ export class MemoryNetwork {
     this.#muted.add(direction(from, to));
   }
 
-  /** Ends all partitions and mutes, and reconnects all nodes. */
+  /** Undoes all calls of `partition` and `mute`, and reconnects all nodes. */
   heal(): void {
     this.#muted.clear();
     this.partition();

@@ -1,7 +1,7 @@
 /**
- * The file format of recordings: a sequence of blocks. A block consists of a magic number, the length and checksum of
- * the remaining bytes, a header, and a body. Every header names its engine and its position in the recording, so files
- * can be concatenated in any order.
+ * The file format of recordings: a sequence of blocks. A block starts with a magic number, a length and a checksum. The
+ * length and checksum cover the header and body that follow. Every header names its engine and its position in the
+ * recording, so files can be concatenated in any order.
  */
 import { ByteReader, type ByteWriter } from '../bytes.js';
 import { DecodeError } from '../errors.js';

@@ -32,7 +32,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
 
 /** Size at which a block is written without waiting for `flush`. */
 const blockBytes = 256 * 1024;
-/** The interval between fingerprints is at least this many times as long as computing a fingerprint takes. */
+/** Minimum interval between fingerprints, as a multiple of the time needed to compute one. */
 const checkPauseFactor = 400;
 
 /**
@@ -71,7 +71,7 @@ export class EngineRecorder<Message extends EngineMessage> {
   /**
    * @param engine - An engine that has the method `checkpoint`.
    * @param options - Codec, clock and destination of the recording.
-   * @throws InvalidArgumentError when the engine has no checkpoints or an option is invalid.
+   * @throws InvalidArgumentError when the engine does not support checkpoints or an option is invalid.
    */
   constructor(engine: ConsensusEngine<Message>, options: RecorderOptions<Message>) {
     const required = {

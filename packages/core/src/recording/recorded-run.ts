@@ -31,7 +31,7 @@ export interface RecordedRun {
 }
 
 /**
- * Reads a recording of one or more nodes. Blocks that occur twice are used once. After a missing block, the recording
+ * Reads a recording of one or more nodes. Duplicate blocks are ignored. After a missing block, the recording
  * of that node continues at its next checkpoint.
  *
  * @param files - Contents of the files, in any order. The result refers to these bytes without copying them.

@@ -44,8 +44,9 @@ export interface ReplayedRun {
 }
 
 /**
- * Restores an engine and repeats the steps of a run until the first difference. Different effects are found at the step
- * that returns them. A difference that affects only the engine's internal state is found at the next fingerprint.
+ * Restores an engine and repeats the steps of a run until the first difference. A difference in the effects is found at
+ * the step that returns them. A difference that affects only the engine's internal state is found at the next
+ * fingerprint.
  *
  * @param run - A run from `readRecording`.
  * @param options - The engine implementation to use for the replay.

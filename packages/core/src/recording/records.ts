@@ -1,5 +1,6 @@
 /**
- * The records in a block of a recording. Each record starts with the microseconds since the previous one, and a tag.
+ * The records in a block of a recording. Each record starts with the time since the previous record (in microseconds),
+ * followed by a tag that gives its type.
  */
 import { ByteReader, type ByteWriter } from '../bytes.js';
 import type { Effects, EngineInput, EngineMessage, MessageCodec } from '../engine.js';

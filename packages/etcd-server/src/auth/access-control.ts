@@ -30,7 +30,7 @@ export class AccessControl {
     this.#usesCommonName = commonNameAuth;
   }
 
-  /** The users and roles that this node has applied. */
+  /** The users and roles in this node's copy of the store. */
   get accounts(): Accounts {
     const { machine } = this.#kv;
     if (this.#cached?.version !== machine.metadataVersion)

@@ -31,7 +31,7 @@ export type MetadataChange = readonly [name: string, value: string | undefined];
 
 /** The values of etcd's `Permission.Type`. */
 const grantTypes = { read: 0, write: 1, readWrite: 2 } as const;
-/** Name of both the administrator role and the user that must have this role. */
+/** Name of the administrator role. It is also the name of the administrator user, who must have this role. */
 export const root = 'root';
 
 const names = { enabled: 'auth/enabled', secret: 'auth/secret', user: 'auth/user/', role: 'auth/role/' };

@@ -1,4 +1,4 @@
-/** Password hashes with bcrypt, as in etcd, so that users can be migrated in both directions. */
+/** Hashes passwords with bcrypt, as etcd does, so that users can be migrated to and from etcd. */
 import { etcdError } from '../errors.js';
 
 type Bcrypt = typeof import('@node-rs/bcrypt');

@@ -15,7 +15,7 @@ const samplesPerPeriod = 10;
 export class AutoCompactor {
   readonly #kv: ReplicatedKv;
   readonly #policy: AutoCompaction;
-  /** The revision at each of the latest intervals, oldest first. */
+  /** Recent samples of the store's revision, one per interval, oldest first. */
   readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextMs = 0;
 

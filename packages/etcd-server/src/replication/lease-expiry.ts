@@ -1,12 +1,13 @@
 /**
- * Expiry of leases. Only the leader has deadlines, on its monotonic clock; it revokes expired leases through the log.
+ * Expiry of leases. Only the leader tracks deadlines, using its monotonic clock. It revokes expired leases through the
+ * log.
  *
  * A lease never expires early, even if two nodes act as leader:
  * 1. A new leader writes a fencing token to the metadata. Once this write is applied, the leader gives every lease its
  *    full TTL.
  * 2. A revocation is applied only while the token of the leader that proposed it is still the current one.
- * 3. A leader confirms a renewal only if its token is still current after a read barrier. So the deadlines of any later
- *    leader start after the client sent the renewal.
+ * 3. A leader confirms a renewal only if its token is still current after a read barrier. So any later leader starts
+ * counting the TTL after the client sent the renewal.
  */
 import { randomUUID } from 'node:crypto';
 import { isSynodError } from '@synod/core';

@@ -129,7 +129,8 @@ export class ReplicatedKv {
    * Applies a command at most once, and resolves when this node has applied it.
    *
    * @param create - Creates the command from the current metadata, or throws. Called again for each attempt.
-   * @throws CommandRefusedError when the store refuses the command, or another SynodError with its `effect`.
+   * @throws CommandRefusedError when the store refuses the command, or another SynodError whose `effect` says whether
+   *   the command may have been applied.
    */
   write(create: () => Uint8Array, options: WriteOptions = {}): Promise<KvResult> {
     return this.retry((deadlineMs) => this.#propose(create(), deadlineMs, options), options.timeoutMs);
@@ -157,7 +158,7 @@ export class ReplicatedKv {
     return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
   }
 
-  /** Repeats an attempt while it fails without effect because the leader is changing. */
+  /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */
   async retry<Value>(
     attempt: (deadlineMs: number) => Promise<Value>,
     timeoutMs = this.#timeoutMs,

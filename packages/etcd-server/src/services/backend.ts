@@ -75,7 +75,7 @@ export class Backend {
     return { clusterId: this.members.clusterId, memberId: this.#memberId, revision, raftTerm: this.term };
   }
 
-  /** Resolves when the caller may read the local state: after a read barrier, unless the read is serializable. */
+  /** Resolves when the caller may read the local state. Waits for a read barrier unless the read is serializable. */
   async beforeRead(call: Call, rule: Rule, isSerializable = false): Promise<void> {
     await (isSerializable ? this.kv.readable(call.timeoutMs) : this.kv.barrier(call.timeoutMs));
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);

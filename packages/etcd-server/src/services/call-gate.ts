@@ -4,7 +4,7 @@ import type { EtcdServices } from '../wire/messages.js';
 import type { Call, RpcError, Sink, Streaming, Unary } from '../wire/rpc.js';
 import { type Method, type MethodName, methods } from '../wire/schema.js';
 
-/** Observes a call. It must return the result of `handle`, or for a unary call a promise of that result. */
+/** Observes a call. It must return the result of `handle`. For a unary call, it may return a promise of that result. */
 export type CallInterceptor = (
   method: MethodName,
   call: { metadata(name: string): string | undefined },
@@ -27,7 +27,7 @@ export class CallGate {
     );
   }
 
-  /** Ends the streams whose clients want to move to another node when this one has no leader. */
+  /** Ends the streams that were opened with "require leader", so that their clients can move to another node. */
   endStreamsThatRequireLeader(): void {
     for (const [sink, call] of this.#streams) if (requiresLeader(call)) sink.end(etcdError('noLeader'));
   }

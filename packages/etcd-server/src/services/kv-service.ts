@@ -43,8 +43,8 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
     async Txn(request, call) {
       const transaction = transactionOf(request, settings.transactionOperationsMax);
       const operations = [...request.success, ...request.failure];
-      // etcd treats a transaction without operations as serializable, even if the client did not request a serializable
-      // read.
+      // A transaction without operations is linearizable here. etcd treats it as serializable, even though the client
+      // did not ask for that.
       const isSerializable =
         operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable);
       const { revision, succeeded, responses } =

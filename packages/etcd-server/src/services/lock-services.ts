@@ -1,7 +1,7 @@
 /**
- * The services `Lock` and `Election`. Both use the same keys as etcd's client-side concurrency library, so their
- * clients can compete with users of that library. Each contender creates the key `NAME/LEASE`, and the key with the
- * lowest create revision is the owner.
+ * The services `Lock` and `Election`. Both use the same keys as etcd's client-side concurrency library, so a lock or
+ * election can be shared with programs that use that library. Each contender creates the key `NAME/LEASE`, and the
+ * contender whose key has the lowest create revision is the owner.
  */
 import {
   encodeTransaction,

@@ -7,7 +7,7 @@ import type { Call } from '../wire/rpc.js';
 
 /** Time budget for reads per event-loop iteration, in milliseconds. Further reads wait for the next iteration. */
 const turnMsMax = 10;
-/** Estimated speed of encoding a response, which happens later and so cannot be measured here. */
+/** Estimated encoding speed. Responses are encoded later, so that time cannot be measured here. */
 const bytesPerMs = 512 * 1024;
 
 /** Runs the queries of one node. */

@@ -3,14 +3,14 @@
  * little-endian.
  *
  * A file consists of pages. Pages 0 and 1 are meta pages, and the one with the higher transaction id names the root
- * of a B+tree whose values are buckets. Each bucket is another B+tree. A node has a header, a table of elements, and
- * then their keys and values; it may overflow into the following pages.
+ * of a B+tree whose values are buckets. Each bucket is another B+tree. A tree node has a header, a table of elements,
+ * and then their keys and values; it may overflow into the following pages.
  */
 
 /** A key and its value in a bucket. */
 export type Entry = readonly [key: Buffer, value: Buffer];
 
-/** Offsets in the header of a page, and its size. */
+/** Offsets of the fields in a page header. `bytes` is the size of the header. */
 export const header = { id: 0, type: 8, count: 10, overflow: 12, bytes: 16 } as const;
 /** Types of pages. */
 export const pageTypes = { branch: 1, leaf: 2, meta: 4, freeList: 16 } as const;

@@ -1,4 +1,4 @@
-/** Reads the buckets of a bbolt file, one node at a time. The file is not trusted. */
+/** Reads the buckets of a bbolt file, one tree node at a time. The file is not trusted. */
 import { DecodeError } from '@synod/core';
 import {
   branch,

@@ -24,8 +24,8 @@ interface TreeNode {
   readonly id: number;
   readonly pages: number;
   /**
-   * The kind `buckets` is a leaf of the root tree, whose values are buckets. The values of a branch are the ids of its
-   * children.
+   * A node of kind `buckets` is a leaf of the root tree, and its values are buckets. The values of a branch are the ids
+   * of its children.
    */
   readonly kind: 'leaf' | 'buckets' | 'branch';
   readonly entries: readonly Entry[];
@@ -83,7 +83,7 @@ function* layout(buckets: Buckets): Generator<TreeNode> {
   yield* layoutTree('buckets', sortedByKey(roots), next);
 }
 
-/** Sorts entries in place into the order of a bucket. */
+/** Sorts entries in place by key, as a bucket requires. */
 export function sortedByKey(entries: Entry[]): Entry[] {
   return entries.sort(([left], [right]) => left.compare(right));
 }

@@ -1,6 +1,6 @@
 /**
  * Converts between a store and the buckets of etcd's database (packages mvcc, lease and auth of etcd 3.4). Members and
- * alarms belong to a cluster rather than to its data, and are left out in both directions.
+ * alarms belong to a cluster rather than to its data, so they are neither imported nor exported.
  */
 import { DecodeError } from '@synod/core';
 import { type KeyValue, type KvContents, type KvStateMachine, keyText } from '@synod/kv';

@@ -1,4 +1,4 @@
-/** Snapshots as `etcdctl snapshot save` stores them: a bbolt file followed by its SHA-256. */
+/** The snapshot format of `etcdctl snapshot save`: a bbolt file followed by its SHA-256. */
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, SynodError } from '@synod/core';
@@ -28,7 +28,7 @@ export class EtcdSnapshotError extends SynodError {
 }
 
 const checksumBytes = 32;
-/** The size of a database is a multiple of this, so the file size shows whether a checksum is appended. */
+/** A database's size is a multiple of this value. The remainder of a file's size shows whether it has a checksum. */
 const sectorBytes = 512;
 
 /**

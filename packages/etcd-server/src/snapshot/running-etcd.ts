@@ -31,7 +31,7 @@ export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachi
 }
 
 async function* download(etcd: EtcdConnection): AsyncGenerator<Uint8Array> {
-  // A snapshot is local to the member. A linearizable read first makes a lagging member catch up.
+  // A snapshot contains only what this member has applied. A linearizable read waits for it to catch up.
   await etcd.call('Range', { key: allKeys.key, countOnly: true });
   for await (const { blob } of etcd.stream('Snapshot', {})) yield blob;
 }

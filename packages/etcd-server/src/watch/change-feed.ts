@@ -8,8 +8,8 @@ export interface Subscriber {
   /** Called once per revision that changes keys of the interval. */
   onChanges(revision: number, changes: readonly Change[]): void;
   /**
-   * Called when the feed skips changes, with the first skipped revision. This happens when a snapshot has replaced the
-   * state, or when reporting a revision to all subscribers at once would take too long.
+   * Called with the first revision whose changes the feed has skipped. The feed skips changes when a snapshot has
+   * replaced the state, or when reporting a revision to all subscribers at once would take too long.
    */
   onGap(revision: number): void;
 }

@@ -32,7 +32,7 @@ export class IntervalIndex<Item extends { readonly interval: KeyInterval }> {
    * depend on the number of keys that match.
    *
    * @param keys - In ascending order.
-   * @param visit - Gets the item, and the positions of its keys: `start` included, `end` excluded.
+   * @param visit - Receives the item and the range of `keys` that it matches, from `start` up to but excluding `end`.
    */
   search(keys: readonly string[], visit: (item: Item, start: number, end: number) => void): void {
     for (const [length, prefixes] of this.#byLength) {

@@ -1,8 +1,8 @@
 /**
  * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from the
- * store's history. A watch is unsynced if it started in the past, its client reads slowly, or the feed reported a gap.
- * With this design, a slow client needs only a small buffer, and every watch either gets each event once and in order,
- * or is canceled because the history was compacted.
+ * store's history. A watch is unsynced if it starts at a past revision, if its client reads slowly, or if the feed
+ * reported a gap. With this design, a slow client needs only a small buffer, and every watch either gets each event
+ * once and in order, or is canceled because the history was compacted.
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
@@ -17,7 +17,7 @@ export interface WatchContext {
   readonly feed: ChangeFeed;
   /** Limits the queued responses of all streams. */
   readonly queues: BufferBudget;
-  /** Size from which responses are fragmented, for watches that allow fragmentation. */
+  /** Size threshold for splitting a response into fragments, if its watch allows fragmentation. */
   readonly fragmentBytes: number;
   header(revision?: number): ResponseHeader;
   /** Arranges a later call of the stream's `catchUp`. */
@@ -44,7 +44,7 @@ interface Step {
   readonly postponed: ReadonlySet<Watch>;
 }
 
-/** The id in responses that belong to no single watch. */
+/** The watch id used in responses that do not belong to a particular watch. */
 const noWatch = -1n;
 const filterTypes = { noPut: 0, noDelete: 1 };
 const deleteEvent = 1;
@@ -170,7 +170,7 @@ export class WatchStream implements Holder {
     else if (this.#isProgressRequested) this.requestProgress();
   }
 
-  /** Continues after the sink was full. */
+  /** Resumes sending when the sink has room again. */
   drain(): void {
     const queue = this.#queue;
     this.#queue = [];

@@ -19,7 +19,10 @@ export const tooManyResponses = new RpcError(
 /** A call may always hold this many bytes, so small calls succeed while the budget is exhausted. */
 export const freeBytes = 4096;
 
-/** While the budget is exhausted, a call may hold memory for this time plus the transfer time at a minimum rate. */
+/**
+ * When the budget is exhausted, a call may hold its bytes for `graceMs` plus the time needed to transfer them at
+ * `bytesPerMsMin`.
+ */
 const graceMs = 2_000;
 const bytesPerMsMin = 8 * 1024;
 const evictionIntervalMs = 100;
@@ -57,7 +60,7 @@ export class BufferBudget {
     return true;
   }
 
-  /** Releases all that a call holds. */
+  /** Releases all memory that a call holds. */
   release(holder: Holder): void {
     if (this.#bytes === 0) return;
     this.#bytes -= this.#held.get(holder)?.bytes ?? 0;

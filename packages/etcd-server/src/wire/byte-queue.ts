@@ -22,7 +22,7 @@ export class ByteQueue {
     this.bytes = this.#storage.subarray(this.#end - length, this.#end);
   }
 
-  /** Removes and returns the first bytes; by default all. */
+  /** Removes and returns the first `length` bytes. Default: all bytes. */
   take(length = this.bytes.length): Buffer {
     const { bytes } = this;
     if (length < bytes.length) {
@@ -34,7 +34,10 @@ export class ByteQueue {
     return bytes;
   }
 
-  /** Copies the queued bytes, so that they do not keep the socket's read buffer alive. Returns the bytes allocated. */
+  /**
+   * Copies the queued bytes, so that they do not keep the socket's read buffer alive. Returns the size of the queue's
+   * own buffer.
+   */
   retain(): number {
     if (this.#storage === empty && this.bytes.length > 0) this.#move(this.bytes.length);
     return this.#storage.length;

@@ -75,7 +75,7 @@ export class ClientProtocols {
   /**
    * Serves the JSON gateway. A server that listens to `checkContinue` must send `100 Continue` itself.
    *
-   * @returns false, without using the request, if its path is not below `/v3/` or `/v3beta/`.
+   * @returns `false` if the path is not below `/v3/` or `/v3beta/`. The caller must then handle the request.
    */
   handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
     return this.#gateway.handle(request, response);

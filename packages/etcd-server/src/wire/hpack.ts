@@ -103,7 +103,10 @@ export class HeaderDecoder {
   #tableBytes = 0;
   #capacity = tableBytesMax;
 
-  /** Decodes a block; a repeated name keeps its last value. After a DecodeError the connection cannot continue. */
+  /**
+   * Decodes a block; if a header name is repeated, its last value is used. After a DecodeError the connection cannot
+   * continue.
+   */
   decode(block: Uint8Array): HeaderList {
     const headers = new Map<string, string>();
     let bytes = 0;
