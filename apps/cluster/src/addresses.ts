@@ -1,4 +1,4 @@
-/** Parses addresses given on the command line: `HOST:PORT`, `http://HOST:PORT`, and lists of these by node id. */
+/** Parses addresses given on the command line: `HOST:PORT`, `http://HOST:PORT`, and lists of `ID=URL` pairs. */
 import { InvalidArgumentError, type NodeId, parseNodeId } from '@synod/core';
 
 /** URL schemes that an address may have. */

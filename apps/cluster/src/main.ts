@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with a code for its result. Both
+ * Entry point of the programs `synod` and `synod-etcd`: runs one command, and exits with that command's exit code. Both
  * programs share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
  */
 import { isSynodError } from '@synod/core';

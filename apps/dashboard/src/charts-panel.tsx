@@ -1,4 +1,7 @@
-/** Panel with the charts of throughput, latency, disk syncs and lag. The gateway keeps their data, so it survives a reload. */
+/**
+ * Panel with the charts of throughput, latency, disk syncs and lag. The gateway stores the samples, so the charts
+ * survive a page reload.
+ */
 import { useState } from 'preact/hooks';
 import { formatCount, formatLatency, formatRate } from './formatting.js';
 import { pointsOf, type Sample, samplesMax } from './samples.js';

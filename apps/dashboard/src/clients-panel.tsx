@@ -55,7 +55,7 @@ export function ClientsPanel() {
   );
 }
 
-/** Each start, and each change of the consistency, begins a new report. */
+/** Runs the clients. A new report begins whenever they are started or the read consistency changes. */
 function useTraffic(isOn: boolean, isStale: boolean): TrafficReport | undefined {
   const [report, setReport] = useState<TrafficReport>();
   useEffect(() => {

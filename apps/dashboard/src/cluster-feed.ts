@@ -21,7 +21,10 @@ const hiddenPollMs = 5000;
 const pollTimeoutMs = 4000;
 const logEntries = 30;
 const logEveryMs = 1000;
-/** Short, because the log comes from a node, which may be paused, and the next poll waits for it. */
+/**
+ * Timeout for reading the log. It is short, because the node that serves the log may be paused, and the next poll waits
+ * for this request.
+ */
 const logTimeoutMs = 1000;
 const batchMs = 250;
 const streamRetryMs = 5000;
@@ -85,7 +88,7 @@ export class ClusterFeed {
     this.#dispatch({ type: 'clusterRead', view, atMs: pageTimeMs() });
     this.#dispatch({ type: 'diagnosisRead', diagnosis });
     this.#dispatch({ type: 'samplesRead', samples });
-    // Events wait for the first response, because their texts depend on the engine.
+    // Dispatch events only after the first poll has returned the engine, because their descriptions depend on it.
     this.#batchTimer ??= setInterval(() => this.#dispatchEvents(), batchMs);
     await this.#readLogIfCommitted(view);
   }

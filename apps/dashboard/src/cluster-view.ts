@@ -1,6 +1,6 @@
 /**
- * State of the cluster as the gateway reports it (the documents of `apps/cluster/src/rest/rest-documents.ts`), parsed from
- * untrusted JSON. The names are those of an engine's status in `@synod/core`. A missing field is `undefined` and is
+ * State of the cluster as the gateway reports it (the documents of `apps/cluster/src/rest/rest-documents.ts`), parsed
+ * from untrusted JSON. Field names match the engine status in `@synod/core`. A missing field is `undefined` and is
  * shown as unknown.
  */
 import type { EntryKind, PeerProgress, Role } from '@synod/core';
@@ -83,7 +83,7 @@ export type BalanceState = 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy
 /** Operating system process of a node. */
 export interface ProcessView {
   readonly state: 'starting' | 'running' | 'stopped';
-  /** How the process ended the last time. */
+  /** How the process last exited. */
   readonly exit: string | undefined;
 }
 

@@ -35,12 +35,12 @@ export interface DashboardState {
   readonly streaming: boolean;
   readonly log: LogTail | undefined;
   readonly timeline: readonly TimelineItem[];
-  /** `undefined` while the gateway gives none. */
+  /** `undefined` while the gateway returns no diagnosis. */
   readonly diagnosis: Diagnosis | undefined;
   readonly samples: readonly Sample[];
   /** Requested faults, by node. */
   readonly faultRequests: ReadonlyMap<string, FaultRequest>;
-  /** Error of the last request for a fault, by node. It is removed at the next request. */
+  /** For each node, the error of the last fault request. The next request clears it. */
   readonly faultErrors: ReadonlyMap<string, string>;
   /** Latest important change, for screen readers. */
   readonly announcement: string;
@@ -179,7 +179,7 @@ function wasLeader(before: ClusterView, leader: NodeView): boolean {
   return previous?.id === leader.id && previous.status?.term === leader.status?.term;
 }
 
-// Removes requests whose effect is visible, and those that had none before the timeout.
+// Removes requests whose effect is visible, and requests that have timed out without a visible effect.
 function pendingRequests(
   faultRequests: DashboardState['faultRequests'],
   cluster: ClusterView,

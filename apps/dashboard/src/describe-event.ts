@@ -23,11 +23,11 @@ export const topics: readonly { readonly topic: Topic; readonly label: string }[
 /** Description of one event. */
 export interface Sentence {
   readonly topic: Topic;
-  /** Node that the event is about, if it is not the node that reported it. */
+  /** Node that the event is about, if a different node reported the event. */
   readonly about?: string;
   /** Text without the subject, such as `votes for n2 in term 5`. */
   readonly text: string;
-  /** Text for several nodes, which then share one line, such as `follow n2 in term 5`. */
+  /** Plural form, used when the same event of several nodes is shown in one line, such as `follow n2 in term 5`. */
   readonly pluralText?: string;
   /** Determines the style. */
   readonly severity: 'notice' | 'warning' | 'info';
@@ -89,7 +89,8 @@ const engineEvents: Readonly<Record<EngineEventType, Describe>> = {
   messageIgnored: ignored,
 };
 
-// Events of the runtime, `@synod/replica`. The start of an operation has no description if its end has one.
+// Events of the runtime, `@synod/replica`. If an operation has both a start event and an end event, only the end event
+// is described.
 const runtimeEvents: Readonly<Record<string, Describe>> = {
   saved: ignored,
   applied: ignored,
@@ -172,7 +173,7 @@ const gatewayEvents: Readonly<Record<string, Describe>> = {
   faultHealed: (details) => notice('nodes', `heals a fault${because(details)}`),
 };
 
-// Events of a node's own measurements. Each has a complete message.
+// Events that a node derives from its own measurements. Each already contains a message that can be shown.
 const signalEvents: Readonly<Record<string, Describe>> = {
   processStalled: reportsProblem,
   clockStepped: reportsProblem,
@@ -182,7 +183,7 @@ const signalEvents: Readonly<Record<string, Describe>> = {
   connectionFailed: reportsProblem,
   clientsRefused: reportsProblem,
   writesWait: reportsProblem,
-  // It repeats the node's card and the findings.
+  // The node's card and the findings already show this information.
   waiting: ignored,
 };
 
@@ -222,7 +223,7 @@ function describeRole(
     return notice('leadership', `steps down in ${term}${because(details)}`);
   }
   if (to === 'learner') return info('nodes', `becomes a learner, without a vote${because(details)}`);
-  // Other events report the start of its campaign and the leader that it follows afterwards.
+  // Other events report that the node starts a campaign, and which leader it follows afterwards.
   return undefined;
 }
 

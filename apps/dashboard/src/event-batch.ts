@@ -1,9 +1,9 @@
-/** Collects the events between two redraws, so that the work of a redraw does not depend on their rate. */
+/** Collects the events between two redraws, so that the work of a redraw does not depend on the event rate. */
 import type { FeedEvent } from './cluster-view.js';
 import { describeEvent } from './describe-event.js';
 import { count as readCount } from './untrusted.js';
 
-/** The last of several equal events, and their number. */
+/** The last of several equal events, and how many there were. */
 export interface CountedEvent {
   readonly event: FeedEvent;
   readonly count: number;
@@ -12,7 +12,10 @@ export interface CountedEvent {
 const typesMax = 100;
 const eventsPerTypeMax = 20;
 
-/** Counts equal events, and keeps the newest of each type. So a frequent type never displaces a rare one. */
+/**
+ * Counts equal events, and keeps the newest events of each type. The limit applies per type, so a frequent type never
+ * displaces a rare one.
+ */
 export class EventBatch {
   readonly #types = new Map<string, Map<string, CountedEvent>>();
 

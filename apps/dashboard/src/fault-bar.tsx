@@ -1,11 +1,11 @@
-/** Form that injects faults of links, disks and clocks, and the list of the active faults with buttons that heal them. */
+/** A form for injecting link, disk and clock faults, and a list of the active faults with buttons to heal them. */
 import { useState } from 'preact/hooks';
 import type { FaultControl } from './fault-control.js';
 
 interface FaultKind {
   readonly type: string;
   readonly label: string;
-  /** The words before the first node and, for a link, before the second. */
+  /** Labels shown before the first node and, for a link fault, before the second node. */
   readonly words: readonly [string, string?];
   /** Unit and initial value of the amount, if the fault has one. */
   readonly amount?: { readonly unit: string; readonly initial: number };

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { type ClusterView, type FaultView, parseFaults } from './cluster-view.js';
 import { send } from './gateway-requests.js';
 
-/** The injected faults, and the requests that change them. These never reject. */
+/** The injected faults, and the methods that change them. The methods never reject. */
 export interface FaultControl {
   readonly active: readonly FaultView[];
   /** Error of the last request. */
@@ -13,11 +13,14 @@ export interface FaultControl {
     readonly nodes: readonly string[];
     readonly amount?: number | undefined;
   }): Promise<void>;
-  /** Heals one fault; without an id, all. */
+  /** Heals the fault with the given id, or all faults if the id is omitted. */
   heal(id?: string): Promise<void>;
 }
 
-/** Time for which the response to a change takes precedence over polls, which may have started before it. */
+/**
+ * After a change, the faults in its response are shown for this long instead of the polled faults, because a poll may
+ * have started before the change.
+ */
 const responseMs = 1500;
 const problemMs = 15_000;
 

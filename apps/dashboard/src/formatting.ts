@@ -9,7 +9,7 @@ export function formatCount(value: number): string {
   return String(Math.trunc(value)).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
-/** Formats a rate: one decimal below ten, none above. */
+/** Formats a rate. Values below ten have up to one decimal place, and larger values are rounded to integers. */
 export function formatRate(perSecond: number): string {
   return perSecond < 9.95 && !Number.isInteger(perSecond)
     ? perSecond.toFixed(1)

@@ -1,6 +1,6 @@
 /**
- * Requests of the page to the gateway. They never reject: every problem is returned as a value that says whether the
- * operation may have taken effect and what to do next.
+ * Functions that send requests to the gateway. They never reject: every problem is returned as a value that says
+ * whether the operation may have taken effect and what to do next.
  */
 import { count, flag, type JsonRecord, parseJson, record, text } from './untrusted.js';
 
@@ -152,7 +152,7 @@ function problemOf(status: number, body: JsonRecord | undefined, method: string 
   const error = body && record(body.error);
   const code = (error && text(error, 'code', 60)) ?? `HTTP_${status}`;
   const reported = error && text(error, 'effect');
-  // If an error does not state its effect, only a read or a client error (4xx) is known to have had none.
+  // If the error does not state its effect, assume `none` only for a read or a client error (4xx).
   const effect =
     reported === 'none' || reported === 'unknown'
       ? reported

@@ -20,8 +20,8 @@ export function useDocument(url: string): Polled {
 }
 
 /**
- * Collects the changes under a prefix from now on. The body has the newest `changes` first, and `hasGaps` if some were
- * skipped because they came faster than they can be shown, or were compacted.
+ * Collects the changes under a prefix from now on. In the returned body, `changes` lists the newest change first.
+ * `hasGaps` is set if changes were skipped because they arrived too fast or were compacted.
  */
 export function useChanges(prefix: string): Polled {
   const url = `v1/changes?${new URLSearchParams({ prefix })}`;
@@ -44,7 +44,7 @@ export function shown(document: JsonRecord, name: 'key' | 'value'): string {
   return text(document, name, 200) ?? (base64 === undefined ? '' : `base64 ${base64}`);
 }
 
-/** Returns the URL of the history of a document's key, which may have any bytes. */
+/** Returns the URL of the history of a document's key. The key may contain arbitrary bytes. */
 export function historyUrl(document: JsonRecord): string {
   const percentEncoded = (byte: string) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
   try {
@@ -54,7 +54,7 @@ export function historyUrl(document: JsonRecord): string {
   }
 }
 
-// Calls `poll` repeatedly with the last body. Starts again without a body when the URL changes.
+// Calls `poll` repeatedly, passing it the body of the previous result. When the URL changes, that body is discarded.
 function usePolling(url: string, poll: (before: JsonRecord) => Promise<Polled>): Polled {
   const [latest, setLatest] = useState<Polled & { readonly url?: string }>({});
   useEffect(() => {

@@ -131,7 +131,7 @@ interface TableProperties {
   readonly source: Polled;
   /** Name of the field of the body that contains the rows. */
   readonly list: string;
-  /** Cells by the headings of their columns. */
+  /** Maps each column heading to the function that renders the column's cells. */
   readonly columns: Readonly<Record<string, Cell>>;
   /** Text to show if there are no rows. */
   readonly empty: string;

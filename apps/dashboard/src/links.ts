@@ -12,7 +12,10 @@ export interface LinkState {
 const silentMsMax = 2500;
 const roundTripMsMax = 150;
 
-/** Returns the worse of the measurements of both ends. Those of an unreachable node are old, and are ignored. */
+/**
+ * Returns the state of a link, based on the end with the worse measurements. The measurements of an unreachable node
+ * are ignored, because they are outdated.
+ */
 export function linkBetween(a: NodeView, b: NodeView): LinkState {
   const measured = (from: NodeView, to: NodeView) =>
     from.reachable ? from.links.filter(({ peer }) => peer === to.id) : [];

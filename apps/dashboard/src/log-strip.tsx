@@ -1,6 +1,6 @@
 /**
  * Draws a node's log as a strip of entries. All nodes show the same range of indexes, so a node that lags behind is
- * visible immediately, as in the figures 6 and 7 of the Raft paper.
+ * visible immediately, as in figures 6 and 7 of the Raft paper.
  */
 import type { NodeView, StatusView } from './cluster-view.js';
 import { formatCount } from './formatting.js';

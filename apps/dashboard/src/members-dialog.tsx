@@ -1,4 +1,4 @@
-/** Dialog that lists the members, adds, promotes, replaces and removes them, and transfers the leadership. */
+/** Dialog that lists the members. It can add, promote, replace and remove members, and transfer the leadership. */
 import { useRef, useState } from 'preact/hooks';
 import type { NodeView } from './cluster-view.js';
 import { formatAmount } from './formatting.js';
@@ -60,7 +60,8 @@ function Members({ view, nodes, progress, change, stopWaiting }: MembersProperti
 
   function start(request: MemberChange, index = view.index): void {
     void change(request, index);
-    // The button that was pressed is disabled or removed, so the focus would be lost. A confirmation must close first.
+    // Move the focus to the status line, because the pressed button will be disabled or removed. This is deferred so
+    // that a confirmation dialog can close first.
     setTimeout(() => status.current?.focus());
   }
 
@@ -173,7 +174,7 @@ interface AddFormProperties {
 function AddForm({ members, onAdd }: AddFormProperties) {
   const [id, setId] = useState('');
   const [peerUrl, setPeerUrl] = useState('');
-  // For a member, the same request would change its address.
+  // Refuse the id of an existing member, because the request would change that member's address.
   const problem = members.some((member) => member.id === id)
     ? `${id} is already a member: use a new id.`
     : '';

@@ -16,7 +16,7 @@ export interface MembersState {
   readonly progress: Progress | undefined;
   /** Makes a change, unless the members have changed since `index`. */
   readonly change: (change: MemberChange, index: number) => Promise<void>;
-  /** Ends the wait for a new voter after the current request. */
+  /** Stops waiting for a new voter to catch up, once the current request has finished. */
   readonly stopWaiting: () => void;
 }
 
@@ -29,7 +29,7 @@ export function useMembers(isOpen: boolean): MembersState {
   const [progress, setProgress] = useState<Progress>();
   const isStopped = useRef(false);
 
-  // Restarts with each step of a change, so that an older response cannot overwrite its result.
+  // Polling restarts after each step of a change, so that an older poll cannot overwrite the step's result.
   useEffect(() => {
     let isPolling = isOpen;
     async function poll(): Promise<void> {

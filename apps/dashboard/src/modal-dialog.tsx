@@ -10,7 +10,10 @@ interface ModalDialogProperties {
   readonly children: ComponentChildren;
 }
 
-/** Shows its children in a dialog. A form with `method="dialog"` among them also closes it. */
+/**
+ * Shows its children in a dialog. A form with `method="dialog"` inside the dialog closes the dialog when it is
+ * submitted.
+ */
 export function ModalDialog({ title, closeLabel, onClose, children }: ModalDialogProperties) {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => dialog.current?.showModal(), []);

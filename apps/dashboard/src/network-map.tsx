@@ -1,6 +1,6 @@
 /**
- * Map of the nodes and their links, with round trip and loss. If faults are enabled, a node is moved to the other side of a
- * partition by dragging it there, by a click, or with the keyboard.
+ * Map of the nodes and their links, with round trip and loss. If faults are enabled, the user can move a node to the
+ * other side of a partition by dragging it, clicking it, or using the keyboard.
  */
 import type { TargetedPointerEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
@@ -16,7 +16,7 @@ interface NetworkMapProperties {
   readonly control: FaultControl;
 }
 
-/** A position in percent of the map. */
+/** A position, as percentages of the map's width and height. */
 interface Point {
   readonly x: number;
   readonly y: number;
@@ -182,7 +182,7 @@ function MapNode({ place, displayedState, isMovable, isPartitioned, onDrag, onMo
       }}
       onPointerCancel={() => onDrag(undefined)}
       onClick={(event) => {
-        // A drag also ends with a click. A click by keyboard has the count 0.
+        // Ignore the click event that the browser fires after a drag. For a keyboard click, `detail` is 0.
         if (event.detail === 0 || !press.current.isDrag) onMove(!isPartitioned);
       }}
     >

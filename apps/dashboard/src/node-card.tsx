@@ -194,7 +194,7 @@ interface PeerLineProperties {
   readonly isBrief?: boolean;
 }
 
-// Shows how far a peer's log has come. The bar covers only the newest entries of the leader, so that a lag is visible
+// Shows a peer's replication progress. The bar covers only the newest entries of the leader, so that a lag is visible
 // regardless of the length of the log.
 function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLineProperties) {
   const behind = Math.max(0, lastIndex - peer.matchIndex);

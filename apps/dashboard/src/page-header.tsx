@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 
 const pageNames = { cluster: 'Cluster', recordings: 'Recordings', playground: 'Playground' };
 
-/** The header. Its children follow the links. */
+/** The header. Its children are shown after the links. */
 export function PageHeader({
   page,
   children,

@@ -1,4 +1,7 @@
-/** Selects the page by the URL fragment. The pages that contain the engines are loaded when they are first opened. */
+/**
+ * Selects the page by the URL fragment. The pages that bundle the consensus engines are loaded when they are first
+ * opened.
+ */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { App } from './app.js';

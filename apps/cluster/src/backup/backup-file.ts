@@ -41,8 +41,8 @@ export async function writeBackupFile(file: string, bytes: Chunks): Promise<Back
 }
 
 /**
- * Creates a file that only its owner can read, because the store's data includes password hashes. If writing fails, the
- * file is removed.
+ * Creates a file and writes the bytes to it. Only the owner can read the file, because the store's data includes
+ * password hashes. If writing fails, the file is removed.
  *
  * @param file - Path of the file.
  * @param bytes - The content.

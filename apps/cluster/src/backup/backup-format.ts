@@ -1,6 +1,6 @@
 /**
- * Format of backups: the state of the store at one log index, in one file of sealed frames that can be written and
- * validated as a stream.
+ * Format of backups: the state of the store at one log index. A backup is one file of sealed (checksummed) frames, so
+ * it can be written and validated as a stream.
  *
  * ```text
  * header    sealed frame: "synod-backup", u8 version 1, then cluster and node (strings), engine (string), varints for
@@ -147,7 +147,8 @@ export function decodeBackupHeader(payload: Uint8Array): BackupHeader {
  * Returns the salt for a chunk frame or for the trailer frame.
  *
  * @param header - The complete frame of the header.
- * @param number - Number of the frame after the header, from 0. For the trailer this is the number of chunks.
+ * @param number - Position of the frame: 0 for the first frame after the header. For the trailer this is the number of
+ * chunks.
  * @param frameType - Type of the frame: {@link chunkType} or {@link trailerType}.
  */
 export function backupSalt(

@@ -77,8 +77,8 @@ export class BackupReader {
     try {
       this.#pending = this.#pending.length === 0 ? bytes : joined(this.#pending, bytes);
       while (this.#takeFrame());
-      // The remaining bytes are the beginning of a frame. They are copied because the caller may reuse its buffer, and
-      // `slice` of a Node.js buffer would not copy.
+      // The remaining bytes are the beginning of a frame. They are copied because the caller may reuse its buffer.
+      // `slice` is not used, because on a Node.js buffer it returns a view.
       this.#pending = new Uint8Array(this.#pending);
     } catch (error) {
       this.#failure = error instanceof Error ? error : new Error(String(error));

@@ -1,7 +1,7 @@
 /**
  * Ensures that standard output is not truncated. Node.js writes to pipes asynchronously, so a process that exits early
- * loses what the reader has not read yet. Node.js writes to files with a single call, which a full disk may cut short
- * without an error.
+ * loses what the reader has not read yet. Node.js writes to a file with a single system call. If the disk is full, that
+ * call may write only part of the data without an error.
  */
 import * as fs from 'node:fs';
 import { SynodError } from '@synod/core';

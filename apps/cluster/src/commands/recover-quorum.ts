@@ -118,7 +118,7 @@ function uncertain(entries: number): string {
   return `${subject} committed, even if not acknowledged`;
 }
 
-/** Detects a mistyped path. Without this check, opening the storage would silently create a new one. */
+/** Detects a mistyped path. Without this check, opening the storage would silently create a new data directory. */
 async function checkDirectory(directory: string): Promise<void> {
   const names = await fs.readdir(directory).catch((): string[] => []);
   if (names.includes('wal')) return;

@@ -50,7 +50,7 @@ export function alignColumns(rows: readonly (readonly string[])[]): readonly str
 }
 
 /**
- * Prints to standard error the past and future events that an operator must know about.
+ * Prints the events that an operator must know about to standard error, including events from before this call.
  *
  * @param events - Events of a gateway.
  * @param from - Only events from this source are printed. The feed of a gateway also contains the events of all nodes,

@@ -11,7 +11,9 @@ import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { alignColumns, printLine } from './terminal.js';
 
-/** Control sequences of xterm: alternate screen without a cursor, normal screen, and erasing. */
+/**
+ * xterm control sequences that switch to the alternate screen and hide the cursor, switch back, and clear the screen.
+ */
 const screen = {
   enter: '\u001b[?1049h\u001b[?25l',
   leave: '\u001b[?25h\u001b[?1049l',

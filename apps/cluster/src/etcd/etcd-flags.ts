@@ -13,7 +13,7 @@ const isBooleanFlag: ReadonlyMap<string, boolean> = new Map([
   ),
 ]);
 
-/** Sections of the configuration file, with the prefix of their flags. */
+/** Maps each section of the configuration file to the prefix that turns its keys into flag names. */
 const sections = new Map([
   ['client-transport-security', ''],
   ['peer-transport-security', 'peer-'],
@@ -29,7 +29,7 @@ export class EtcdFlags {
 
   /**
    * @param values - The values that were given, by flag.
-   * @param notes - Warnings so far.
+   * @param notes - Warnings that were collected while the flags were read.
    */
   constructor(values: ReadonlyMap<string, string>, notes: string[]) {
     this.#values = values;
@@ -41,7 +41,7 @@ export class EtcdFlags {
     return this.#values.get(name) || String(supportedFlags[name][0]);
   }
 
-  /** Returns whether a flag is set: true for a boolean flag, or not empty for any other. */
+  /** Returns whether a flag is set. A boolean flag is set if it is true, and any other flag if it is not empty. */
   has(name: FlagName): boolean {
     return isEnabled(name, this.text(name));
   }

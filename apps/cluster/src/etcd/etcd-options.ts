@@ -17,8 +17,8 @@ import { createMemberRecord, type MemberRecord, readMemberRecord } from './membe
 interface EtcdStart {
   readonly options: NodeOptions;
   /**
-   * Set only at the first start. Store the record only once the node runs, so that a failed start does not record wrong
-   * flags.
+   * Set only at the first start. Store the record only after the node has started, so that a failed start does not
+   * record wrong flags.
    */
   readonly newRecord: MemberRecord | undefined;
 }

@@ -85,9 +85,9 @@ interface UnsupportedFlags {
    * different cluster than intended.
    */
   readonly areRefused?: true;
-  /** A value that is not refused. */
+  /** The one value with which such a flag is still accepted. */
   readonly allowed?: string;
-  /** Flags with a value. */
+  /** Names of the flags that take a value. */
   readonly values?: readonly string[];
   readonly booleans?: readonly string[];
 }
@@ -174,9 +174,9 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
 ];
 
 /**
- * Returns whether a word of the command line is a flag of `synod etcd` but not of `synod`.
+ * Returns whether a command-line argument is a flag of `synod etcd` but not of `synod`.
  *
- * @param word - The word.
+ * @param word - The argument.
  */
 export function isFlagOfEtcd(word: string): boolean {
   const [, name = ''] = /^--?([^=]+)/.exec(word) ?? [];

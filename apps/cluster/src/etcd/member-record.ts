@@ -160,7 +160,7 @@ function advertisedPeerUrls(flags: EtcdFlags): readonly string[] {
 }
 
 function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMember {
-  // A single member that was restored under the default name may start under any other name.
+  // If the restored cluster has only one member and --initial-cluster is not set, --name need not match.
   const isAlone = members.length === 1 && !flags.has('initial-cluster');
   const own = members.find(({ name }) => isAlone || name === flags.text('name'));
   if (own !== undefined) return own;

@@ -9,7 +9,7 @@ import { type ClusterView, lagOf, type Symptom } from './cluster-view.js';
 /** Findings that delay neither elections nor writes. */
 const harmless = /^(CLOCK_|DISK_FILLING|CERTIFICATE_EXPIRES|SNAPSHOT_FAILED)/;
 
-/** Meaning of refusals by code. The first match counts. */
+/** Explanations of refusal codes. The first pattern that matches the code is used. */
 const meanings: readonly (readonly [RegExp, string])[] = [
   [/^NOT_LEADER/, 'The node was not the leader: use a gateway, or the leader that the response names.'],
   [/^(NO_LEADER|NO_HEALTHY_NODE|UNAVAILABLE)/, 'No leader was available: see synod explain leader.'],
@@ -56,7 +56,7 @@ export function answersOf(
 }
 
 /**
- * Estimates the time of a commit. Each node needs a round trip and a sync, and the commit waits until a majority has
+ * Estimates how long a commit takes. Each node needs a round trip and a sync, and the commit waits until a majority has
  * finished.
  */
 function writePath({ leader, leading, reports, links, voters, quorum }: ClusterView): string {

@@ -23,7 +23,7 @@ export interface ObservedNode {
   readonly status?: NodeStatusDocument | undefined;
   /** Why there is no status. */
   readonly reason?: string | undefined;
-  /** Its process, if the observer runs it. */
+  /** State of its process, if the observer started that process. */
   readonly process?: ProcessDocument | undefined;
 }
 
@@ -32,7 +32,10 @@ export interface Link extends PeerSignals {
   readonly from: NodeId;
 }
 
-/** The status of a node that includes `signals`, its recent measurements of links, disk, clock and clients. */
+/**
+ * A node status in which `signals` is present. Signals are the node's recent measurements of its links, disk, clock and
+ * clients.
+ */
 export type Report = NodeStatusDocument & { readonly signals: SignalsDocument };
 
 /** An observation, and values derived from it. */
@@ -49,7 +52,7 @@ export interface ClusterView extends Observation {
   readonly leading: EngineStatus | undefined;
 }
 
-/** A finding whose start is given as an age in milliseconds. */
+/** A finding that has an age in milliseconds instead of a start time. */
 export type Symptom = Omit<Finding, 'sinceMs'> & { readonly ageMs?: number | undefined };
 
 /** Derives a {@link ClusterView} from an observation. */
@@ -94,7 +97,7 @@ export function works({ connected, silentMs }: PeerSignals): boolean {
   return connected && silentMs <= limits.silentMs;
 }
 
-/** Returns the time since any of the links last worked; `undefined` without links. */
+/** Returns the time since any of the links last worked; `undefined` if the list is empty. */
 export function silenceOf(links: readonly Link[]): number | undefined {
   return links.length === 0 ? undefined : Math.min(...links.map(({ silentMs }) => silentMs));
 }

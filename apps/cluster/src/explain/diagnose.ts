@@ -1,6 +1,6 @@
 /**
  * Finds out what is wrong with a cluster from the statuses of its nodes. A missing status is evidence too. The rules
- * are applied from causes to consequences, and a consequence is omitted when a cause for that node is known.
+ * that find causes run first. If they find a cause for a node, the consequences for that node are not reported.
  */
 import type { ExplainDocument, NodeSummary } from '../rest/explain-documents.js';
 import { answersOf } from './answers.js';

@@ -1,4 +1,4 @@
-/** Describes the measurements of a broken link as evidence. */
+/** Turns the measurements of broken links into the evidence of a finding. */
 import type { Finding, PortProbe } from '../rest/explain-documents.js';
 import { formatDuration } from '../signals/quantities.js';
 import type { Link } from './cluster-view.js';

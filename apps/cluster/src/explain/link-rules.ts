@@ -32,7 +32,7 @@ export function clockFaults({ reports, links }: ClusterView): readonly Symptom[]
   return reports.flatMap(({ id, signals: { lastClockStep: step } }) => {
     const measured = links.filter(({ from, clockOffsetMs }) => from === id && clockOffsetMs !== undefined);
     const differing = measured.filter(({ clockOffsetMs = 0 }) => Math.abs(clockOffsetMs) > limits.clockMs);
-    // With only two clocks there is no majority, so report the one that has jumped.
+    // With only two clocks there is no majority, so report the node whose clock has jumped.
     const other = measured.length === 1 ? reports.find((each) => each.id === measured[0]?.peer) : undefined;
     if (differing.length * 2 <= measured.length || (step === undefined && other?.signals.lastClockStep))
       return [];
@@ -99,7 +99,8 @@ function broken({ from, peer, address }: Link, ends: readonly Link[]): Symptom {
 
 /**
  * Detects a partition that drops only the packets from `link.from` to `link.peer`. TCP then fails in both directions,
- * so look for a ping or connection request that `link.from` received, but whose answer was lost.
+ * which hides the faulty direction. The evidence for it is that `link.from` received a ping or connection request, but
+ * the answer was lost.
  */
 function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Symptom | undefined {
   const { from, peer } = link;

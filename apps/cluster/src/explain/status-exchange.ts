@@ -9,7 +9,7 @@ import type { Observation, ObservedNode } from './cluster-view.js';
 const method = 'status';
 const timeoutMs = 1_000;
 
-/** Answers requests for the status of this node. A request for another node's status is forwarded to that node. */
+/** Responds to status requests from peers. A request for another node's status is forwarded to that node. */
 export function answerStatusCalls(
   transport: WebSocketTransport,
   id: NodeId,

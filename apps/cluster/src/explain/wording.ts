@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/core';
 import type { ExplainDocument } from '../rest/explain-documents.js';
 import type { Observation } from './cluster-view.js';
 
-/** Phrases for the next step of a finding. */
+/** Phrases that a finding uses to tell the operator what to do next. */
 export interface Advice {
   readonly electionFlag: string;
   /** The flags to correct after a refused handshake, by refusal code. */
@@ -40,7 +40,7 @@ const forEtcd: Advice = {
   renewCertificate: (id) => `Write a new certificate to the same file on ${id}. No restart is needed.`,
 };
 
-/** Returns the advice for the command that runs the nodes. */
+/** Returns the advice for `synod node` or for `synod etcd`, depending on how the nodes were started. */
 export function adviceFor({ etcd }: Observation): Advice {
   return etcd === undefined ? forNode : forEtcd;
 }

@@ -1,7 +1,7 @@
 /**
- * Applies disk faults to `node:fs/promises`. A full disk behaves like a copy-on-write file system that another
- * program has filled: every write needs space, and the only free space is what the write-ahead log releases by
- * shrinking its file `reserve`.
+ * Applies disk faults to `node:fs/promises`. A full disk behaves like a copy-on-write file system that another program
+ * has filled, so even an overwrite needs free space. Space becomes free only when the write-ahead log shrinks its
+ * `reserve` file.
  */
 import { fstatSync, promises, statSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

@@ -35,7 +35,9 @@ export class ClusterSamples {
     this.#publish = publish;
   }
 
-  /** Measures a request that was just forwarded, and passes its result on. Failed requests count in the latency too. */
+  /**
+   * Measures a request that was just forwarded, and passes its result on. Failed requests are included in the latency.
+   */
   async measure(kind: 'read' | 'write', pending: Promise<ForwardedResponse>): Promise<ForwardedResponse> {
     const startMs = performance.now();
     const leader = this.#directory.leader();
@@ -107,9 +109,9 @@ export class ClusterSamples {
   }
 
   /**
-   * Returns how many committed entries a node lacks. Uses the greater of the node's own commit index and the leader's
-   * match index for the node, because either can be too low: the node's status can be outdated, and a new leader starts
-   * with a match index of 0.
+   * Returns how many committed entries a node lacks. Compares the node's own commit index with the leader's match index
+   * for the node, and uses the greater one. Either can be too low: the node's status can be outdated, and a new leader
+   * starts with a match index of 0.
    */
   #lagOf({ id, status }: KnownNode): number | undefined {
     const leader = this.#directory.leader()?.status?.engine;

@@ -35,7 +35,7 @@ export interface ForwarderCounters {
   writes: number;
   /** Retries. */
   retries: number;
-  /** Requests that ended with an error of the gateway itself. */
+  /** Requests that failed with an error created by the gateway, not by a node. */
   failed: number;
 }
 
@@ -54,8 +54,8 @@ type Attempt =
 const pauseMs = 50;
 const attemptTimeoutMs = 2_000;
 /**
- * Time by which the node's deadline is earlier than the gateway's, in milliseconds. This margin lets the node's
- * response, which states the exact outcome, arrive before the gateway times out.
+ * The node's timeout is this many milliseconds shorter than the gateway's. This margin lets the node's response, which
+ * states the exact outcome, arrive before the gateway times out.
  */
 const responseGraceMs = 250;
 

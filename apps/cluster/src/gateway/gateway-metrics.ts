@@ -9,7 +9,7 @@ export class GatewayMetrics {
   readonly #process = new ProcessMeter();
   readonly #ejections = new Map<NodeId, number>();
 
-  /** Counts that the balancer has ejected a node. */
+  /** Counts one ejection of a node by the balancer. */
   countEjection(id: NodeId): void {
     this.#ejections.set(id, (this.#ejections.get(id) ?? 0) + 1);
   }

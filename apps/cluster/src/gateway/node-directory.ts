@@ -55,7 +55,7 @@ export interface DirectoryOptions {
   readonly onLeader?: (leader: NodeId | undefined, term: number) => void;
   /** Called with all members, including learners, whenever a leader has reported them. */
   readonly onMembers?: (members: readonly NodeId[]) => void;
-  /** Called when a node was found in the membership, or was removed from it. */
+  /** Called when a node is added to this directory or removed from it because the membership has changed. */
   readonly onNode?: (node: KnownNode, change: 'added' | 'removed') => void;
 }
 
@@ -123,7 +123,7 @@ export class NodeDirectory {
     this.#wake();
   }
 
-  /** Returns all nodes, in the order of their addresses. */
+  /** Returns all nodes, in the order in which they were added. */
   nodes(): readonly KnownNode[] {
     return [...this.#nodes.values()];
   }
@@ -212,8 +212,8 @@ export class NodeDirectory {
   #handleStatus(node: KnownNode, status: NodeStatusDocument | undefined): void {
     if (this.#closed || this.#nodes.get(node.id) !== node) return;
     this.#identities.polled(node.id, status);
-    // The gateway serves the cluster to which most nodes belong. This response may have changed that majority, so
-    // recheck the other nodes.
+    // The gateway serves the cluster to which most nodes belong. This response may have changed which cluster that is,
+    // so recheck the other nodes.
     for (const other of this.#nodes.values())
       if (other !== node && other.reachable && other.status !== undefined) this.#accepts(other, other.status);
     if (status?.id !== node.id) {
@@ -259,8 +259,8 @@ export class NodeDirectory {
   }
 
   /**
-   * Marks a node as unreachable. If it were only marked as unhealthy, an outdated follower could still name it as the
-   * leader.
+   * Marks a node as unreachable. If it were only marked as unhealthy, the outdated status of a follower could make the
+   * gateway treat it as the leader again.
    */
   #markUnreachable(node: KnownNode, reason: string): void {
     node.reachable = false;

@@ -19,7 +19,7 @@ export class NodeIdentities {
     this.#configured = configured;
   }
 
-  /** Whether enough nodes were polled to know which cluster is served, if any. */
+  /** Whether enough nodes have been polled to decide which cluster the gateway serves, or that it serves none. */
   get isDecided(): boolean {
     return this.#served !== undefined || this.#clusters.size === this.#configured.size;
   }

@@ -1,6 +1,7 @@
 /**
  * Selects the node for each read. Unreachable nodes are excluded immediately, nodes with repeated failures are ejected
- * for some time, and returning nodes get a slowly increasing share. The strategy can be changed at run time.
+ * for some time, and nodes that have recovered get a slowly increasing share of the reads. The strategy can be changed
+ * at run time.
  */
 import { Balancer, EndpointHealth, type EndpointHealthStatus, type HealthEvent } from '@synod/balancer';
 import { type NodeId, Random } from '@synod/core';
@@ -14,7 +15,7 @@ export interface ReadPick {
   readonly done: (result: 'success' | 'failure') => void;
 }
 
-/** Time until a returning node gets its full share, in milliseconds. */
+/** Time until a recovered node gets its full share of the reads, in milliseconds. */
 const slowStartMs = 5_000;
 /**
  * Ejection times in milliseconds. The first ejection is short: a killed node causes several reads to fail, but is often

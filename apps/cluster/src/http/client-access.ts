@@ -24,8 +24,8 @@ export class ClientAccess {
    *
    * @param request - The request.
    * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
-   * @throws {@link RestError} `ORIGIN_REFUSED` for a write from a web page of another origin: a browser that knows the
-   * token also sends it with requests of other pages.
+   * @throws {@link RestError} `ORIGIN_REFUSED` for a write from a web page of another origin. The token is not enough,
+   * because a browser that knows it also adds it to requests that other pages send.
    */
   check(request: HttpRequest): void {
     if (this.#digests.length === 0 || openPaths.has(request.path)) return;

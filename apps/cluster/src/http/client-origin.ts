@@ -1,7 +1,7 @@
 /**
- * Protects a local gateway from requests of foreign web pages. A page can make a visitor's browser send requests to
- * 127.0.0.1. Such requests are detected by their `Origin` header. With DNS rebinding, the page's own host name resolves
- * to this machine; those requests are detected by their `Host` header.
+ * Protects a local gateway from requests sent by web pages of other origins. A page can make a visitor's browser send
+ * requests to 127.0.0.1. Such requests are detected by their `Origin` header. With DNS rebinding, the page's own host
+ * name resolves to this machine; those requests are detected by their `Host` header.
  */
 
 import { RestError } from '../rest/rest-errors.js';

@@ -1,7 +1,7 @@
 /** Counts refused connections and requests on a client port, by reason. */
 import type { RecentTraffic } from './recent-traffic.js';
 
-/** Counted reasons. Other errors are normal responses to valid requests. */
+/** The refusal reasons that are counted. Errors with other codes are normal responses to valid requests. */
 const reasons = [
   // Connections.
   'CONNECTION_CROWDED_OUT',

@@ -22,7 +22,8 @@ const descriptorsPerPeer = 3;
 /** Minimum number of client connections. With fewer, the process refuses to start. */
 const clientsMin = 16;
 /**
- * Limits for unauthenticated connections on the peer port: a count, and a share of the unreserved descriptors.
+ * Limits for unauthenticated connections on the peer port: an absolute maximum, and a maximum fraction of the
+ * unreserved descriptors.
  */
 const unauthenticatedMax = 64;
 const unauthenticatedShare = 1 / 8;

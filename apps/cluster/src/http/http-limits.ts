@@ -16,8 +16,8 @@ export interface HttpLimits {
   /** Time after which an idle connection is closed, in milliseconds. */
   readonly keepAliveMs: number;
   /**
-   * Time for which the rest of a refused body is read and discarded, in milliseconds, so that the client receives the
-   * error.
+   * How long the server keeps reading and discarding a refused body, in milliseconds. This gives the client time to
+   * receive the error.
    */
   readonly discardMs: number;
 }

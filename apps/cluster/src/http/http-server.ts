@@ -85,7 +85,7 @@ export class HttpServer {
   readonly #listeners: Server[] = [];
   readonly #plain: http.Server;
   readonly #secure: https.Server | undefined;
-  /** Open responses without an end, such as event streams. */
+  /** Responses that stay open indefinitely, such as event streams. */
   readonly #streams = new Set<http.ServerResponse>();
   #isDraining = false;
   /** Resolves when the server has stopped listening and its last connection is closed. */
@@ -136,7 +136,7 @@ export class HttpServer {
    * such as gRPC.
    *
    * @param socket - The connection.
-   * @returns A function to call when it is idle again.
+   * @returns A function to call when the connection is idle again.
    */
   markBusy(socket: Socket): () => void {
     return this.#connections.startRequest(socket);

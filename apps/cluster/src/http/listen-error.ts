@@ -1,4 +1,4 @@
-/** The error for an address that cannot be bound, with the option that changes the address. */
+/** The error for an address that cannot be bound. Its message names the option that sets the address. */
 import { SynodError } from '@synod/core';
 import { TransportListenError } from '@synod/transport-ws';
 
@@ -25,7 +25,7 @@ export class ListenError extends SynodError {
  *
  * @param error - The caught error.
  * @param option - Option of the command line that sets the address.
- * @returns A {@link ListenError}, or the same error if it has another cause.
+ * @returns A {@link ListenError}, or the unchanged error if it is not a failure to listen.
  */
 export function withListenOption(error: unknown, option: string): unknown {
   if (!(error instanceof TransportListenError) || !(error.cause instanceof Error)) return error;

@@ -21,7 +21,7 @@ export async function listenOn(
   option: string | undefined,
   accept: (socket: Socket) => void,
 ): Promise<Server> {
-  // Keep-alive probes end the watches of clients whose machine has disappeared.
+  // Keep-alive probes detect that a client's machine has disappeared, so that the client's watches are closed.
   const server = new Server({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, accept);
   try {
     if (path !== undefined) await removeStaleSocket(path);

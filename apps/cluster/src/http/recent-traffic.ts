@@ -1,4 +1,4 @@
-/** Counts the recent requests on a port by client, and its recent refusals by code. Memory use is bounded. */
+/** Counts a port's recent requests per client and its recent refusals per error code. Memory use is bounded. */
 import type { TrafficSignals } from '../rest/explain-documents.js';
 
 const periodMs = 5_000;

@@ -83,7 +83,7 @@ async function areFree({ clients, peers }: ClusterPorts): Promise<boolean> {
   return free.every((each) => each);
 }
 
-/** Chosen at random, so that two clusters that start at the same time rarely try the same ports. */
+/** Chooses ports at random, so that two clusters that start at the same time rarely try the same ports. */
 async function anyPorts(host: string, nodes: number): Promise<ClusterPorts> {
   const found = new Set<number>();
   for (let attempt = 0; attempt < attemptsMax && found.size < 1 + 2 * nodes; attempt++) {

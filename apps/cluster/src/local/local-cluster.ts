@@ -118,7 +118,7 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
     ...(faults === undefined ? {} : { faults }),
   });
   for (const node of processes.values()) node.start();
-  // Each process waits for its first list of faults.
+  // Send an empty list, because each process delays its startup until it has received a list of faults.
   faults?.apply([]);
   return {
     identity,

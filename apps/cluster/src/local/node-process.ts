@@ -120,7 +120,9 @@ export class NodeProcess {
     await this.#exited;
   }
 
-  /** Asks the process to shut down and kills it if it still runs after ten seconds. Resolves when it has exited. */
+  /**
+   * Asks the process to shut down and kills it if it is still running after ten seconds. Resolves when it has exited.
+   */
   async stop(): Promise<void> {
     this.#isStopRequested = true;
     const child = this.#child;

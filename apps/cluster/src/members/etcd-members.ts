@@ -27,9 +27,9 @@ export interface ClusterMembersParts {
   readonly replica: Replica<unknown>;
   readonly machine: KvStateMachine;
   readonly service: MemberService;
-  /** Members at the first start of this node. */
+  /** The members that the cluster had when this node first started. */
   readonly initial: readonly NamedMember[];
-  /** Whether a voter can only be added while all others are connected. */
+  /** Whether to refuse to add a voter while any other voter is disconnected. */
   readonly isStrict: boolean;
   /** Returns the addresses of a node. */
   urlsOf(id: NodeId): NodeUrls;
@@ -39,7 +39,10 @@ export interface ClusterMembersParts {
   propose(command: Uint8Array): Promise<unknown>;
 }
 
-/** Metadata of a member. Lists are separated by spaces. `awaitsVote` is present until a new voter is promoted. */
+/**
+ * Metadata of a member. The URLs in a list are separated by spaces. `awaitsVote` is present until a new voter is
+ * promoted.
+ */
 const fields = ['name', 'peerURLs', 'clientURLs', 'awaitsVote'] as const;
 type Field = (typeof fields)[number];
 
@@ -137,7 +140,10 @@ export class ClusterMembers implements EtcdMembers {
       await this.#write(id, { name, clientURLs });
   }
 
-  /** On the leader, promotes the new voters that are connected. Rejects if one of them has not caught up yet. */
+  /**
+   * On the leader, promotes the connected learners that were added as voters. Rejects if one of them has not caught up
+   * yet.
+   */
   async promoteNewVoters(): Promise<void> {
     if (!this.#parts.replica.isLeader) return;
     for (const { id, role } of this.#members) {

@@ -1,6 +1,6 @@
 /**
- * Handles requests about members on any node. The leader executes them; other nodes forward them to the leader over the
- * transport. A change is refused if the members have changed since it was planned.
+ * Handles membership requests, which a client can send to any node. The leader executes them; other nodes forward them
+ * to the leader over the transport. A change is refused if the members have changed since it was planned.
  */
 import {
   type EngineKind,
@@ -48,7 +48,7 @@ const retryMs = 100;
 /** Errors that a request can get during an election. */
 const electionCodes: ReadonlySet<string> = new Set(['NOT_CONNECTED', 'DRAINING', 'NOT_LEADER', 'NO_LEADER']);
 
-/** Returns and changes the members. */
+/** Lists and changes the members of the cluster. */
 export class MemberService {
   readonly #parts: MemberServiceParts;
 

@@ -52,8 +52,8 @@ export class NodeAddresses {
   #index = 0;
 
   /**
-   * @param scheme - URL scheme of peer addresses. Addresses with the other scheme, from before TLS was enabled or
-   * disabled, are ignored.
+   * @param scheme - URL scheme of peer addresses. Addresses with the other scheme are ignored, because they date from
+   * before TLS was enabled or disabled.
    * @param configured - Addresses from the command line. They have precedence.
    * @param addressesAtJoin - Addresses received at the join. Used while they are newer than the local log.
    */
@@ -93,7 +93,8 @@ export class NodeAddresses {
   }
 
   /**
-   * Returns the peers to connect to: the members, or all known nodes while this node is not a member.
+   * Returns the peers to connect to. These are the other members. If this node is not a member, all known nodes are
+   * returned.
    *
    * @param self - This node.
    */

@@ -14,7 +14,7 @@ import type { NodeOptions } from './node-options.js';
 
 /** REST paths that need no etcd user, because etcd also shows its status to everyone. */
 const publicPaths: readonly string[] = ['/metrics', '/v1/health', '/v1/status'];
-/** REST paths that show no data, and must also work on a node that has had no leader since its start. */
+/** REST paths that reveal no keys or values. They must also work on a node that has had no leader since its start. */
 const diagnosticPaths: readonly string[] = ['/v1/explain', '/v1/log-level'];
 /** Paths that are served on the metrics ports. */
 const monitoringPaths: readonly string[] = ['/metrics', '/health'];
@@ -148,8 +148,8 @@ export class ClientPorts {
   /** REST does not check key permissions, so it requires the role root while etcd's authentication is enabled. */
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
-    // Routes that use only local state must work without a leader. So they do not catch up before checking
-    // authorization, and instead check authorization a second time before responding.
+    // Routes that use only local state must work without a leader. So they do not wait for a read barrier before
+    // checking authorization. Instead, they check authorization a second time before responding.
     const isLocal = route.method === 'GET' ? route.path !== '/v1/backup' : route.path === '/v1/resync';
     // Only these routes wait for a leader. The others fail immediately, so that the client can try another node.
     const waitsForLeader = ['/v1/members/*', '/v1/transfer-leadership'].includes(route.path);
@@ -174,7 +174,7 @@ export class ClientPorts {
   }
 }
 
-/** Returns the code under which a failed etcd call counts as refused; `undefined` for a normal result. */
+/** Returns the refusal code that is counted for a failed etcd call, or `undefined` if the error is not a refusal. */
 function refusalOf(code: number, message: string): string | undefined {
   if (code === status.unauthenticated || code === status.permissionDenied) return 'UNAUTHORIZED';
   if (code === status.deadlineExceeded || message.includes('timed out')) return 'TIMED_OUT';

@@ -134,7 +134,7 @@ const unusableCodes: readonly unknown[] = ['EEXIST', 'ENOTDIR', 'ENOENT', 'EACCE
  *
  * @param error - The error that was caught when the directory was opened.
  * @param data - The directory.
- * @returns An InvalidArgumentError, or the same error if it has another cause.
+ * @returns An InvalidArgumentError, or the unchanged error if it does not mean that the path is unusable.
  */
 export function withDataOption(error: unknown, data: string): unknown {
   if (isSynodError(error) || !(error instanceof Error) || !('code' in error)) return error;

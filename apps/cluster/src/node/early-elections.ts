@@ -12,7 +12,7 @@ const firstDelayMs = 10;
 const turnMs = 60;
 
 /**
- * Makes the only voter of a cluster its leader.
+ * Starts an election immediately if this node is the only voter.
  *
  * @param replica - The replica of an admitted node.
  */

@@ -31,7 +31,10 @@ interface OpenMember {
   readonly members: ClusterMembers;
 }
 
-/** Settings of `synod node`: history has a size limit, and a diverged node stops only itself. */
+/**
+ * Settings that `synod node` uses for the etcd API: the history has a size limit, and a diverged node does not raise
+ * the cluster-wide `CORRUPT` alarm.
+ */
 const plainSettings = { keepsHistory: false, corruptAlarm: false };
 /** Time between checks for new voters and for the removal of this member, in milliseconds. */
 const maintenanceMs = 250;
@@ -67,7 +70,8 @@ export class EtcdMember {
 
   /**
    * Whether this node must catch up before it serves its local state. Like etcd, `synod etcd` must do so after every
-   * start. `synod node` must catch up only while its disk holds unapplied data that may enable authentication.
+   * start. `synod node` must catch up only while its disk holds a snapshot or entry that is not applied yet and may
+   * enable authentication.
    */
   get isStarting(): boolean {
     if (this.#options.etcd === undefined && this.#open !== undefined)

@@ -1,6 +1,7 @@
 /**
  * Joins a new node to a running cluster. The node requests the cluster's name, engine and members from any node or
- * gateway, and is added as a learner. It stores the response, so that later starts do not need the other node.
+ * gateway, and is added as a learner. It stores the response, so that later starts do not need to contact that node or
+ * gateway.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';

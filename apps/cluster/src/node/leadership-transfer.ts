@@ -9,7 +9,8 @@ import type { Replica } from '@synod/replica';
 const pauseMs = 20;
 
 /**
- * Transfers the leadership of a replica if it leads and the other voters can elect a leader without it.
+ * Transfers the leadership to another node, provided that this replica is the leader and the other connected voters
+ * form a majority.
  *
  * @param replica - The replica.
  * @param connected - Returns the peers that are connected now.

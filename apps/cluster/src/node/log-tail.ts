@@ -1,6 +1,6 @@
 /**
- * Keeps the newest committed entries of a node for display. They are taken from the engine's effects, limited in number
- * and bytes, and formatted only on request.
+ * Keeps the newest committed entries of a node for display. The entries come from the engine's effects and are
+ * formatted only on request. Their number and size are limited.
  */
 import {
   BytePool,

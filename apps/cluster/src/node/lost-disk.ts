@@ -35,7 +35,7 @@ export function lostDiskError(node: LostNode, cause?: unknown): SynodError {
 }
 
 /**
- * Returns the instructions to replace a node, as the end of a sentence.
+ * Returns the instructions for replacing a node. They start in lower case, so that they can continue a sentence.
  *
  * @param node - Options of the lost node.
  */

@@ -59,7 +59,7 @@ export interface NodeParts {
   readonly backups: LiveBackups;
   /** Returns the current metrics. */
   metrics(): MetricValues;
-  /** Whether metrics also have etcd's names by default. */
+  /** Whether metrics are also exported under etcd's names by default. */
   readonly etcdNames: boolean;
   /** Asks the leader for a snapshot to replace the local state. */
   resync(): ResyncDocument;

@@ -512,8 +512,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   /**
-   * Returns the status. It can be read without logging in as an etcd user, so by default it omits client addresses
-   * while authentication is enabled.
+   * Returns the status. While authentication is enabled, client addresses are omitted by default, because anyone can
+   * read the status without logging in as an etcd user.
    */
   #status(withHash: boolean, withClients = this.etcd.server?.isAuthEnabled === false): NodeStatusDocument {
     const { id, cluster } = this.#options;

@@ -33,7 +33,9 @@ export class NodeMetrics {
     this.#linkTo(peer).roundTrips.observe(durationMs);
   }
 
-  /** Returns the current values. Transport and log have no statistics while the node is starting. */
+  /**
+   * Returns the current values. The transport and the write-ahead log have no statistics while the node is starting.
+   */
   values(
     { state, reason, storage, clients, certificates, signals }: NodeStatusDocument,
     transport: TransportStats | undefined,

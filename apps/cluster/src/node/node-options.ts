@@ -55,11 +55,11 @@ interface EtcdMemberOptions {
   readonly name: string;
   /** Advertised client URLs. If there are none, the listen addresses are advertised. */
   readonly clientURLs: readonly string[];
-  /** Members at the first start of this node. */
+  /** The members that the cluster had when this node first started. */
   readonly initialMembers: readonly NamedMember[];
   /** Settings of the services. */
   readonly settings: Partial<EtcdSettings>;
-  /** Whether a voter can only be added while all others are connected. */
+  /** Whether to refuse to add a voter while any other voter is disconnected. */
   readonly isStrict: boolean;
   /** Whether the JSON gateway is served. */
   readonly servesJson: boolean;

@@ -15,7 +15,10 @@ export type RecordingEvent =
 const flushMs = 100;
 /** Maximum time that one file covers. */
 const fileMsMax = 5 * 60_000;
-/** Number of files into which the size limit is divided, not counting checkpoints. */
+/**
+ * Target number of files. The records of one file, without its checkpoint, may use the size limit divided by this
+ * number.
+ */
 const filesPerRing = 16;
 /** Minimum time until a paused recording tries to resume. */
 const retryMsMin = 5_000;
@@ -84,7 +87,7 @@ export class NodeRecording<Message extends EngineMessage> {
     return this.#recorder.engine;
   }
 
-  /** Adds a line of the node's log. */
+  /** Adds one line of the node's log output to the recording. */
   note(text: string): void {
     this.#recorder?.note(text);
   }
@@ -106,8 +109,8 @@ export class NodeRecording<Message extends EngineMessage> {
 
   #flushAndRotate(): void {
     this.#recorder?.flush();
-    // A file is full only once its records are at least as large as its checkpoint. So checkpoints take at most half of
-    // the ring under load.
+    // A file is full only once its records are at least as large as its checkpoint. This keeps checkpoints from taking
+    // up more than half of the recording when files fill quickly.
     const isFull = this.#recordBytes >= Math.max(this.#policy.bytesMax / filesPerRing, this.#checkpointBytes);
     const isDue = performance.now() >= this.#nextCheckpointMs;
     if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#recorder?.checkpoint();

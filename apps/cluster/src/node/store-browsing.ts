@@ -25,7 +25,9 @@ export interface ChangesQuery {
 const scannedMax = 20_000;
 const keysPerLeaseMax = 10;
 
-/** Returns the most recent versions and deletions of a key, back to the last compaction at most. */
+/**
+ * Returns the most recent versions and deletions of a key. Versions that a compaction has discarded are not included.
+ */
 export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: number): HistoryDocument {
   const { revision, compactRevision } = machine;
   const page = new ChangePage(limit);
@@ -89,7 +91,8 @@ export function leasesOf(machine: KvStateMachine, limit: number): LeasesDocument
   return { leases, more, locks: [...locksOf(machine, lockPrefixes.values())], revision: machine.revision };
 }
 
-// In etcd's locks and elections, each contender puts the key NAME/LEASE, and the oldest key is the holder.
+// In etcd's locks and elections, each contender creates a key NAME/LEASE. The contender with the oldest key holds the
+// lock.
 function* locksOf(
   machine: KvStateMachine,
   prefixes: Iterable<Uint8Array>,

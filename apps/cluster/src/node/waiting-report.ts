@@ -1,6 +1,6 @@
 /**
- * Describes in one sentence why a node is not taking part in the cluster yet. Without this message on its console, in
- * its status and in a metric, a node that waits for others looks like a working one.
+ * Describes in one sentence why a node is not taking part in the cluster yet. The sentence appears on the console, in
+ * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
 import type { NodeId } from '@synod/core';
 import type { HostStatus, ReplicaStatus } from '@synod/replica';
@@ -97,7 +97,8 @@ export function describeWaiting(
   for (const peer of peers) {
     if (problemByPeer.has(peer) || host.connected.includes(peer)) continue;
     const problem = problems.of(peer);
-    // A peer that is down is normal while there is a leader. A refused certificate needs an operator.
+    // While there is a leader, a peer that is down is not reported. A refused certificate is reported, because an
+    // operator must fix it.
     if (!hasLeader) problemByPeer.set(peer, problem ?? notConnected(host.id, peer, problems.incoming));
     else if (problem !== undefined && /certificate|\b(ssl|tls)\b/i.test(problem))
       problemByPeer.set(peer, problem);
@@ -114,7 +115,10 @@ export function describeWaiting(
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
 }
 
-/** Explains a missing connection. Of two nodes, the one with the smaller id opens the connection, so the other one sees no failed attempt. */
+/**
+ * Explains a missing connection. Of two nodes, the one with the smaller id opens the connection, so the node with the
+ * greater id may never see a failed attempt.
+ */
 function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): string {
   if (own < peer) return 'not connected yet';
   if (incoming !== undefined)
@@ -123,7 +127,8 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
 }
 
 /**
- * Reports a reason after it has persisted for some seconds, again when it changes, and once more when it is resolved.
+ * Reports why the node is waiting: first after a few seconds, again whenever the reason changes, and once more when it
+ * is resolved.
  */
 export class WaitingReport {
   readonly #print: (text: string) => void;

@@ -61,8 +61,8 @@ export class InMemoryElection<Message extends EngineMessage> {
   }
 
   /**
-   * Returns the log that these nodes know to be committed without an election. Used for disks whose votes cannot be
-   * trusted, such as wiped or repaired ones.
+   * Skips the election, and returns the entries that these nodes already know to be committed. Used for disks whose
+   * votes cannot be trusted, such as wiped or repaired ones.
    *
    * @returns The committed log of the node with the highest applied index.
    */

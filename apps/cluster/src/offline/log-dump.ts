@@ -87,7 +87,7 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
   return lines;
 }
 
-/** With a start index, only writes that contain an entry from this index on are shown. */
+/** If `filter.from` is set, a write is shown only if it contains an entry at or after that index. */
 function isShown(record: InspectedRecord['record'], filter: DumpFilter): boolean {
   if (record.type !== 'write') return filter.group === undefined && filter.from === undefined;
   if (filter.group !== undefined && record.group !== filter.group) return false;

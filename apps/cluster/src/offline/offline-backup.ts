@@ -46,7 +46,7 @@ export interface OfflineBackup extends BackupSummary {
   readonly unreadable: ReadonlyMap<NodeId, string>;
 }
 
-/** The only group of this program's nodes. */
+/** Each node of this program runs exactly one group, which has this number. */
 const group = 0;
 /** Number of snapshot bytes per read. */
 const restoreBytes = 1 << 18;
@@ -108,8 +108,8 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
 }
 
 /**
- * Excludes disks that were wiped, that were retired (a repair deleted acknowledged data), or whose node was never
- * admitted: their votes prove nothing about acknowledged writes.
+ * Excludes a disk from the election if it was wiped, if it was retired (a repair deleted acknowledged data), or if its
+ * node was never admitted. The vote of such a disk proves nothing about acknowledged writes.
  */
 function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, string>): Disk {
   const { identity, retired } = disk.contents;
@@ -127,7 +127,9 @@ function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, st
   return { ...disk, mayVote: false };
 }
 
-/** Locks and reads the disks recursively, so that all locks are held while `use` runs. */
+/**
+ * Locks and reads the disks one by one. The function is recursive, so that all locks are still held while `use` runs.
+ */
 async function withDisks<Value>(
   nodes: readonly Pick<Disk, 'id' | 'directory'>[],
   locked: readonly Disk[],

@@ -48,10 +48,10 @@ interface InitialState {
   readonly header?: LogPosition & { readonly engine: EngineKind };
 }
 
-/** The position of a state that comes from etcd. */
+/** The log position that is given to a state imported from etcd. */
 const firstEntry = { index: 1, term: 1, engine: 'raft' } as const;
 
-/** The only group of this program's nodes. */
+/** Each node of this program runs exactly one group, which has this number. */
 const group = 0;
 
 /** Suffix of the directory name while the directory is being created. */

@@ -66,7 +66,7 @@ export interface PortProbe {
   readonly result: 'closed' | 'unreachable' | 'silent' | 'responds';
   /** Code of the system's error, such as `ENOTFOUND`. */
   readonly error?: string | undefined;
-  /** Source ports of the last attempts, if these attempts timed out. */
+  /** Source ports of the latest connection attempts, if these attempts timed out. */
   readonly sourcePorts?: readonly number[] | undefined;
   /** Expiry time of the certificate on that port, in milliseconds since 1970. */
   readonly certificateExpiresAtMs?: number | undefined;
@@ -138,7 +138,7 @@ export interface Finding {
    * then receiver.
    */
   readonly nodes: readonly NodeId[];
-  /** Start in milliseconds since 1970, by the clock of `timeMs`; absent when unknown. */
+  /** When the problem began, in milliseconds since 1970, on the same clock as `timeMs`. Absent when unknown. */
   readonly sinceMs?: number | undefined;
   /** What is wrong, in one sentence. */
   readonly cause: string;

@@ -6,7 +6,7 @@ export interface Fault {
   readonly type: FaultType;
   /** The node, the two ends of a link (sender first), or one side of a partition. */
   readonly nodes: readonly NodeId[];
-  /** Milliseconds, or percent for `loss`. Absent for the kinds without an amount. */
+  /** Size of the fault: a percentage for `loss`, otherwise milliseconds. Absent if the fault type has no amount. */
   readonly amount?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Events that operators must know about. These events are printed even by `synod up` and the gateway, which have no log
- * output otherwise. Conditions that persist are also listed as problems in the status and health responses.
+ * Events that operators must know about. `synod up` and the gateway print no regular log, but they do print these
+ * events. Conditions that persist are also listed as problems in the status and health responses.
  */
 import type { NodeStatusDocument, ProblemDocument } from './rest-documents.js';
 import { fieldOf, parseJson } from './rest-errors.js';

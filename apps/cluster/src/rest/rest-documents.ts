@@ -297,7 +297,10 @@ export interface EventDocument {
   readonly id: number;
   /** Time in milliseconds since 1970, by the clock of the node. */
   readonly timeMs: number;
-  /** Time at which the gateway received the event, if the clock of the node seems to be wrong by more than a second. */
+  /**
+   * Time at which the gateway received the event. Present only if the clock of the node seems to be wrong by more than
+   * a second.
+   */
   readonly gatewayTimeMs?: number;
   /** The node it happened on, or `gateway`. */
   readonly node: NodeId;
@@ -356,9 +359,9 @@ export interface SampleDocument {
   readonly commitsPerSecond: number;
   readonly readsPerSecond: number;
   readonly failuresPerSecond: number;
-  /** Median latency of reads; absent without reads. */
+  /** Median latency of reads; absent if there were no reads. */
   readonly readMs?: number | undefined;
-  /** Median latency of writes; absent without writes. */
+  /** Median latency of writes; absent if there were no writes. */
   readonly writeMs?: number | undefined;
   readonly writeP99Ms?: number | undefined;
   readonly nodes: readonly {

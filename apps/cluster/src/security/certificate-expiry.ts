@@ -95,8 +95,8 @@ export class CertificateExpiry {
     const expiresAtMs = pick(...certificates.map(({ validTo }) => Date.parse(validTo)));
     const found = certificates.find(({ validTo }) => Date.parse(validTo) === expiresAtMs);
     const lifetimeMs = expiresAtMs - Date.parse(found?.validFrom ?? '');
-    // Skip warnings whose lead time is not shorter than the certificate's lifetime. Otherwise a certificate that is
-    // valid for two days would trigger a warning as soon as it is issued.
+    // Skip the warning at n days before expiry if the certificate is valid for only n days or less. Otherwise a
+    // certificate that is valid for two days would trigger a warning as soon as it is issued.
     const days = noticeDays.filter((day) => day * dayMs < lifetimeMs);
     this.#followed.set(use, { expiresAtMs, noticeDays: days, warningCount: 0 });
   }

@@ -12,7 +12,7 @@ const pingTimeoutMs = 3_000;
 /** Time without an answer after which the peer's port is probed, in milliseconds. */
 const probeAfterMs = 1_500;
 const probeTimeoutMs = 1_500;
-/** Number of probe source ports to keep. More than one, because the peer may not see every half-open connection. */
+/** Number of probe source ports to keep. Several are kept, because the peer may not see every half-open connection. */
 const sourcePortsKept = 4;
 
 /** Answers the pings of peers with this node's wall-clock time. `linkTo` returns the monitor of a peer. */
@@ -74,7 +74,7 @@ export class LinkMonitor {
     if (this.#isConnected) this.#answered();
   }
 
-  /** Pings the peer, and returns the round trip in milliseconds; `undefined` without an answer. */
+  /** Pings the peer, and returns the round trip in milliseconds; `undefined` if the peer does not answer. */
   async ping(transport: WebSocketTransport): Promise<number | undefined> {
     if (!this.#isConnected) return undefined;
     const startMs = performance.now();

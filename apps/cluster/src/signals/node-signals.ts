@@ -70,7 +70,7 @@ export class NodeSignals {
     if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
   }
 
-  /** Returns the signals. Without `withClients`, they contain no addresses of clients. */
+  /** Returns the signals. Client addresses are omitted if `withClients` is false. */
   document(withClients = true): SignalsDocument {
     const ageOf = (atMs: number): number => Math.round(performance.now() - atMs);
     const traffic = this.#sources.traffic.document();

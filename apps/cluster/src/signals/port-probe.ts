@@ -14,7 +14,7 @@ export function probePort(address: string, timeoutMs: number): Promise<PortProbe
   const { protocol, hostname, port } = new URL(address);
   const isTls = protocol === 'wss:';
   const target = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (isTls ? 443 : 80)) };
-  // The certificate is not verified, because the purpose is to read it when verification fails.
+  // The certificate is not verified, because the probe must also be able to read an invalid certificate.
   const secure = isTls ? tls.connect({ ...target, rejectUnauthorized: false }) : undefined;
   const socket = (secure ?? net.connect(target)).unref();
   return new Promise((resolve) => {

@@ -2,7 +2,7 @@
 import type { DiskSignals } from '../rest/explain-documents.js';
 import { limits } from './limits.js';
 
-/** Returns the lower median; `undefined` without values. */
+/** Returns the lower median; `undefined` for an empty list. */
 export function median(values: readonly number[]): number | undefined {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1];
 }

@@ -1,4 +1,4 @@
-/** Embeds the playground in another site. A shadow root keeps the styles of both apart. */
+/** Embeds the playground in another site. A shadow root isolates the playground's styles from the site's styles. */
 import { render } from 'preact';
 // biome-ignore lint/correctness/useImportExtensions: Vite's query follows the extension.
 import styles from '../styles.css?inline';
@@ -12,7 +12,7 @@ export interface EmbeddedPlayground {
   remove(): void;
 }
 
-/** Shows the playground in an element, in place of its content. */
+/** Shows the playground in an element, replacing the element's content. */
 export function embedPlayground(host: HTMLElement): EmbeddedPlayground {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(styles);
