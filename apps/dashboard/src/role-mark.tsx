@@ -21,7 +21,10 @@ export const stateLabels: Readonly<Record<DisplayedState, string>> = {
   unknown: 'Unknown',
 };
 
-/** Returns the role or state of a node. It is `down` or `paused` only if that is known, and otherwise `silent`. */
+/**
+ * Returns the role or state of a node. An unreachable node is `silent`, unless it is known to be down, paused or
+ * starting.
+ */
 export function displayedStateOf(
   node: NodeView,
   faults: readonly FaultView[],

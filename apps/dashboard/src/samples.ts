@@ -1,7 +1,7 @@
 /** Data of the charts: one sample per second from `GET v1/cluster/samples`, parsed from untrusted JSON. */
 import { count, type JsonRecord, quantity, record, records, text } from './untrusted.js';
 
-/** The measurements of one second. `SampleDocument` in apps/cluster names them. */
+/** The measurements of one second. The field names are defined by `SampleDocument` in apps/cluster. */
 export interface Sample {
   readonly timeMs: number;
   readonly cluster: JsonRecord;

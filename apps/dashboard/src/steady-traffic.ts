@@ -22,7 +22,7 @@ export interface TrafficReport {
   longestGapMs: number;
   /** The worst verdict of all histories. */
   verdict: Verdict;
-  /** The first response that no order of the operations explains. */
+  /** Describes the first response that made a history non-linearizable. */
   violation?: string;
 }
 
@@ -42,7 +42,10 @@ interface Round {
   pending: number;
 }
 
-/** A browser opens six connections to a host. The page needs the others while all clients wait. */
+/**
+ * Browsers open at most six connections per host. Three clients leave enough for the rest of the page, even while all
+ * three wait for a response.
+ */
 const clients = 3;
 const pauseMs = 100;
 const requestsPerKey = 100;
@@ -87,7 +90,7 @@ export class SteadyTraffic {
       calledAt: performance.now(),
       returnedAt: Number.POSITIVE_INFINITY,
     };
-    // Another client can read the value before the write returns.
+    // Record a write before sending it, because another client can read the value before the write returns.
     if (isWrite) history.set(id, call);
     round.pending += 1;
     const result = await request(

@@ -1,4 +1,7 @@
-/** Line chart over time. Its legend shows the newest values, or those under the pointer. Lines differ by colour and dashes. */
+/**
+ * Line chart over time. Its legend shows the newest values, or those under the pointer. Lines differ by colour and dash
+ * pattern.
+ */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { formatTimeOfDay } from './formatting.js';

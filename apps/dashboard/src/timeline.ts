@@ -71,7 +71,10 @@ function insert(
   return [added, ...items.filter((item) => item !== removed)].sort((a, b) => b.timeMs - a.timeMs);
 }
 
-/** Removing this line, and not the oldest of all, keeps a cause in the list while its consequences repeat. */
+/**
+ * Selects the line to remove from a full timeline. Simply removing the oldest line would let repeated consequences push
+ * their cause out of the list.
+ */
 function oldestOfCommonestKind(items: readonly TimelineItem[]): TimelineItem | undefined {
   const counts = new Map<string, number>();
   let found: TimelineItem | undefined;

@@ -22,7 +22,7 @@ export function TryBox({ verdict }: TryBoxProperties) {
   const [running, setRunning] = useState<Operation>();
   const [result, setResult] = useState<KeyValueResult>();
 
-  // An error no longer applies when the cluster has recovered, unless the request may have taken effect.
+  // Clear the error once the cluster has recovered, unless the failed request may have taken effect.
   useEffect(() => {
     if (verdict === 'healthy' || verdict === 'degraded')
       setResult((last) => (last?.type === 'problem' && last.effect === 'none' ? undefined : last));

@@ -21,7 +21,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Reads a string that is not empty. A longer one is truncated. */
+/** Reads a non-empty string, and truncates it to `charactersMax` characters. */
 export function text(from: JsonRecord, name: string, charactersMax = 500): string | undefined {
   const value = from[name];
   if (typeof value !== 'string' || value === '') return undefined;

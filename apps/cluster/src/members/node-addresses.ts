@@ -93,8 +93,8 @@ export class NodeAddresses {
   }
 
   /**
-   * Returns the peers to connect to. These are the other members. If this node is not a member, all known nodes are
-   * returned.
+   * Returns the peers to connect to. These are the members, including voters that are leaving. If this node is not a
+   * member, all known nodes are returned.
    *
    * @param self - This node.
    */

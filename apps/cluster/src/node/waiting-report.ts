@@ -55,7 +55,7 @@ export class PeerProblems {
     return this.#incoming;
   }
 
-  /** Keeps a refusal when the connection closes afterwards, because the refusal is the cause. */
+  /** Records a problem, unless a refusal is already recorded. The refusal explains why the connection then closed. */
   #setUnlessRefused(peer: NodeId, reason: string): void {
     const known = this.#problems.get(peer);
     if (known === undefined || !known.includes('refused')) this.#problems.set(peer, reason);

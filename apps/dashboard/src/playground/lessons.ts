@@ -1,4 +1,7 @@
-/** The lessons. Each stage waits until the engines have done what its sentence says, so no times are written here. */
+/**
+ * The playground's lessons. Each stage of a lesson runs until its condition is true, so the lessons do not depend on
+ * exact timing.
+ */
 import { type EngineKind, type EngineStatus, invariant, type NodeId } from '@synod/core';
 import type { Step } from '../viewer/trace.js';
 import { parseAction } from './script.js';
@@ -10,7 +13,7 @@ interface Stage {
   /** Actions, separated by spaces. */
   readonly act?: string;
   readonly until?: Condition;
-  /** Shown at the end of the stage. Without it, the lesson does not stop there. */
+  /** Caption shown at the end of the stage. If there is none, the lesson continues without stopping. */
   readonly say?: string;
 }
 
@@ -24,7 +27,7 @@ export interface Lesson {
   readonly stages: readonly Stage[];
 }
 
-/** A sentence of a lesson, and the step at which it is true. */
+/** A caption of a lesson, and the step that it describes. */
 export interface Caption {
   readonly text: string;
   readonly step: Step;
@@ -58,7 +61,7 @@ const caughtUp =
   (node: NodeId, leader: NodeId): Condition =>
   (cluster) =>
     cluster.status(node).commitIndex === cluster.status(leader).lastIndex;
-// Nodes refuse to vote for an election timeout after they have heard from a leader.
+// After hearing from a leader, a node refuses all votes until one election timeout has passed.
 const timeoutPassed: Condition = (_, elapsedMs) => elapsedMs > 1200;
 
 const figure8: Lesson = {
@@ -240,7 +243,7 @@ const staleRead: Lesson = {
 /** All lessons, the easiest first. */
 export const lessons: readonly Lesson[] = [partialPartition, staleRead, duellingProposers, figure8];
 
-/** Runs a lesson on the preferred engine, or on its own if it is about only one. */
+/** Runs a lesson on the preferred engine if the lesson supports it, and otherwise on the lesson's first engine. */
 export function runLesson(
   lesson: Lesson,
   preferred: EngineKind,

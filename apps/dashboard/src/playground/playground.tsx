@@ -1,4 +1,4 @@
-/** The playground: the viewer on a cluster that runs in the page, which the user can change at any step. */
+/** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
 import { flightsAt, indexAt, stateAt } from '../viewer/trace.js';
 import type { Editor } from '../viewer/view.js';
 import { Viewer } from '../viewer/viewer.js';
@@ -40,7 +40,7 @@ function Guide({ scene: { captions, position }, go }: SceneControl) {
   const steps = captions.map(({ step }) => step);
   const previous = steps[indexAt(steps, position - 1)];
   const next = steps[indexAt(steps, position) + 1];
-  // Between two sentences, the steps lead up to the later one.
+  // For a step between two captions, show the later caption, because the step leads up to it.
   const index = Math.min(indexAt(steps, position - 1) + 1, steps.length - 1);
   return (
     <section class="callout tone-good is-lesson" aria-label="Lesson">

@@ -1,11 +1,11 @@
-/** The state of the playground, its changes, and its form as a link. */
+/** The playground's state (a scene), the functions that change it, and its conversion to and from a URL. */
 import { type EngineKind, InvalidArgumentError, parseInteger } from '@synod/core';
 import { indexAt } from '../viewer/trace.js';
 import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';
 import { type Action, formatAction, parseAction, type Script, type Setup, scriptLimits } from './script.js';
 import { type Run, runScript } from './simulation.js';
 
-/** A run at one of its steps. */
+/** A run, and the position of the step that is shown. */
 export interface Scene extends Run {
   readonly position: number;
   /** Absent once the user has changed the run. */
@@ -22,7 +22,7 @@ export function openScript(script: Script): Scene {
   };
 }
 
-/** Opens a lesson at its first sentence. */
+/** Opens a lesson at its first caption. */
 export function openLesson(lesson: Lesson, engine: EngineKind): Scene {
   const run = runLesson(lesson, engine);
   return { lesson, position: run.captions[0]?.step.position ?? 0, ...run };
@@ -34,7 +34,7 @@ export function pastActions({ script, actionSteps, position }: Scene): Script['a
 }
 
 /**
- * Inserts an action after the current step and goes to it. Later actions keep their times.
+ * Inserts an action after the current step and moves to the action's step. Later actions keep their times.
  *
  * @throws InvalidArgumentError if the script would exceed its limits.
  */

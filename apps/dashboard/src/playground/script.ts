@@ -41,7 +41,7 @@ export interface Script extends Setup {
   readonly actions: readonly TimedAction[];
 }
 
-/** Limits that keep the work for one link small. */
+/** Limits of a script, so that opening a shared URL cannot start a long computation. */
 export const scriptLimits = { actions: 500, atMs: 300_000, seed: 999_999 };
 
 /** Returns the ids of the nodes: `n1`, `n2`, and so on. */
@@ -49,7 +49,7 @@ export function nodesOf({ nodeCount }: Setup): readonly NodeId[] {
   return Array.from({ length: nodeCount }, (_, index) => `n${index + 1}`);
 }
 
-/** Returns whether two nodes are disconnected after some actions. */
+/** Returns whether two nodes are disconnected after the given actions. */
 export function isCutAfter(actions: readonly Action[], a: NodeId, b: NodeId): boolean {
   const changes = actions.filter(
     (action) =>

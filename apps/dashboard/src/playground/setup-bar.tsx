@@ -1,4 +1,4 @@
-/** The choice of a lesson or of the cluster's settings, and the buttons to undo and to share. */
+/** Controls for choosing a lesson or the cluster's settings, and the undo and share buttons. */
 import { parseInteger } from '@synod/core';
 import { useState } from 'preact/hooks';
 import { protocols } from '../viewer/protocols.js';

@@ -19,7 +19,7 @@ import { nodesOf, type Setup } from './script.js';
 export class SimulatedNode {
   readonly builder = new StepBuilder();
   engine: ConsensusEngine<Message>;
-  /** Why the node does not run, if it does not. */
+  /** Why the node is stopped; `undefined` while it is running. */
   stopped: 'down' | 'paused' | undefined;
   readonly #disk = new DiskModel();
   readonly #setup: Setup;
@@ -31,7 +31,7 @@ export class SimulatedNode {
   constructor(id: NodeId, setup: Setup, send: (message: Message) => void) {
     this.#setup = setup;
     this.engine = this.#createEngine(id);
-    // Saves complete immediately, so none is pending at a crash and the executor can be kept.
+    // Saves complete immediately, so none is pending at a crash and the executor can be reused after a restart.
     this.#executor = new EffectExecutor({
       step: (input) => this.engine.step(input),
       send: (messages) => {
@@ -56,7 +56,7 @@ export class SimulatedNode {
     this.#executeEffects();
   }
 
-  /** Passes a tick to the engine. Without election timeouts, the timer is held just before it expires. */
+  /** Passes a tick to the engine. If election timeouts are disabled, a tick that would start an election is skipped. */
   tick(): void {
     if (!this.#setup.hasTimeouts) {
       const trial = this.engine.clone();
@@ -85,7 +85,8 @@ export class SimulatedNode {
       recovered: this.#disk.recover(),
       seed: `${seed}/${id}/${this.#starts++}`,
       heartbeatTicks: 3,
-      // A lower priority lengthens the timeout, so a node whose timer is held no longer counts its leader as active.
+      // With timeouts disabled, ticks stop just before an election. The lower priority delays that point, so that by
+      // then the node no longer considers its leader active and can vote for another node.
       priority: hasTimeouts ? 10 : 9,
       // One entry per message, so that each can be dropped separately.
       ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),

@@ -1,6 +1,6 @@
 /**
- * Runs a cluster in simulated time. At most one tick or delivery happens per millisecond, so a time identifies a place
- * between two steps, and an action that is added there leaves all earlier steps unchanged.
+ * Runs a cluster in simulated time. At most one tick or delivery happens per millisecond, so a timestamp identifies a
+ * point between two steps. An action that is inserted at that point leaves all earlier steps unchanged.
  */
 import { type EngineStatus, encodeUtf8, invariant, type NodeId, Random } from '@synod/core';
 import { type Message, messageName } from '../viewer/protocols.js';
@@ -76,7 +76,9 @@ export class Simulation {
     this.#finishStep(ticking);
   }
 
-  /** Executes an action now. It always adds one step, even if an earlier change has made it impossible. */
+  /**
+   * Executes an action now. Always adds one step, even if an edit earlier in the script has made the action impossible.
+   */
   act(action: Action): void {
     const node = this.#node(action.node);
     this.#actions.push({ ...action, atMs: this.nowMs });
@@ -185,7 +187,10 @@ export class Simulation {
   }
 }
 
-/** Returns whether an action is possible on a node that is `down`, `paused`, or in any other state. */
+/**
+ * Returns whether an action is possible in a node's state. Any state other than `down` and `paused` means that the node
+ * is running.
+ */
 export function isPossible(type: NodeAction['type'], state: string | undefined): boolean {
   if (state === 'down') return type === 'restart';
   if (state === 'paused') return type === 'resume' || type === 'crash';

@@ -1,4 +1,4 @@
-/** Holds the scene of the playground, and keeps it equal to the address of the page. */
+/** Holds the scene of the playground, and keeps it in sync with the page's URL. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { messageOf } from '../formatting.js';
 import type { Step } from '../viewer/trace.js';
@@ -20,10 +20,10 @@ export interface SceneControl extends State {
   readonly undo: () => void;
 }
 
-// Browsers limit how often a page may change its address.
+// Delay before the URL is updated, because browsers limit how often a page may change its URL.
 const addressDelayMs = 300;
 
-/** Returns the current scene, which starts as the one in the page's address. */
+/** Returns the current scene. The initial scene is read from the page's URL. */
 export function useScene(): SceneControl {
   const [state, setState] = useState(stateOfAddress);
   useLayoutEffect(() => {

@@ -18,7 +18,7 @@ export interface Difference extends RecordedPlace {
 export class Comparison {
   /** The difference at the lowest index. */
   difference: (Difference & { readonly index: LogIndex }) | undefined;
-  /** Number of values that were compared with that of another node. */
+  /** Number of values that were compared with another node's value. */
   count = 0;
   readonly #noun: string;
   readonly #earliest = new Map<LogIndex, { readonly value: string; readonly place: RecordedPlace }>();

@@ -19,7 +19,9 @@ export interface Recording {
   /** Numbers of comparisons between replicas. */
   readonly compared: { readonly entries: number; readonly hashes: number };
   readonly warnings: readonly string[];
-  /** If earlier steps were left out, the value of `untilUs` that loads them. */
+  /**
+   * The `untilUs` value that loads the preceding part of the recording; `undefined` if no earlier steps were left out.
+   */
   readonly earlierUs: number | undefined;
   readonly hasLater: boolean;
 }
@@ -128,7 +130,7 @@ function readRuns(files: readonly RecordingFile[]): {
   };
 }
 
-/** Keeps the latest steps of a node up to a time. */
+/** Keeps a limited number of a node's steps: the latest ones up to a given time. */
 class BoundedLane implements Lane {
   readonly node: string;
   readonly steps: Step[] = [];
@@ -170,7 +172,10 @@ function byTime(a: Difference, b: Difference): number {
   return a.atUs - b.atUs;
 }
 
-/** Returns the step in which the last leader is elected, or else the first at which all nodes have a state. */
+/**
+ * Returns the step in which the last leader is elected. If no leader is elected, returns the first step at which all
+ * nodes have a state.
+ */
 function defaultStart({ marked, steps, byNode }: Trace): Step | undefined {
   return (
     marked.filter(({ mark }) => mark === 'leader').at(-1) ??

@@ -1,6 +1,6 @@
 /**
- * Merges the runs of several nodes into one order. Recordings contain no message ids and no common clock, so messages
- * are paired by link and content, and clocks are shifted until no message arrives before it was sent.
+ * Merges the runs of several nodes into one sequence of steps. Recordings contain no message ids and no common clock,
+ * so messages are paired by link and content, and clocks are shifted until no message arrives before it was sent.
  */
 import { ByteWriter, FingerprintBuilder, type MessageCodec, type NodeId } from '@synod/core';
 import type { Message } from '../viewer/protocols.js';
@@ -22,7 +22,10 @@ interface EqualMessages {
 /** Assumed error of a clock after it was shifted. */
 const shiftErrorUs = 2000;
 
-/** Sets the offsets of the lanes, links both ends of each message, and returns all steps in order. Yields often. */
+/**
+ * Sets each lane's clock offset, pairs sent messages with received ones, and returns all steps in order. Yields often,
+ * so that the page stays responsive.
+ */
 export function* mergeLanes(lanes: readonly Lane[], codec: MessageCodec<Message>): Generator<void, Step[]> {
   const groups = yield* groupMessages(lanes, codec);
   alignClocks(lanes, groups);
@@ -55,7 +58,8 @@ function* groupMessages(
   return [...groups.values()];
 }
 
-// Bellman-Ford over the fastest message of each link. Only unique messages count, because only their pairs are certain.
+// Computes the clock offsets with Bellman-Ford, using the shortest transit time on each link as the edge weight. Only
+// messages with unique content are used, because identical messages cannot be paired reliably.
 function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): void {
   const fastestUs = new Map<string, number>();
   for (const { sent, received } of groups) {
@@ -76,7 +80,8 @@ function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): 
   for (const { steps, offsetUs } of lanes) for (const step of steps) step.atUs += offsetUs;
 }
 
-// From the end, pairs each arrival with the latest earlier sending. Sendings that are passed over count as lost.
+// Working backwards, pairs each received message with the last identical message sent before it. Sent messages that
+// stay unpaired count as lost.
 function pair({ sent, received }: EqualMessages, toleranceUs: number): void {
   const isUnique = sent.length === 1 && received.length === 1;
   for (const arrival of received.reverse()) {
@@ -89,7 +94,8 @@ function pair({ sent, received }: EqualMessages, toleranceUs: number): void {
   }
 }
 
-// Takes the earliest step whose messages have all been sent, so that causes come first even if clocks drift.
+// Repeatedly takes the earliest step whose incoming messages have all been sent. This puts causes before their effects
+// even if clocks drift.
 function* interleave(lanes: readonly Lane[]): Generator<void, Step[]> {
   const remaining = new Map(lanes.map(({ node, steps }) => [node, [...steps].reverse()]));
   const isSent = ({ sent }: Flight) => sent === undefined || sent.position >= 0;
@@ -108,7 +114,8 @@ function* interleave(lanes: readonly Lane[]): Generator<void, Step[]> {
   }
 }
 
-// If all steps wait for each other, equal messages were paired wrongly.
+// Undoes a pairing. Called when the next steps of all nodes wait for each other, which means that identical messages
+// were paired wrongly.
 function unpair(arrival: Flight): void {
   for (const sending of arrival.sent?.sent ?? [])
     if (sending.received === arrival.received) sending.received = undefined;

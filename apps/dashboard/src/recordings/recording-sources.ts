@@ -3,17 +3,17 @@ import { InvalidArgumentError } from '@synod/core';
 import { formatBytes } from '../formatting.js';
 import { parseJson, record, text } from '../untrusted.js';
 
-/** The content of a file, and its name for messages. */
+/** The content of a file, and its name for error messages. */
 export interface RecordingFile {
   readonly name: string;
   readonly bytes: Uint8Array;
-  /** What the file is known to lack. */
+  /** A warning for the user if the file is known to be incomplete. */
   readonly warning?: string | undefined;
 }
 
 const bytesMax = 500_000_000;
 
-/** Reads files. Rejects if they are too large together. */
+/** Reads files. Rejects if their total size exceeds the limit. */
 export async function readFiles(files: readonly File[]): Promise<readonly RecordingFile[]> {
   const total = files.reduce((sum, { size }) => sum + size, 0);
   if (total > bytesMax)

@@ -1,4 +1,4 @@
-/** The page that opens recordings, from files or from the running cluster, in the viewer. */
+/** The page that loads recordings from files or from the running cluster, and shows them in the viewer. */
 import { useRef } from 'preact/hooks';
 import { formatCount } from '../formatting.js';
 import { Viewer } from '../viewer/viewer.js';
@@ -14,7 +14,7 @@ export function Recordings() {
   function openFiles(list: FileList | null | undefined): void {
     const files = [...(list ?? [])];
     if (files.length > 0) open(() => readFiles(files));
-    // Otherwise the same files could not be chosen again.
+    // Reset the file input. Otherwise choosing the same files again would fire no event.
     if (picker.current !== null) picker.current.value = '';
   }
   return (

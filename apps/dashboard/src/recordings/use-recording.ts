@@ -21,7 +21,7 @@ type State =
 export interface RecordingControl {
   readonly state: State;
   readonly open: (source: Source) => void;
-  /** Opens the part of the same recording that ends at a time, or the latest part. */
+  /** Opens the part of the current recording that ends at `untilUs`. With `undefined`, opens the latest part. */
   readonly openPart: (untilUs: number | undefined) => void;
   readonly go: (step: Step | undefined) => void;
   readonly close: () => void;

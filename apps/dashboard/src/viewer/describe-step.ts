@@ -1,4 +1,4 @@
-/** Describes a step in sentences, each with the section of the paper that has the rule. */
+/** Describes a step in sentences. A sentence can cite the section of the Raft or Paxos paper that defines the rule. */
 import type { EngineEvent, EngineEventType, EngineKind } from '@synod/core';
 import { formatBallot } from '@synod/paxos';
 import { describeEvent } from '../describe-event.js';
@@ -21,7 +21,10 @@ const replication = { raft: 'Raft §5.3', paxos: 'Paxos Made Simple §3' };
 const snapshots = { raft: 'Raft §7', paxos: 'Paxos Made Live §5.5' };
 const transfer = { raft: 'Raft dissertation §3.10' };
 
-/** Sources of the rules behind events. Sentences are sorted in this order, the most important first. */
+/**
+ * For each event type, the sections of the papers that define its rule. Sentences are sorted in this order, the most
+ * important first.
+ */
 const sources: Readonly<Record<EngineEventType, Sources>> = {
   dataLossFound: { paxos: 'Paxos Made Live §5.1' },
   campaignStarted: election,
@@ -71,7 +74,7 @@ export function isHeartbeatStep({ events, notes, sent, received }: Step): boolea
   return [...sent, ...received].every(({ message }) => isHeartbeat(message));
 }
 
-/** Formats the ballots in a text of the engine, which writes them as plain numbers. */
+/** Rewrites the ballots in an engine's text from plain numbers to the form `3.1`. */
 export function formatBallots(text: string): string {
   return text.replace(/(?<=ballot )\d{4,}(?!\.?\d)/g, (ballot) => formatBallot(Number(ballot)));
 }
@@ -83,7 +86,7 @@ function sourcesOf(event: EngineEvent, step: Step): Sources {
   return sources[event.type];
 }
 
-// Both engines report elections with the same events, but Paxos has its own terms for them.
+// Both engines report elections with the same events, but Paxos has its own names for them.
 function describePhase1(event: EngineEvent, engine: EngineKind): string | undefined {
   if (engine !== 'paxos' || !('preVote' in event)) return undefined;
   const ballot = event.preVote ? 'a new ballot' : formatTerm(engine, event.term);
@@ -96,7 +99,7 @@ function describePhase1(event: EngineEvent, engine: EngineKind): string | undefi
     : `learns that ${event.voter} ${answer}`;
 }
 
-// Events that are too frequent for the live timeline.
+// Describes the events that are too frequent for the live timeline.
 function describeRoutineEvent(event: EngineEvent, step: Step, engine: EngineKind): string | undefined {
   const noun = engine === 'raft' ? 'index' : 'slot';
   if (event.type === 'entriesAppended') {

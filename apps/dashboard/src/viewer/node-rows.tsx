@@ -90,7 +90,7 @@ function formatField(state: NodeState, field: Field, engine: EngineKind): string
 }
 
 function Log({ trace, step, go, node, state, lastIndex }: RowProperties & { readonly lastIndex: number }) {
-  // A node that is too far behind for the common range shows the end of its own log.
+  // If a node is too far behind to appear in the shared index range, show the end of its own log instead.
   const through = Math.max(cellCount, lastIndex - state.lastIndex < cellCount ? lastIndex : state.lastIndex);
   const from = through - cellCount + 1;
   const log = logAt(trace, node, step.position, from, through);

@@ -23,7 +23,7 @@ import {
 } from '@synod/raft';
 import { describePaxosMessage, describeRaftMessage } from './describe-message.js';
 
-/** A message of either engine. A trace contains those of only one. */
+/** A message of either engine. All messages in a trace come from the same engine. */
 export type Message = RaftMessage | MultiPaxosMessage;
 
 interface Protocol {

@@ -17,12 +17,12 @@ export class StepBuilder {
   #mark: Mark | undefined;
   #state: NodeState | undefined;
 
-  /** Adds an input. The caller adds a message to `received` itself. */
+  /** Adds an input. Incoming messages are ignored here: the caller must add them to `received`. */
   input({ type }: EngineInput<Message>): void {
     if (type !== 'receive' && !this.#inputs.includes(type)) this.#inputs.push(type);
   }
 
-  /** Adds effects. The caller adds a message to `sent` when it leaves the node. */
+  /** Adds effects. Outgoing messages are ignored here: the caller must add each to `sent` when it leaves the node. */
   effects({ events, save, refused }: Effects<Message>): void {
     for (const event of events) {
       this.#events.push(event);

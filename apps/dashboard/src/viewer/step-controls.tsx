@@ -152,7 +152,7 @@ function Marks({ trace }: { readonly trace: Trace }) {
   );
 }
 
-// Simulated clocks start at 0, and real ones in 1970.
+// Formats the time of a step. Small values are simulated time since the start; large values are Unix timestamps.
 function formatStepTime(atUs: number): string {
   const ms = Math.floor(atUs / 1000);
   return ms < 1e11

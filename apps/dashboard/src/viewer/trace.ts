@@ -1,5 +1,5 @@
 /**
- * A trace: the steps of all nodes in one order, from recordings or from the playground. Each step keeps the state of
+ * A trace: the steps of all nodes in one sequence, from recordings or from the playground. Each step keeps the state of
  * its node, so the viewer can go to any step without running an engine again.
  */
 import type {
@@ -23,7 +23,7 @@ export interface NodeState
   readonly role: DisplayedState;
 }
 
-/** The values of a node whose changes the viewer shows. */
+/** The fields of a node's state for which the viewer shows changes. */
 export const fields = ['role', 'term', 'leader', 'commitIndex', 'appliedIndex', 'lastIndex'] as const;
 
 /** One of {@link fields}. */
@@ -32,12 +32,12 @@ export type Field = (typeof fields)[number];
 /** One message between two nodes. */
 export interface Flight {
   readonly message: Message;
-  /** Unknown if the sender's recording does not contain it. */
+  /** The step that sent the message; `undefined` if that step was not recorded. */
   sent: Step | undefined;
   received: Step | undefined;
   /** For a message that was not received: the last step at which it was in flight. Default: `sent`. */
   lastSeen?: Step | undefined;
-  /** Time at which it arrives unless it is lost, if known. */
+  /** Time at which the message is due to arrive, if known. */
   dueUs?: number;
 }
 
@@ -74,7 +74,7 @@ export interface Trace {
   readonly flights: readonly Flight[];
 }
 
-/** Numbers and indexes steps that are already in order. */
+/** Creates a trace from steps that are already in order, and sets the `position` of each step. */
 export function createTrace(engine: EngineKind, steps: readonly Step[]): Trace {
   const nodes = [...new Set(steps.map(({ node }) => node))].sort();
   for (const [position, step] of steps.entries()) step.position = position;
@@ -87,7 +87,7 @@ export function createTrace(engine: EngineKind, steps: readonly Step[]): Trace {
   };
 }
 
-/** Returns the index of the last of some ordered steps that is at or before a position, or -1. */
+/** Returns the index of the last step at or before `position`, or -1 if there is none. `steps` must be sorted. */
 export function indexAt(steps: readonly Step[], position: number): number {
   let [low, high] = [0, steps.length];
   while (low < high) {
@@ -104,7 +104,10 @@ export function stateAt(trace: Trace, node: NodeId, position: number): NodeState
   return steps[indexAt(steps, position)]?.state;
 }
 
-/** Returns the last step before a position that changed a value, or else the node's first step. */
+/**
+ * Returns the last step before `position` at which the node's `field` changed. If it never changed, returns the node's
+ * first step.
+ */
 export function lastChange(trace: Trace, node: NodeId, field: Field, position: number): Step | undefined {
   const steps = trace.byNode.get(node) ?? [];
   let index = indexAt(steps, position - 1);

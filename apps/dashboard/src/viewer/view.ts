@@ -11,7 +11,7 @@ export interface Editor {
   nodeButtons(node: NodeId): ComponentChildren;
 }
 
-/** A trace at one of its steps. */
+/** A trace, and the step that is shown. */
 export interface View {
   readonly trace: Trace;
   readonly step: Step;

@@ -186,7 +186,7 @@ function randomBytes(turn: number): Uint8Array {
   return noise(random, random.integer(1, 2_000));
 }
 
-/** Opens all connections at once, as far as the node allows it. */
+/** Opens as many simultaneous connections as the node accepts, up to `times`, and sends nothing on them. */
 async function halfOpen(target: Target, times: number): Promise<number> {
   return await repeat(times, Math.ceil(times), (turn) =>
     sendAndWait(target, { ...from(turn), timeoutMs: 15_000 }),

@@ -145,8 +145,8 @@ async function settled(cluster: AttackedCluster): Promise<readonly AttackedNodeS
 }
 
 /**
- * Waits until the refusal counters no longer change, because a busy node still handles the last inputs after the attack
- * has ended.
+ * Waits until the refusal counters no longer change, because a busy node may still be processing the last inputs after
+ * the attack has ended.
  */
 async function quiet(cluster: AttackedCluster): Promise<readonly AttackedNodeStatus[]> {
   for (let before = ''; ; ) {

@@ -1,4 +1,4 @@
-/** A state machine with almost no cost, so that only the parts around it are measured. */
+/** A state machine with almost no cost, so that only the replication machinery is measured. */
 import type { StateMachine, StateMachineRestore } from '@synod/core';
 
 /** Counts commands. */

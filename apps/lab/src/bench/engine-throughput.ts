@@ -23,7 +23,7 @@ export interface EngineThroughput {
    * Commits per second of processor time of the whole process, including its garbage collector; median of the rounds.
    */
   readonly commitsPerProcessorSecond: number;
-  /** Commits per processor time, relative to the first engine in the same round; median of the rounds. */
+  /** Commits per second of processor time, relative to the first engine in the same round; median of the rounds. */
   readonly ofFirst: number;
   /** Bytes allocated on the JavaScript heap, by all three nodes and the loop that drives them. */
   readonly heapBytesPerCommit: number;
@@ -111,7 +111,7 @@ function byProcessorTime({ commits, processorSeconds }: Round): number {
 }
 
 /**
- * Returns the bytes and messages per commit and the entries per save. They are measured in a separate round, because
+ * Returns bytes per commit, messages per commit, and entries per save. They are measured in a separate round, because
  * counting bytes takes time.
  */
 function count(

@@ -3,7 +3,7 @@
 import type { Runtime } from 'node:inspector';
 import * as path from 'node:path';
 
-/** A function and its share of the samples, without the functions that it calls. */
+/** A function and its share of the samples, excluding samples in the functions that it calls. */
 export interface FunctionShare {
   readonly name: string;
   /** File and line in the built program; empty for parts of V8 such as its garbage collector. */

@@ -157,8 +157,8 @@ export class InMemoryCluster<Message extends EngineMessage> {
   }
 
   /**
-   * Delivers all messages of a turn. They are copied once, as the replica does with each payload, because the engine
-   * keeps views of the copy.
+   * Delivers all messages of a turn. Their bytes are copied once, because the engine keeps views of them. A real
+   * replica copies each payload too.
    */
   #deliver(): boolean {
     const count = this.#inFlight;

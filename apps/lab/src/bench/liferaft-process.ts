@@ -1,4 +1,7 @@
-/** Program that measures @markwylde/liferaft. Prints the commits per second, or nothing, and exits immediately. */
+/**
+ * Program that measures @markwylde/liferaft. Prints the commits per second (nothing if the measurement fails) and exits
+ * immediately.
+ */
 import { runLifeRaft } from './liferaft-peer.js';
 
 const [durationMs = '3000', commandBytes = '64'] = process.argv.slice(2);

@@ -28,9 +28,9 @@ const store = machine({
 });
 
 /**
- * Compares two clusters of three nodes in this process, with real disks and WebSockets. One stores 256 bytes for each
- * call of `commands`; the other only counts the 256-byte commands of `replica.propose`. In both clusters, the calls are
- * made on the leader.
+ * Compares two clusters of three nodes in this process, with real disks and WebSockets. The first is called through the
+ * typed `commands` API and stores 256 bytes per call. The second receives 256-byte commands through `replica.propose`
+ * and only counts them. In both clusters, the calls are made on the leader.
  *
  * @param directory - Directory for the logs.
  * @param engine - Engine of both clusters.
@@ -89,7 +89,8 @@ export async function measureCommands(
 }
 
 /**
- * Fills one node with 100 MB, and measures the calls of one client that adds and deletes keys while snapshots are taken.
+ * Fills one node with 100 MB, and measures call latency while snapshots are taken. The calls come from one client that
+ * adds and deletes keys.
  *
  * @param directory - Directory for the log.
  * @param keys - Number of keys over which the state is divided, a multiple of 1000.

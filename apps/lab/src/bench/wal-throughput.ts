@@ -1,8 +1,8 @@
 /**
  * Compares the write-ahead log with the bare disk. Each writer waits until its record is durable before it writes the
  * next one. The bare disk is measured with a loop of write and fdatasync with the same record length. Log and disk are
- * measured alternately in one run. One bare loop appends, like a log without preallocated zeros; the other overwrites,
- * which is the best that this disk can do.
+ * measured alternately in one run. There are two bare-disk loops. One appends, like a log without preallocated zeros;
+ * the other overwrites, which is the best that this disk can do.
  */
 import { mkdtemp, open, rm } from 'node:fs/promises';
 import * as path from 'node:path';

@@ -1,4 +1,4 @@
-/** Kinds of data corruption, drawn from a seed. */
+/** Kinds of data corruption, generated from a random seed. */
 import type { Random } from '@synod/core';
 
 /** A kind of corruption. */

@@ -1,4 +1,4 @@
-/** Chart of false positives over detection time, with one curve for each failure detector. */
+/** Chart of false positives against detection time, with one curve for each failure detector. */
 import {
   colours,
   columns,

@@ -79,7 +79,10 @@ export function measureAccuracy(
   };
 }
 
-/** Returns the detection time if the peer had crashed at a random moment between this heartbeat and the next. */
+/**
+ * Returns what the detection time would be if the peer had crashed at a random moment between this heartbeat and the
+ * next.
+ */
 function detectionAfter(last: Heartbeat, detector: Detector, random: Random): number {
   const crashedAtMs = last.sentAtMs + random.float() * heartbeatEveryMs;
   return Math.max(0, last.arrivedAtMs + detector.timeoutMs() - crashedAtMs);
@@ -90,7 +93,7 @@ interface Detector {
   heartbeat(atMs: number): void;
   /** Evaluates the peer. Returns whether it has just become suspected. */
   suspects(nowMs: number): boolean;
-  /** Returns the silence after which the peer would currently become suspected. */
+  /** Returns how long the peer must be silent, in the detector's current state, before it is suspected. */
   timeoutMs(): number;
 }
 
