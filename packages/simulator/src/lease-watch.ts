@@ -29,7 +29,7 @@ export class LeaseWatch {
 
   /**
    * @param endsMemberships - Whether the old members lose the power to decide slots once a membership change is
-   * decided, as in Multi-Paxos. A leader that only the old members have elected then cannot commit writes, so its
+   * decided, as in Multi-Paxos. If so, a leader elected only by the old members cannot commit writes, so its
    * election violates no lease.
    */
   constructor(nodes: () => readonly LeaseHolder[], coverage: Coverage, endsMemberships: boolean) {
@@ -38,7 +38,7 @@ export class LeaseWatch {
     this.#endsMemberships = endsMemberships;
   }
 
-  /** Called when a node answers a read by its lease. */
+  /** Called when a node uses its lease to answer a read. */
   asked(asked: LeaseHolder): void {
     const lease = asked.isLeader ? leaseOf(asked) : undefined;
     if (lease === undefined) return;
@@ -84,7 +84,10 @@ export class LeaseWatch {
   }
 }
 
-/** Returns the lease of a node, if leases are enabled. Subtracts the ticks that the engine has missed. */
+/**
+ * Returns the lease of a node, if leases are enabled. The remaining time is reduced by the ticks that the engine has
+ * missed.
+ */
 function leaseOf(node: LeaseHolder): { readonly term: Term; readonly ticksLeft: number } | undefined {
   const status = node.status();
   if (status?.leaseTicksLeft === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
  * The simulated network: frames that are lost, duplicated, reordered, delayed and damaged. Each link has its own
- * random stream. Whether a link preserves the order of its messages is a setting. A single connection preserves it, but
+ * random stream. A setting decides whether links preserve message order. A single connection preserves the order, but
  * a reconnect can reorder messages while the old connection still delivers.
  */
 import type { Random } from '@synod/core';

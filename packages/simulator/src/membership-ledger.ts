@@ -153,8 +153,8 @@ export function membershipIn({ kind, data }: Entry): Membership | undefined {
 }
 
 /**
- * Checks that a membership may follow another one in a log: changes of voters require joint consensus, which ends with
- * the new members. The ordinal of a member never changes.
+ * Checks that a membership may follow another one in a log. A change of voters must go through a joint membership, and
+ * the next membership must consist of the new members. The ordinal of a member never changes.
  */
 export function checkMembershipStep(
   id: NodeId,

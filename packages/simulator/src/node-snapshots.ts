@@ -35,7 +35,7 @@ export class NodeSnapshots<Message extends EngineMessage> {
   readonly #node: SnapshotOwner<Message>;
   readonly #environment: NodeEnvironment<Message>;
   readonly #withSnapshot: (message: Message, meta: SnapshotMeta) => Message;
-  /** The node's start count at the time when the snapshot in progress was started. */
+  /** Value of the node's `starts` when it began the snapshot that is in progress. */
   #takingSince: number | undefined;
 
   /** @param withSnapshot - Returns a copy of an offer that describes a different snapshot. */

@@ -49,7 +49,7 @@ export interface NodeStore {
   readonly isCorrupted: boolean;
   /** Opens the store when the process starts. `refused` means that the content of the disk is unusable. */
   open(opened: (outcome: 'recovered' | 'refused') => void): void;
-  /** Writes durably, after all earlier writes. Without a write, waits for the earlier ones. */
+  /** Writes durably, after all earlier writes. If `write` is undefined, only waits for the earlier writes. */
   save(write: DurableWrite | undefined, saved: () => void): void;
   /** Stores a snapshot. `done` is always called, even if the process ends first. */
   storeSnapshot(snapshot: StoredSnapshot, done: (outcome: SnapshotOutcome) => void): void;

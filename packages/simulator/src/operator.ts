@@ -1,6 +1,6 @@
 /**
- * Simulates operators who change the members, replace nodes with lost disks, and add removed nodes again. They send
- * requests to the node that they believe to be the leader, and retry until all steps of a procedure are complete.
+ * Simulates operators who change the members, replace nodes whose disks are lost, and add removed nodes again. They
+ * send requests to the node that they believe to be the leader, and retry until all steps of a procedure are complete.
  */
 import type { EngineMessage, Member, Membership, NodeId, StateMachine } from '@synod/core';
 import type { ChangeResult } from './applied-machine.js';
@@ -70,7 +70,7 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
     this.#runProcedure(plans, () => this.#cluster.coverage.reach('node replaced'));
   }
 
-  /** Stops removed nodes or adds them again, as the script requires. Otherwise they continue to run. */
+  /** Stops removed nodes or adds them again, as the script requires. By default, removed nodes keep running. */
   #afterRemoval(removed: readonly NodeId[], { stopUs, backAfterUs }: MembershipPlan): void {
     if (removed.length === 0 || this.#isOver) return;
     const { queue, coverage } = this.#cluster;

@@ -44,7 +44,10 @@ export class ReportedState {
     this.#ledger.checkMembership(this.#id, membership);
   }
 
-  /** Applies an event. Checks that terms and commit indexes never decrease, and that the node may lead its term. */
+  /**
+   * Applies an event. Checks that terms and commit indexes never decrease, and that a new leader was allowed to win its
+   * term.
+   */
   apply(event: EngineEvent): void {
     reachEvent(this.#coverage, event);
     switch (event.type) {

@@ -1,6 +1,6 @@
 /**
- * Checks the invariants of consensus (Raft, figure 3; Paxos Made Simple §2.1) whenever something changes. Records for
- * every node all terms that it led, its writes, votes and committed entries, and the answers to clients.
+ * Checks the invariants of consensus (Raft, figure 3; Paxos Made Simple §2.1) whenever something changes. Records the
+ * terms that each node led, each node's writes, votes and committed entries, and the answers to clients.
  */
 import type { DurableWrite, Entry, LogIndex, LogPosition, Membership, NodeId, Term } from '@synod/core';
 import type { Coverage } from './coverage.js';
@@ -224,7 +224,10 @@ export class SafetyLedger {
     );
   }
 
-  /** Checks the claim of a message against the disk and against earlier claims, before the message is sent. */
+  /**
+   * Checks what a message claims about its sender, before the message is sent. The claim must agree with the sender's
+   * disk and with earlier claims.
+   */
   checkClaim(id: NodeId, claim: Claim, disk: SimulatedDisk, durable: DurableVote | undefined): void {
     if (claim.type === 'leads') return this.leads(id, claim.term, false);
     const { term } = claim;
@@ -290,7 +293,7 @@ export class SafetyLedger {
     if (entry.index > this.highestCommitted) this.highestCommitted = entry.index;
   }
 
-  /** Compares the state of a node after an index with that of other nodes. */
+  /** Compares a node's state with the state that other nodes had at the same applied index. */
   reached(id: NodeId, index: LogIndex, digest: string): void {
     const known = this.#states.get(index);
     if (known === undefined) {
@@ -328,9 +331,9 @@ export class SafetyLedger {
   }
 
   /**
-   * Checks at every commit, instead of at the next election, that leader completeness cannot be violated (Raft §5.4.3):
-   * no node without the entry could be elected, given the memberships and logs on disk. This detects the scenario of
-   * figure 8 before an entry is overwritten.
+   * Checks leader completeness (Raft §5.4.3): given the memberships and logs on disk, no node that lacks the entry may
+   * be able to win an election. The check runs at every commit, so it detects the scenario of figure 8 before an entry
+   * is overwritten.
    */
   #checkNoRival(id: NodeId, entry: Entry): void {
     for (const [rival, disk] of this.#disks) {

@@ -161,7 +161,7 @@ export type Fault = PlainFault | TriggeredFault;
 /** Name of a kind of fault. */
 export type FaultKind = Fault['type'];
 
-/** All kinds of faults, in the order of summaries. */
+/** All kinds of faults, in the order in which summaries list them. */
 export const faultKinds: readonly FaultKind[] = [
   'crash',
   'shutdown',
@@ -232,9 +232,9 @@ export interface Conditions {
   readonly inOrder: boolean;
   /** Mean duration of a sync. */
   readonly syncUs: number;
-  /** Number of pending writes at which a node takes no more effects. */
+  /** Number of pending writes at which a node stops collecting effects from its engine. */
   readonly savesInFlightMax: number;
-  /** Time for which a node collects inputs before it takes effects; 0 for none. */
+  /** How long a node batches inputs before it collects its engine's effects; 0 for none. */
   readonly turnUs: number;
   /** Mean delay between the commit and the application of entries; 0 for none. */
   readonly applyUs: number;

@@ -129,7 +129,7 @@ function* fewerNodes(script: Script, accepts: (script: Script) => Trial): Trials
   const isAccepted =
     (spares > 0 && (yield* accepts({ ...script, spares: 0 }))) ||
     (nodes > 3 && (yield* accepts({ ...script, nodes: 3, steps: script.steps.filter(usesFirstThreeNodes) })));
-  // The other nodes keep their names, but are no longer initial members.
+  // Try three initial members. The other nodes keep their names and become spares.
   if (!isAccepted && nodes > 3) yield* accepts({ ...script, nodes: 3, spares: spares + nodes - 3 });
 }
 

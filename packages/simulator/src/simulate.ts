@@ -1,4 +1,4 @@
-/** Tests a user's state machine on the real runtime: many seeds, each a cluster under faults. */
+/** Tests a user's state machine on the real runtime: each seed runs one cluster with injected faults. */
 import type {
   ConsensusEngine,
   EngineMessage,
@@ -42,7 +42,7 @@ export interface SimulationOptions<
   readonly storage?: OpenStorage;
   /** First and last seed. Default 1 to 20. */
   readonly seeds?: readonly [first: number, last: number];
-  /** Seconds of virtual time with faults in each run. Default: 5 to 30, drawn from the seed. */
+  /** Duration of each run's fault injection phase, in virtual seconds. Default: 5 to 30, drawn from the seed. */
   readonly seconds?: number;
   /** Faults that may be injected. Default: all. */
   readonly faults?: readonly RuntimeFaultKind[];
@@ -62,7 +62,7 @@ export interface SimulationReport {
   readonly answered: number;
   /** How often each situation was reached in all runs. */
   readonly coverage: Readonly<Record<string, number>>;
-  /** The smallest run that violates the same rule; `undefined` when there was no violation. */
+  /** The smallest run found that reproduces the first violation; `undefined` when there was no violation. */
   readonly failure: RuntimeReport | undefined;
   /** Description of the failure, with its script; empty when there is none. */
   readonly explanation: string;

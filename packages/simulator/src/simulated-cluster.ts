@@ -316,7 +316,7 @@ export class SimulatedCluster<
     }
   }
 
-  /** Transfers a snapshot, which takes time and can fail. The sender receives the result in both cases. */
+  /** Transfers a snapshot, which takes time and can fail. The sender is told whether the transfer succeeded. */
   #transferSnapshot(fromId: NodeId, toId: NodeId, snapshot: StoredSnapshot, message: Message): void {
     const from = this.position(fromId);
     const to = this.position(toId);

@@ -46,7 +46,7 @@ export class SimulatedNode<
   readonly pause: ProcessPause;
   readonly snapshots: NodeSnapshots<Message>;
   /**
-   * `starting` while the storage is being opened, `stopping` while it is being closed; `gone` if the node never
+   * `starting` while the storage is being opened, `stopping` while it is being closed; `lost` if the node never
    * returns.
    */
   state: 'up' | 'starting' | 'stopping' | 'down' | 'lost' = 'down';
@@ -172,7 +172,7 @@ export class SimulatedNode<
     this.#reported.commitIndex = 0;
     this.store.open((outcome) => {
       if (outcome === 'recovered') return this.#begin();
-      // As in production, an operator would have to repair the disk. Simulated operators do not.
+      // In production, an operator would have to repair the disk. Here nobody does, so the node is lost.
       this.stop('failed');
       this.state = 'lost';
     });
@@ -273,7 +273,7 @@ export class SimulatedNode<
     });
   }
 
-  /** Takes and executes effects until there are none, or too many writes are pending. */
+  /** Collects and executes the engine's effects until none are left or too many writes are pending. */
   settle(): void {
     if (this.#isInTurn) return;
     this.#isInTurn = true;

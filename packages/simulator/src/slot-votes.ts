@@ -18,8 +18,7 @@ interface BallotVotes {
 interface SlotRecord {
   readonly ballots: Map<Term, BallotVotes>;
   /**
-   * Nodes for which the value of a reported vote is unknown, because a vote in a later ballot had already replaced the
-   * reported vote on disk.
+   * Nodes that reported a vote whose value is unknown: on their disks, a later vote had already replaced it.
    */
   readonly overtaken: Set<NodeId>;
   /** The applied value, and the lowest ballot in which a quorum of the slot's members voted for it. */
@@ -27,7 +26,7 @@ interface SlotRecord {
 }
 
 /**
- * Returns the ballot of the vote for an entry on a disk; `undefined` if the slot is decided and the ballot is no
+ * Returns the ballot in which a node voted for a stored entry; `undefined` if the slot is decided and the ballot is no
  * longer stored.
  */
 export type VoteBallot = (hardState: Uint8Array | undefined, entry: Entry) => Term | undefined;
@@ -149,7 +148,7 @@ export class SlotVotes {
     }
   }
 
-  /** Returns the lowest ballot in which a quorum voted for a value, including the proposer. */
+  /** Returns the lowest ballot in which a quorum voted for a value. The proposer's own vote counts too. */
   #ballotChosenIn(
     { ballots }: SlotRecord,
     value: Term,

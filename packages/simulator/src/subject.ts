@@ -13,7 +13,7 @@ import type {
 } from '@synod/core';
 import type { OpenStorage } from './storage/open-storage.js';
 
-/** A claim that a message makes about its sender, in terms that all engines share. */
+/** A claim that a message makes about its sender, in a form that is the same for all engines. */
 export type Claim =
   /** The sender votes for a candidate in a term. */
   | { readonly type: 'vote'; readonly term: Term; readonly candidate: NodeId }
@@ -48,10 +48,10 @@ export interface CheckedEngine<Message extends EngineMessage> {
    */
   readonly electsByLog?: boolean;
   /**
-   * Returns the ballot of the vote for an entry on a disk. Implemented by engines that decide each slot separately
-   * (Paxos). The simulator then checks votes and promises instead of log matching.
+   * Returns the ballot in which a node voted for a stored entry. Implemented by engines that decide each slot
+   * separately (Paxos). The simulator then checks votes and promises instead of log matching.
    *
-   * @param hardState - The hard state on this disk.
+   * @param hardState - The hard state on the node's disk.
    * @param entry - The entry.
    * @returns `undefined` if the slot is decided and the disk no longer stores the vote's ballot.
    */
@@ -97,7 +97,7 @@ export interface EngineUnderTest<Message extends EngineMessage> extends CheckedE
    *
    * @param start - Parameters as in production.
    * @param settings - Random generator with the same state for every node and every start in a run. Draw limits and
-   * timeouts from it, so that runs vary them.
+   * timeouts from it, so that they vary between runs.
    * @param clocks - Guarantees about the clocks, which determine whether leases are safe.
    */
   create(start: EngineStart, settings: Random, clocks: ClockGuarantee): ConsensusEngine<Message>;

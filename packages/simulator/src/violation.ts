@@ -17,14 +17,14 @@ export type InvariantName =
   | 'apply order'
   /** Terms and commit indexes never decrease. */
   | 'monotonicity'
-  /** A node votes for at most one candidate in a term, also across restarts. */
+  /** A node votes for at most one candidate in a term, even across restarts. */
   | 'one vote'
   /** Each ballot belongs to one proposer (Paxos Made Simple §2.2). */
   | 'one proposer'
   /** A quorum has promised a ballot before its proposer becomes leader or a value is chosen in that ballot (P1a). */
   | 'promised by a quorum'
   /**
-   * A node never votes in a ballot below one that it has promised, also across restarts (Paxos Made Simple §2.2, P1a).
+   * A node never votes in a ballot below one that it has promised, even across restarts (Paxos Made Simple §2.2, P1a).
    */
   | 'promise kept'
   /** All votes in one slot and ballot are for the same value (Paxos Made Simple §2.2). */
@@ -101,8 +101,8 @@ export function guardEngine<Value>(node: string, run: () => Value): Value {
 }
 
 /**
- * Converts an error of the engine under test to a violation. For places where {@link guardEngine} would need a
- * closure.
+ * Converts an error of the engine under test to a violation. Use it instead of {@link guardEngine} to avoid allocating
+ * a closure.
  */
 export function engineFailure(node: string, error: unknown): SimulationViolation {
   if (error instanceof SimulationViolation) return error;

@@ -1,7 +1,7 @@
 /**
- * Calls the state machine under test like the production runtime. Also detects errors that would show only later in
- * production: a state machine that does not behave as its options declare, and results that change after they were
- * returned.
+ * Calls the state machine under test in the same way as the production runtime does. Also detects errors that would
+ * show only later in production: a state machine that does not behave as its options declare, and results that change
+ * after they were returned.
  */
 import {
   CheckedStateMachine,
@@ -80,7 +80,7 @@ export class WatchedMachine<Machine extends StateMachine<Output>, Output> {
     return expected;
   }
 
-  /** Replaces the state by a snapshot. */
+  /** Restores the state from a snapshot. */
   restore(at: LogPosition, bytes: Uint8Array): void {
     this.#unread = undefined;
     this.#result = undefined;

@@ -1,7 +1,8 @@
 /**
  * Simulated hardware for tests. {@link SimulatedDrive} is a drive in memory that behaves like a real one when the power
- * fails: writes that were not synced are lost, kept or torn, and unsynced directory entries may be lost. It also fills
- * up, fails and flips bits. Everything is drawn from a seed, so a failing test can be repeated.
+ * fails: writes that were not synced are lost, kept or torn, and unsynced directory entries may be lost. It can also
+ * simulate a full disk, I/O errors and flipped bits. All random choices come from a seed, so a failing test can be
+ * repeated.
  *
  * @example Unsynced data may be lost in a power failure.
  * ```ts

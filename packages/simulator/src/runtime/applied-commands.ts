@@ -27,7 +27,7 @@ export class AppliedCommands {
     return known === undefined || compareBytes(known, command) === 0;
   }
 
-  /** Records that a replica has applied a command. Returns whether no other replica has skipped it. */
+  /** Records that a replica has applied a command. Returns `false` if another replica has skipped it. */
   applied(index: LogIndex): boolean {
     this.#applied.add(index);
     return !this.#skipped.has(index);
@@ -38,7 +38,7 @@ export class AppliedCommands {
     return this.#applied.has(index);
   }
 
-  /** Records that a replica has skipped a command. Returns whether no other replica has applied it. */
+  /** Records that a replica has skipped a command. Returns `false` if another replica has applied it. */
   skipped(index: LogIndex): boolean {
     this.#skipped.add(index);
     return !this.#applied.has(index);

@@ -114,7 +114,7 @@ export function drawGroupOptions(
     limits: {
       savesInFlightMax: pick(random, [1, 2, 16, 16]),
       payloadBytesGoal: pick(random, [1, 500, 1 << 20]),
-      // Virtual time does not advance while entries are applied, so only this limit, and never `applySliceMs`, makes
+      // Virtual time does not advance while entries are applied, so `applySliceMs` never expires. Only this limit makes
       // the apply loop yield.
       applyEntriesMax: pick(random, [1, 3, 1000]),
       snapshotChunkBytes: pick(random, [50, 200, Math.min(256 << 10, payloadBytesMax / 2)]),

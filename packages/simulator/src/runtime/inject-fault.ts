@@ -47,7 +47,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await cluster.pause(durationMs / 10);
     await node.start();
     if (random.chance(0.5)) return;
-    // Close it again while it may still be restoring its state.
+    // Close the node again while it may still be restoring its state.
     await cluster.pause(random.float());
     await node.close();
     await node.start();
@@ -174,7 +174,10 @@ export async function injectFault<Message extends EngineMessage, State extends S
   await injections[fault.kind]({ cluster, node, group, random, durationMs: fault.durationMs });
 }
 
-/** Whether the node was admitted and uses its own disk. Only then can wrong options be detected at its next start. */
+/**
+ * Whether the node was admitted to the cluster and uses its own disk. Only then can wrong options be detected at its
+ * next start.
+ */
 function isFounded<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
   host,
   isMisconfigured,

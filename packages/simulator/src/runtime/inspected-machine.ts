@@ -1,5 +1,5 @@
 /**
- * Detects bugs in a user's state machine that would be too expensive to detect in production: states that differ
+ * Runs checks on a user's state machine that would be too expensive in production. They detect states that differ
  * between replicas, lazy snapshots that change, shared command bytes that are modified, and results that change after
  * they were returned.
  */
@@ -43,7 +43,7 @@ export class InspectedMachine<Machine extends StateMachine<Output>, Output> impl
   readonly digest?: () => number | bigint | string;
   readonly #parts: InspectionParts<Machine, Output>;
   #result: { readonly index: LogIndex; readonly value: Output; readonly digest: string } | undefined;
-  /** A lazy snapshot that is read only after the next command was applied. */
+  /** A lazy snapshot that is not read until the next command has been applied. */
   #unread:
     | { readonly index: LogIndex; readonly pieces: Iterable<Uint8Array>; readonly expected: Uint8Array }
     | undefined;

@@ -1,4 +1,6 @@
-/** Checks after all faults have ended: all replicas reach the same state, and idle groups become quiescent. */
+/**
+ * The checks that run after all faults have ended: all replicas reach the same state, and idle groups become quiescent.
+ */
 import type { EngineMessage, GroupId, StateMachine } from '@synod/core';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';

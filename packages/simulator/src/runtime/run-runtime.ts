@@ -22,7 +22,7 @@ export interface RuntimeReport {
   readonly finding: RuntimeFinding | undefined;
   /** Hash of all events. Equal scripts give equal hashes. */
   readonly traceHash: string;
-  /** Ids of the nodes. The faults of the script refer to their positions. */
+  /** Ids of the nodes. The faults of the script identify a node by its position in this list. */
   readonly nodes: readonly NodeId[];
   /** Virtual time in milliseconds. */
   readonly virtualMs: number;
@@ -156,7 +156,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
 
   /**
    * In half of the runs, a leader loses power while it saves the last command. The cluster must then converge without
-   * further commands, which could mask a bug.
+   * further commands, because a later command could mask a bug.
    */
   async #crashLast(): Promise<void> {
     const { world, options, workloads } = this.#cluster;

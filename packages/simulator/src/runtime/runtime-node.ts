@@ -56,7 +56,7 @@ export interface OpenReplica<Machine, Result> {
 export interface WrongStart {
   /** Founding members. */
   readonly membershipIds?: readonly NodeId[];
-  /** Whether the node runs the other engine of the subject. */
+  /** Whether the node runs the subject's `otherEngine`. */
   readonly hasOtherEngine?: boolean;
 }
 
@@ -166,7 +166,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
    * Opens a group.
    *
    * @param group - Number of the group.
-   * @param hasOtherEngine - Whether it runs the other engine of the subject.
+   * @param hasOtherEngine - Whether the group runs the subject's `otherEngine`.
    */
   openGroup(group: GroupId, hasOtherEngine = false): void {
     const { subject } = this.#parts;

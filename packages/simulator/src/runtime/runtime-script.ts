@@ -44,7 +44,7 @@ export const runtimeFaultKinds = [
   'silence',
   /** The state machine throws on a command: on all nodes, or once on one node. */
   'throwingCommand',
-  /** All nodes are restarted one after the other with another timing of elections and leases. */
+  /** All nodes are restarted one after the other with different election and lease timeouts. */
   'timing',
   /** A node falls behind. While it then receives a snapshot, the sender is killed or the connection breaks. */
   'brokenSnapshot',
@@ -81,7 +81,7 @@ export interface RuntimeFault {
 export interface RuntimeScript {
   /** Seed of the cluster, its options, its network and its clients. */
   readonly seed: number;
-  /** Virtual milliseconds with faults, before the recovery phase. */
+  /** Duration of the fault injection phase, in virtual milliseconds. */
   readonly durationMs: number;
   /**
    * Whether the run begins with a misconfiguration in which a node lists only itself as a founding member. The seed
@@ -99,7 +99,7 @@ export interface RuntimeScript {
 
 /** Options for drawing a script. */
 export interface RuntimeScriptOptions {
-  /** Virtual milliseconds with faults. Default: 5000 to 30 000, drawn from the seed. */
+  /** Duration of the fault injection phase, in virtual milliseconds. Default: 5000 to 30 000, drawn from the seed. */
   readonly durationMs?: number | undefined;
   /** Number of founding members. If set, the cluster has a single group. Default: 1 to 5 members with 1 to 3 groups. */
   readonly nodes?: number | undefined;

@@ -41,7 +41,7 @@ export interface RuntimeEngine<Message extends EngineMessage> {
   readonly codec: MessageCodec<Message>;
 }
 
-/** An engine whose message type is hidden: it is passed to a function that accepts any engine. */
+/** Hides an engine's message type. The function passes the engine to `use`, which must accept any message type. */
 export type AnyRuntimeEngine = <Value>(
   use: <Message extends EngineMessage>(engine: RuntimeEngine<Message>) => Value,
 ) => Value;
@@ -76,7 +76,7 @@ export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
   readonly group: GroupId;
   /** Random generator. */
   readonly random: Random;
-  /** Nodes that it may call. */
+  /** Nodes that the client may call. */
   readonly nodes: readonly NodeId[];
   /** Virtual time in milliseconds. */
   readonly nowMs: () => number;

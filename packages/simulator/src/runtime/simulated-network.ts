@@ -36,7 +36,7 @@ export interface NetworkPace {
 /** Heartbeat timeout of a connection, in milliseconds. */
 const silenceMs = 1500;
 
-/** One end of the connections: the transport of one process. */
+/** The transport of one process. It is the local end of all that process's connections. */
 class End implements Transport {
   readonly local: NodeId;
   readonly machine: Machine;
@@ -129,7 +129,7 @@ class Connection {
     return true;
   }
 
-  /** Breaks the connection. Both ends are notified, except one whose process has ended. */
+  /** Breaks the connection. Each end is notified, unless its process has ended. */
   break(reason: string, delayMs = 30): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -169,7 +169,7 @@ class Connection {
     const { hasAccepted, isWelcome, isUp, arrivesUs, from, to } = direction;
     if (isUp || !hasAccepted || !isWelcome || !this.#isOpen) return;
     direction.isUp = true;
-    // No payload of any lane may arrive before the welcome.
+    // No payload of any lane may arrive before the frame that tells the peer it was accepted.
     arrivesUs.snapshot = Math.max(arrivesUs.snapshot, arrivesUs.protocol);
     from.handler?.onPeerUp(to.local);
   }

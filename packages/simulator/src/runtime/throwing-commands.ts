@@ -1,5 +1,5 @@
 /**
- * Commands on which state machines throw, and the reaction of the operators. If a command throws on every replica, also
+ * Commands on which state machines throw, and the reaction of the operators. If a command throws on every replica, even
  * after a restart, all nodes are restarted with `skipCommands`. If it throws once on one replica, as when memory runs
  * out, that node is restarted without skipping the command. If an operator makes this node skip the command by mistake,
  * the node must refuse.

@@ -22,7 +22,7 @@ interface Operation<Input, Output> extends ClientOperation<Input, Output> {
   returnedAt: number;
 }
 
-/** Error codes that a retry cannot resolve, because the user's code is wrong. */
+/** Errors that a retry cannot resolve, because they indicate a bug in the user's code. */
 const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
 
 /**

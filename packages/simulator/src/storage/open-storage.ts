@@ -1,4 +1,4 @@
-/** Interface for opening a real storage under a simulated node. */
+/** Interface for opening a real storage on the disk of a simulated node. */
 import type { FileSystem, NodeId, NodeStorage, Random } from '@synod/core';
 import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '../drawing.js';

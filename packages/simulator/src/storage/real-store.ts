@@ -1,7 +1,8 @@
 /**
- * A real storage on a simulated disk, as the store of a node. Compares the storage with a copy of its acknowledged
- * writes: at every start it must recover all of them, then a prefix of the pending writes, and nothing else. If bits on
- * the disk were flipped, the storage may refuse to open instead, with the specified error.
+ * Implements a node's store with a real storage on a simulated disk. Compares the storage with a copy of its
+ * acknowledged writes: at every start it must recover all of them, then a prefix of the pending writes, and nothing
+ * else. If bits on the disk were flipped, the storage may refuse to open instead, with the error code
+ * `STORAGE_CORRUPT`.
  */
 import {
   type DurableWrite,
@@ -54,7 +55,7 @@ export class RealStore implements NodeStore {
   /** Callbacks of the snapshots that are being stored. */
   readonly #storing = new Set<(outcome: SnapshotOutcome) => void>();
   #nextSync: SyncOutcome = 'succeeds';
-  /** The last disk fault since the start, which explains errors of the storage. */
+  /** The last disk fault since the process started. Used to decide whether a storage error is expected. */
   #diskFault: SyncOutcome = 'succeeds';
   isCorrupted = false;
 

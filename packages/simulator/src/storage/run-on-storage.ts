@@ -1,6 +1,6 @@
 /**
- * Runs with real storages. After every event that may settle promises, virtual time waits for all of them, so that all
- * remaining work is in the event queue. The same script then always gives the same run.
+ * Runs scripts with real storages. After every event that may settle promises, virtual time stops until they have
+ * settled, so that all remaining work is in the event queue. The same script then always gives the same run.
  */
 import type { EngineMessage, StateMachine } from '@synod/core';
 import {

@@ -1,4 +1,4 @@
-/** Checks the invariants that the effects of every engine must satisfy at all times. */
+/** Checks an engine's effects against the invariants that apply to all engines. */
 import {
   type Effects,
   type EngineMessage,
@@ -40,7 +40,7 @@ export class ContractChecker {
     this.#sequences.delete(id);
   }
 
-  /** Called when effects were taken, before any of them is executed. */
+  /** Called after effects were collected from the engine, before any of them is executed. */
   taken<Message extends EngineMessage>(id: NodeId, disk: DiskModel, effects: Effects<Message>): void {
     const { save, committed, sendNow, sendAfterSave } = effects;
     if (save !== undefined) {
@@ -78,7 +78,7 @@ export class ContractChecker {
     this.#leaders.set(term, id);
   }
 
-  /** Checks that all nodes apply the same entry at each index, also after restarts. */
+  /** Checks that all nodes apply the same entry at each index, even across restarts. */
   #agree(id: NodeId, entry: Entry): void {
     const known = this.#applied.get(entry.index);
     if (known === undefined) {

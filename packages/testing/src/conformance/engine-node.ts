@@ -84,7 +84,9 @@ export class EngineNode<Message extends EngineMessage> {
     this.#executor = this.#newExecutor();
   }
 
-  /** Executes effects of the engine. Their save stays pending until {@link EngineNode.saveOldest}. */
+  /**
+   * Executes effects of the engine. Any save among them stays pending until {@link EngineNode.saveOldest} is called.
+   */
   execute(effects: Effects<Message>): void {
     this.#executor.execute(effects);
     if (this.machineIndex > 0) this.engine.step({ type: 'applied', through: this.machineIndex });

@@ -1,7 +1,7 @@
 /** Types of the engine conformance suite. */
 import type { ConsensusEngine, EngineKind, EngineMessage, EngineStart, MessageCodec } from '@synod/core';
 
-/** Limits that some cases need to be small. Omitted ones have the engine's default. */
+/** Engine limits that some test cases set to small values. Omitted limits have the engine's default. */
 export interface ConformanceLimits {
   /** Maximum length of a command in bytes. */
   readonly entryBytesMax?: number;

@@ -26,9 +26,9 @@ export interface FaultInjection<Message extends EngineMessage> {
   readonly steps?: number;
   /** Whether a majority may be down at the same time. Default `false`: at most a minority is down. */
   readonly majorityCrashes?: boolean;
-  /** What an operator does during the run, besides forcing elections. Default: there is no operator. */
+  /** What an operator does during the run. Every operator also forces elections. Default: there is no operator. */
   readonly operator?: { readonly changes?: boolean; readonly transfers?: boolean };
-  /** Whether reads by lease are requested. All clocks then run equally fast. */
+  /** Whether the run includes lease reads. All clocks then run equally fast. */
   readonly leases?: boolean;
   /** Chooses the mode of the reads that do not use a lease. Default: always `index`. */
   readonly readMode?: (random: Random) => ReadMode;

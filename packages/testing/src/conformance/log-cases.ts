@@ -40,8 +40,7 @@ export function logCases<Message extends EngineMessage>(
 }
 
 /**
- * Checks after every message of an election that a restart at this moment would recover at least the node's current
- * term.
+ * Checks that a restart would not lower a node's term. The check is repeated after every message of an election.
  */
 function remembersTerm<Message extends EngineMessage>(engine: EngineUnderTest<Message>): void {
   const cluster = clusterOf(engine);

@@ -70,7 +70,9 @@ function sameSubject(left: Subject, right: Subject): boolean {
   return right.type === 'transfer';
 }
 
-/** Asserts that an input is refused definitely, with one of these codes, and returns the refusal. */
+/**
+ * Asserts that an input is refused with one of these codes and is guaranteed to have no effect. Returns the refusal.
+ */
 export function assertRefused<Message extends EngineMessage>(
   cluster: EngineCluster<Message>,
   id: NodeId,

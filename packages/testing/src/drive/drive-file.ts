@@ -75,7 +75,7 @@ export class DriveFile {
     this.#change({ type: 'truncate', length });
   }
 
-  /** Makes the first `changed` changes durable. */
+  /** Makes changes durable, up to and including change number `changed`. */
   sync(changed: number): void {
     const done = this.#changes.splice(0, Math.max(0, changed - this.#changed + this.#changes.length));
     for (const change of done) applyTo(this.#durable, change);

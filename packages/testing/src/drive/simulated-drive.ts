@@ -109,8 +109,8 @@ export class SimulatedDrive {
   }
 
   /**
-   * Makes all operations fail after a given number of further operations, as if the power was lost. Then call {@link
-   * SimulatedDrive.crash}.
+   * Makes all operations fail after a given number of further operations, as if the power was lost. Once they fail,
+   * call {@link SimulatedDrive.crash} to simulate the loss of unsynced data.
    *
    * @param operations - Number of further operations to start; the last one has no effect. `Infinity` cancels a
    * scheduled failure.
@@ -121,7 +121,7 @@ export class SimulatedDrive {
 
   /**
    * Makes an operation fail, starting with the n-th call from now. A write that fails with `ENOSPC` may be written
-   * partly; a failed sync leaves unknown data.
+   * partly; after a failed sync, any part of the unsynced data may be lost.
    *
    * @param operation - The operation.
    * @param nth - The first call that fails, from 1.

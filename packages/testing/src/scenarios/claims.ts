@@ -1,6 +1,7 @@
 /**
  * Checks claims. A claim states what a scenario demonstrates. It is checked on every run. Unlike the expected output,
- * it is never regenerated. `claim n1 role=leader log=1,1,2 x=applied` is about one node, `claim leaders=n1` about all.
+ * it is never regenerated. `claim n1 role=leader log=1,1,2 x=applied` is about one node, and `claim leaders=n1` is
+ * about the whole cluster.
  */
 import type { EngineMessage } from '@synod/core';
 import type { ScenarioCluster } from './scenario-cluster.js';

@@ -151,8 +151,8 @@ function clusterAction<Message extends EngineMessage>(verb: string): ClusterActi
 }
 
 /**
- * Makes a node the leader without reporting the steps. If a voter follows another leader, its election timeout is made
- * to expire first, so that the voter accepts the candidate.
+ * Makes a node the leader without reporting the steps. If a voter follows another leader, the voter's election timeout
+ * is forced to expire first, so that the voter accepts the candidate.
  */
 function elect<Message extends EngineMessage>(
   cluster: ScenarioCluster<Message>,
@@ -383,8 +383,8 @@ function read<Message extends EngineMessage>(
 }
 
 /**
- * `n1 change n1 n2 (n4) lagging at=3`: the new voters, learners in parentheses, whether new voters may lag behind, and
- * the index of the current membership entry as a precondition.
+ * `n1 change n1 n2 (n4) lagging at=3` lists the new members, with learners in parentheses. `lagging` admits voters that
+ * have not caught up. `at=3` requires the current membership entry to be at index 3.
  */
 function change<Message extends EngineMessage>(
   node: ScenarioNode<Message>,

@@ -73,7 +73,7 @@ function formatRange(from: LogIndex, to: LogIndex): string {
   return from === to ? `${from}` : `${from}..${to}`;
 }
 
-/** Describes an event as a sentence without its subject, which is the node. */
+/** Describes an event as a phrase that follows the node's name. */
 export function describeEvent(event: EngineEvent): string {
   switch (event.type) {
     case 'roleChanged':

@@ -1,7 +1,7 @@
 /**
- * Scenarios are golden-file tests: readable scripts with inputs to a small cluster of consensus engines and, after each
- * input, the resulting messages, saves, logs and decisions. They serve as documentation and are run as tests. Any
- * engine that implements `ConsensusEngine` can be used.
+ * Scenarios are golden-file tests. Each is a readable script that lists inputs to a small cluster of consensus engines.
+ * Every input is followed by the resulting messages, saves, logs and decisions. Scenarios serve as documentation and
+ * are run as tests. Any engine that implements `ConsensusEngine` can be used.
  *
  * @packageDocumentation
  */

@@ -13,7 +13,7 @@ import type {
 export interface GivenState {
   /** Current term or ballot. */
   readonly term: Term;
-  /** The node that it voted for in this term. */
+  /** The candidate that the node voted for in this term. */
   readonly votedFor: NodeId | undefined;
   /** Highest index known to be committed. */
   readonly commitIndex: LogIndex;
@@ -25,7 +25,7 @@ export interface ScenarioEngine<Message extends EngineMessage> {
    * Creates an engine.
    *
    * @param start - Id and recovered state of the node.
-   * @param options - The engine's own options, from the words `name=value` of the `cluster` directive.
+   * @param options - The engine's own options, from the `name=value` arguments of the `cluster` directive.
    */
   create(start: EngineStart, options: ReadonlyMap<string, string>): ConsensusEngine<Message>;
   /** Message codec. Every message is encoded and decoded on its way. */

@@ -1,6 +1,6 @@
 /**
- * One node of a scenario: an engine, a disk and a state machine. Disk and state machine work immediately, or only on
- * request when the scenario makes them slow.
+ * One node of a scenario: an engine, a disk and a state machine. By default, the disk and the state machine do their
+ * work immediately. If the scenario makes them slow, they work only on request.
  */
 import {
   type ConsensusEngine,

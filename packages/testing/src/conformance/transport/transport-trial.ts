@@ -35,7 +35,7 @@ export class RecordingNode implements TransportHandler {
   decide: (hello: PeerHello) => Promise<HelloRefusal | undefined> = () => Promise.resolve(undefined);
   /** Called with each payload. */
   onArrival: (payload: ReceivedPayload) => void = () => {};
-  /** Whether callbacks throw after they were recorded. */
+  /** Whether each callback throws after recording the call. */
   fails = false;
   /** Whether the node is currently inside a call of `send`. */
   sending = false;
@@ -241,7 +241,7 @@ export function assertBytes(found: Uint8Array, expected: Uint8Array, what: strin
 /** Test functions by case name. */
 export type Trials = Readonly<Record<string, (trial: TransportTrial) => Promise<void>>>;
 
-/** Creates cases that always close their nodes, also after a failure. */
+/** Creates cases that always close their nodes, even after a failure. */
 export function casesOf(underTest: TransportUnderTest, trials: Trials): readonly TransportCase[] {
   return Object.entries(trials).map(([name, attempt]) => ({
     name,
