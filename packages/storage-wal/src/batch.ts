@@ -38,7 +38,7 @@ export function beginBatch(writer: ByteWriter): void {
  *
  * @param writer - Buffer with the batch.
  * @param number - Number of the batch. It is known only when the batch is written to disk.
- * @param salt - Salt of the segment that it is written to.
+ * @param salt - Salt of the segment that the batch is written to.
  */
 export function sealBatch(writer: ByteWriter, number: number, salt: number): void {
   writer.patchU32(frameOverheadBytes, number % wordSize);

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { hasCode } from './errors.js';
 
 /**
- * Creates a directory and its missing parents, unless it exists. `fs.mkdir` with `recursive` does the same, but hangs
+ * Creates a directory and its parents if they are missing. `fs.mkdir` with `recursive` does the same, but hangs
  * if the parent does not allow subdirectories to be created, as with `/proc/data` (seen in Node.js 20).
  *
  * @param directory - Path of the directory.

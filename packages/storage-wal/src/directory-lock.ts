@@ -40,7 +40,8 @@ const lockedHere = new Set<string>();
  *
  * @param directory - An existing directory.
  * @returns Function that releases the lock.
- * @throws {@link StorageLockedError} when another process, or another storage in this process, has locked it.
+ * @throws {@link StorageLockedError} when the directory is locked by another process or by another storage in this
+ * process.
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   const folder = await realpath(directory);

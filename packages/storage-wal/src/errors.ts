@@ -23,7 +23,7 @@ export interface Corruption {
 
 /**
  * Data that was once durable is damaged or missing. Code `STORAGE_CORRUPT`. Nothing on disk was changed after the
- * damage was detected. Torn writes do not cause this error: they are cut off.
+ * damage was detected. Torn writes do not cause this error, because recovery truncates them.
  */
 export class StorageCorruptError extends SynodError {
   /** Path of the file, relative to the root of the storage. */

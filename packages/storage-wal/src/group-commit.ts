@@ -55,11 +55,11 @@ interface WaitingBatch {
   entries: number;
 }
 
-/** A write buffer is not kept for reuse if its size exceeds this multiple of the batch limit. */
+/** A write buffer is discarded instead of reused if its size exceeds this multiple of the batch limit. */
 const spareFactorMax = 2;
 const sparesMax = 2;
 /**
- * Maximum size of one group's writes that wait for disk space. Further writes of the group are refused, so that a
+ * Maximum number of bytes per group that may wait for disk space. Further writes of the group are refused, so that a
  * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops submitting
  * writes before it reaches this limit.
  */

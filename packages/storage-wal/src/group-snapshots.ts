@@ -26,7 +26,7 @@ export class GroupSnapshots {
   readonly #releaseSpace: () => Promise<boolean>;
   /** Number of open readers, by path. */
   readonly #readers = new Map<string, number>();
-  /** Functions that close open readers and writers when the storage is closed. */
+  /** One cleanup function for each open reader and writer. They are called when the storage is closed. */
   readonly #open = new Set<() => Promise<void>>();
   #newest: SnapshotMeta | undefined;
   #directoryMade: boolean;

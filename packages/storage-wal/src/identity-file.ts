@@ -41,7 +41,7 @@ export interface Identity {
   readonly own: Incarnation;
   /** Whether this node was admitted to vote. */
   readonly admitted: boolean;
-  /** Identity of the node, once it was admitted. */
+  /** Identity of the node, set when the node is admitted. */
   readonly node: NodeIdentity | undefined;
   /** Recorded incarnations of its peers. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;

@@ -19,7 +19,7 @@ interface Extent {
 
 /** Locations of one group's live entries. */
 export class LiveExtents {
-  /** Ascending, without overlaps. Nearly always one or two. */
+  /** The ranges, ascending and without overlaps. There are nearly always only one or two. */
   #extents: Extent[] = [];
 
   /** Estimated size of all live entries in bytes. */

@@ -1,5 +1,5 @@
 /**
- * Opens a storage: reads and checks everything first, then repairs what a crash left, then accepts writes. A new
+ * Opens a storage: reads and checks everything first, then cleans up after any crash, then accepts writes. A new
  * storage gets its first segment before its identity file. So if the identity exists but no segment does, the log was
  * lost.
  */
@@ -22,12 +22,12 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  * Opens a node's storage, creating it if it does not exist.
  *
  * @remarks Deterministic: uses no clock and no random numbers, so the same file system content and calls give the same
- * result. Does not prevent a second process from opening the same files; {@link openWalDirectory} does.
+ * result. Does not prevent a second process from opening the same files. For that, use {@link openWalDirectory}.
  * @param options - File system, incarnation and settings.
  * @returns The storage. Call `recover()` of each group before its first `save()`.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then.
  * @throws {@link StorageVersionError} when the files have a later format.
- * @throws {@link StorageRetiredError} when acknowledged data was deleted from it on purpose.
+ * @throws {@link StorageRetiredError} when acknowledged data was deleted from the storage on purpose.
  * @throws StorageFullError when the disk is full even after the reserved space was released.
  * @throws InvalidArgumentError when an option is out of range.
  *
@@ -161,7 +161,7 @@ async function completeInterruptedSteps(
 
 /**
  * Cuts off a torn write and makes the last batch durable. That batch may never have been synced, and after a failed
- * sync the operating system can consider its pages clean although they are not on disk. So its bytes are written again
+ * sync the operating system can consider its pages clean although they are not on disk. So the batch is written again
  * before the sync (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3). This is safe,
  * because the bytes are the same and the next batch would write to the same sector anyway.
  */

@@ -1,7 +1,7 @@
 /**
  * The storage without platform APIs. Runs anywhere with a `FileSystem` implementation, for example on the simulated
- * disk of `@synod/simulator`. Nothing here imports a Node.js module. The main entry adds the file system for real
- * directories and their lock.
+ * disk of `@synod/simulator`. Nothing here imports a Node.js module. The main entry point adds access to real
+ * directories, and the directory lock.
  *
  * @packageDocumentation
  */

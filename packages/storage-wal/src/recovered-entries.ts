@@ -1,7 +1,7 @@
 /**
  * The entries of one group during recovery. Once the last batch has been read, these are the entries that the engine
- * recovers. Data is copied out of the read buffer, and small data is packed into shared blocks, so that no entry keeps
- * a large buffer in memory.
+ * recovers. Data is copied out of the read buffer, and small data is packed into shared blocks, so no entry prevents a
+ * large buffer from being garbage-collected.
  */
 import {
   type Entry,

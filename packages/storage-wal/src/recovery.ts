@@ -4,8 +4,8 @@
  * checksummed frame. An invalid frame is a torn write only if it is at the very end of the last segment, no valid frame
  * follows it, and at least one of its sectors is missing. Such a batch was never acknowledged. Any other invalid frame
  * was once written completely and may have been acknowledged, so it is reported as corruption (Alagappan et al.,
- * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3, describes this distinction). Zeros up to the
- * end of the file are preallocated space, not an invalid frame.
+ * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3, describes this distinction). Trailing zeros
+ * in the file are preallocated space, not an invalid frame.
  *
  * Reading changes nothing on disk: when an error is reported, all files are as they were.
  */

@@ -1,8 +1,8 @@
 /**
  * The file `reserve`. It contains only zeros and reserves disk space that is released when the disk is full. Disks are
  * often filled by other programs. Even then, the node must store votes, pending saves, and the snapshot that allows the
- * log to shrink. The space is released in steps, so that other programs cannot take all of it at once, and reserved
- * again as soon as there is space. Once the file has its full size again, the disk no longer counts as full.
+ * log to shrink. The space is released in steps, so that other programs cannot take all of it at once. The file grows
+ * back as soon as the disk has free space. Once the file has its full size again, the disk no longer counts as full.
  */
 import type { FileHandle, FileSystem } from '@synod/core';
 import { isOutOfSpace } from './errors.js';
@@ -25,7 +25,7 @@ export class Reserve {
 
   /**
    * @param fileSystem - File system of the storage.
-   * @param bytes - Number of bytes to reserve; 0 disables it.
+   * @param bytes - Number of bytes to reserve; 0 disables the reserve.
    */
   constructor(fileSystem: FileSystem, bytes: number) {
     this.#fileSystem = fileSystem;

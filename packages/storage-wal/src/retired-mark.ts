@@ -1,8 +1,8 @@
 /**
- * The file `retired`. It marks a storage from which acknowledged data was deleted on purpose. A node that ran on it
- * could contradict votes and promises that it no longer remembers, so the storage cannot be opened while this file
- * exists. Read-only tools still work. Format: one sealed header with "synod-retired", u8 version 1, then the reason as
- * a string.
+ * The file `retired`. It marks a storage from which acknowledged data was deleted on purpose. A node started on such a
+ * storage could contradict votes and promises that it no longer remembers, so the storage cannot be opened while this
+ * file exists. Read-only tools still work. Format: one sealed header with "synod-retired", u8 version 1, then the
+ * reason as a string.
  */
 import type { FileSystem } from '@synod/core';
 import { StorageRetiredError } from './errors.js';

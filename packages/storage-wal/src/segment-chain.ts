@@ -2,11 +2,11 @@
  * Presents the segments of an open log as one append-only file. Each batch takes one write and one sync. Also creates
  * the next segment and deletes the oldest ones. Not re-entrant: the caller must await each call.
  *
- * The current segment ends in preallocated space that is filled with zeros. From time to time, a batch is written
- * together with a range of zeros after it, with one write and one sync, and the next batches overwrite these zeros. A
- * sync that changes neither the length nor the blocks of a file needs no metadata write, which nearly halves its
- * duration on a journaling file system. The remaining zeros are truncated when the last batch of a segment is synced,
- * and when the log is closed cleanly.
+ * The current segment ends in preallocated space that is filled with zeros. From time to time, the write of a batch
+ * also appends a range of zeros, which needs no extra sync. The next batches overwrite these zeros. A sync that changes
+ * neither the length nor the blocks of a file needs no metadata write, which makes it nearly twice as fast on a
+ * journaling file system. The remaining zeros are truncated when the last batch of a segment is synced, and when the
+ * log is closed cleanly.
  */
 import {
   ByteWriter,
@@ -142,7 +142,7 @@ export class SegmentChain {
     this.#advance(batch);
   }
 
-  /** Appends the last batch of a segment and cuts off the zeros after it, with the same sync. */
+  /** Appends the last batch of a segment and truncates the zeros after it. One sync covers both changes. */
   async #appendLast(batch: ByteWriter): Promise<void> {
     await this.#put(batch, []);
     await this.#truncateZeros(this.#last.lengthBytes + batch.length);
@@ -182,7 +182,7 @@ export class SegmentChain {
     this.#nextBatch++;
   }
 
-  /** Returns the zeros to write after a batch of this length, in chunks. */
+  /** Returns the chunks of zeros to write after a batch of this length. */
   #zerosAfter(batchBytes: number): readonly Uint8Array[] {
     const { preallocateBytes, segmentBytesMax } = this.#limits;
     const end = this.#last.lengthBytes + batchBytes;

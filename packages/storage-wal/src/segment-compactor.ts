@@ -136,8 +136,8 @@ export class SegmentCompactor {
   }
 
   /**
-   * Copies hard states, identities and discard positions out of old segments that contain no live entries, records the
-   * new start of the log, and deletes the segments before that start.
+   * Deletes the oldest segments if they contain no live entries. First copies their hard states, identities and discard
+   * positions to the end of the log, and records the log's new start.
    */
   async #removeOldSegments(): Promise<void> {
     const chain = this.#chain;

@@ -1,6 +1,6 @@
 /**
- * Reads a segment frame by frame in chunks, so that a large segment is never completely in memory and does not block
- * the event loop for long.
+ * Reads the frames of a segment. The file is read in chunks, so that a large segment is never completely in memory and
+ * reading does not block the event loop for long.
  */
 import { ByteReader, type FileHandle } from '@synod/core';
 import { frameOverheadBytes, openFrame } from '@synod/integrity';

@@ -10,8 +10,8 @@
  * ```
  *
  * The checksum of each chunk uses a salt derived from the header and the chunk's number, and the trailer's checksum
- * uses a salt derived from the header. So a chunk of another snapshot or at another position is detected. All chunks
- * except the last have the same length, so any offset can be read directly.
+ * uses a salt derived from the header. So the checksum fails if a chunk is misplaced or belongs to another snapshot.
+ * All chunks except the last have the same length, so any offset can be read directly.
  */
 import {
   ByteReader,

@@ -35,7 +35,7 @@ export interface SnapshotEnds {
  * Reads and checks header, trailer and length of a snapshot's file.
  *
  * @param handle - The open file.
- * @param file - Path of the file. Must match the path that follows from the header.
+ * @param file - Path of the file. Must match the group, index and term in the header.
  * @throws {@link StorageCorruptError} when they are damaged or inconsistent.
  */
 export async function readSnapshotEnds(handle: FileHandle, file: string): Promise<SnapshotEnds> {

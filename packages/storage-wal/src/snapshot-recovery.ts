@@ -1,7 +1,7 @@
 /**
  * Finds each group's newest snapshot when the storage is opened. A snapshot file gets its final name only when it is
  * durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would silently
- * lose the state in between.
+ * lose the changes made between the two snapshots.
  */
 import type { FileSystem, GroupId, LogPosition, SnapshotMeta } from '@synod/core';
 import { StorageCorruptError } from './errors.js';

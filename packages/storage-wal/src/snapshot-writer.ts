@@ -1,4 +1,4 @@
-/** Writes one snapshot to a temporary file, chunk by chunk, and renames it when it is durable. */
+/** Writes one snapshot to a temporary file, chunk by chunk, and renames the file once it is durable. */
 import {
   ByteWriter,
   type FileHandle,

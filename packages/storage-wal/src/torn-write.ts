@@ -1,9 +1,9 @@
 /**
- * Decides whether an invalid batch at the end of a log can be a torn write. Beyond the end of the log there are only
- * zeros or the end of the file, and a disk writes each sector completely or not at all. So if a crash interrupted a
- * write, at least one sector is missing: it contains zeros or is beyond the end of the file. If every sector of an
- * invalid batch contains data, the batch was written completely and damaged later. etcd uses the same rule
- * (`isTornEntry` in its `server/storage/wal/decoder.go`).
+ * Decides whether an invalid batch at the end of a log can be a torn write. After the last batch, the file either ends
+ * or contains only zeros. A disk writes each sector completely or not at all. So if a crash interrupted a write, at
+ * least one sector is missing: it contains zeros or is beyond the end of the file. If every sector of an invalid batch
+ * contains data, the batch was written completely and damaged later. etcd uses the same rule (`isTornEntry` in its
+ * `server/storage/wal/decoder.go`).
  */
 
 /** An invalid batch at the end of the last segment. */

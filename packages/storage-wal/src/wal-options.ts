@@ -16,15 +16,15 @@ export interface WalSettings {
    */
   readonly segmentBytesMax?: number;
   /**
-   * Length at which a pending batch accepts no more writes, in bytes: 1 KiB to 256 MiB. Default 4 MiB. Limits how much
-   * one sync writes, and so the maximum latency.
+   * Length at which a pending batch accepts no more writes, in bytes: 1 KiB to 256 MiB. Default 4 MiB. Bounds the
+   * latency by limiting how much one sync writes.
    */
   readonly batchBytesMax?: number;
   /** Maximum length of one write in bytes, as stored: 1 KiB to 1 GiB. Default 64 MiB. Longer writes are refused. */
   readonly recordBytesMax?: number;
   /**
    * Once the log has this many segments, the live entries of idle groups are moved out of the oldest segment. Range: 1
-   * to 1000. Default 4. Moving adds at most a quarter to the bytes written.
+   * to 1000. Default 4. Moved entries fill at most a quarter of each new segment.
    */
   readonly segmentsBeforeMove?: number;
   /**
@@ -161,7 +161,7 @@ export function walLimits(options: WalOptions): WalLimits {
       try {
         describeAsyncValue(onEvent?.(event));
       } catch {
-        // Exceptions of the listener are ignored, as documented for `onEvent`, so that they are not mistaken for
+        // Exceptions thrown by the listener are ignored, as documented for `onEvent`, so that they are not mistaken for
         // storage failures.
       }
     },

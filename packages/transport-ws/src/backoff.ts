@@ -40,7 +40,7 @@ export class Backoff {
     return (this.#capMs / 2) * (1 + this.#jitter());
   }
 
-  /** Resets the backoff to its base, because the last connection was stable. */
+  /** Resets the backoff to its initial delay. Called after a stable connection or a change of address. */
   reset(): void {
     this.#failures = 0;
   }

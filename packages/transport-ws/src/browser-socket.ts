@@ -20,7 +20,7 @@ interface PlatformSocket {
 
 declare const WebSocket: new (url: string) => PlatformSocket;
 
-/** Interval at which the number of buffered bytes is polled while the socket buffers data, in milliseconds. */
+/** Interval at which `bufferedAmount` is polled while the socket has unsent data, in milliseconds. */
 const checkIntervalMs = 2;
 const closedState = 3;
 /** Code for a connection that ended without a close frame (RFC 6455 §7.1.5). */

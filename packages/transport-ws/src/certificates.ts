@@ -41,7 +41,7 @@ export interface KeyPair {
 
 /** A certificate authority, created by {@link createAuthority}. */
 export interface CertificateAuthority extends KeyPair {
-  /** Name of the authority. It is the issuer name of every certificate that it signs. */
+  /** Name of the authority. It appears as the issuer in every certificate that the authority signs. */
   readonly name: string;
 }
 

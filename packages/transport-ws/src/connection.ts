@@ -1,7 +1,7 @@
 /**
  * One WebSocket connection to one peer. After the handshake it carries heartbeats and batches of payloads, which are
- * taken from prioritized send queues (lanes). It ends exactly once, at the first failure; after that nothing is
- * delivered or sent.
+ * taken from prioritized send queues (lanes). The connection ends exactly once, at the first failure; after that
+ * nothing is delivered or sent.
  */
 import type { Socket } from 'node:net';
 import {
@@ -74,7 +74,7 @@ export interface ConnectionInit {
  * Limit on the bytes received during a handshake. Valid handshake frames with their WebSocket headers are much smaller.
  */
 const handshakeBytesMax = 4096;
-/** Time that the peer has to answer a close frame, in milliseconds. */
+/** Time limit for the peer to answer a close frame, in milliseconds. */
 const lingerMs = 500;
 
 /** A connection to one peer. */
@@ -85,7 +85,7 @@ export class Connection implements ExchangeLink {
   readonly remote: string;
   /** The TCP socket, once it exists. */
   tcp: Socket | undefined;
-  /** The negotiated protocol version once the connection is or was up; 0 before. */
+  /** The negotiated protocol version (0 until the handshake has completed). */
   version = 0;
   /** Why the connection was rejected. Set only if the rejection came before a hello was evaluated. */
   rejectReason: RejectReason | undefined;
@@ -124,12 +124,12 @@ export class Connection implements ExchangeLink {
     this.#attach();
   }
 
-  /** The peer, once the connection is or was up; empty before. */
+  /** Id of the peer. Empty until the handshake has completed. */
   get peer(): NodeId {
     return this.#peer;
   }
 
-  /** Calls and streams, once the connection is or was up. */
+  /** Calls and streams. `undefined` until the handshake has completed. */
   get exchange(): Exchange | undefined {
     return this.#exchange;
   }
@@ -192,7 +192,7 @@ export class Connection implements ExchangeLink {
     this.#outbox.flushSoon();
   }
 
-  /** Sends as much of the queued data as the socket has room for. Called a last time before closing. */
+  /** Sends as much of the queued data as the socket has room for. Called just before the connection is closed. */
   flush(): void {
     if (this.#state === 'up') this.#outbox.pump();
   }

@@ -38,11 +38,11 @@ export type DropReason = 'not-connected' | 'lane-full';
 
 /** An event of a transport. Texts are meant for people and contain no control characters. */
 export type TransportEvent =
-  /** The transport listens. */
+  /** The transport has started listening. */
   | { readonly type: 'listening'; readonly host: string; readonly port: number }
   /** The listening socket failed. The transport keeps running as far as possible. */
   | { readonly type: 'listenerFailed'; readonly reason: string }
-  /** The transport connects to a peer. */
+  /** The transport is trying to connect to a peer. */
   | { readonly type: 'connecting'; readonly peer: NodeId; readonly address: string }
   /** A connection attempt failed or a connection was lost. The next attempt starts in `delayMs` milliseconds. */
   | { readonly type: 'retrying'; readonly peer: NodeId; readonly reason: string; readonly delayMs: number }

@@ -9,7 +9,7 @@ export interface ExchangeLimits {
   readonly callBytesMax: number;
   /** Default timeout of a call, in milliseconds. 1 to 2^31 - 1. Default 10000. */
   readonly callTimeoutMs: number;
-  /** Maximum total size of queued frames with calls and answers, in bytes; at least `frameBytesMax`. Default 8 MiB. */
+  /** Maximum size of the send queue for calls and answers, in bytes; at least `frameBytesMax`. Default 8 MiB. */
   readonly callLaneBytesMax: number;
   /** Maximum number of open streams between this node and a peer, in each direction. 1 to 65536. Default 64. */
   readonly streamsOpenMax: number;

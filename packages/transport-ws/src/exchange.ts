@@ -77,8 +77,7 @@ export class Exchange {
   }
 
   /**
-   * Notifies the peer that this side accepts no new calls and streams, refuses new calls and streams, and resolves when
-   * none is open any more.
+   * Stops accepting new calls and streams, and notifies the peer. Resolves when all open ones have ended.
    */
   drain(): Promise<void> {
     this.#incoming.draining = true;

@@ -34,7 +34,7 @@ export class FairBacklog {
   #bytes = 0;
   #payloads = 0;
 
-  /** Number of queued bytes, counted as batch items. */
+  /** Number of queued bytes, including the header that each payload has in a batch. */
   get bytes(): number {
     return this.#bytes;
   }

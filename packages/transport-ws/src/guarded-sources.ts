@@ -22,8 +22,8 @@ export const platformClock: Clock = {
 };
 
 /**
- * Guards the user's clock. If `now` returns something that is not a finite number, or a time earlier than its last
- * valid result, that last result is used instead. If a timer cannot be set, it is set on the platform's clock.
+ * Guards the user's clock. If `now` goes backwards or does not return a finite number, its last valid result is used
+ * instead. If a timer cannot be set, it is set on the platform's clock.
  *
  * @param clock - The user's clock.
  * @param callbacks - Receives the failures.

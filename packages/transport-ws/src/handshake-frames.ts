@@ -11,9 +11,9 @@
  * 5 proof    bytes proof, from version 2 and only between nodes that have a token
  * ```
  *
- * Kinds 1 to 3 keep this format in every version, so that two nodes can find out that they share no version. Including
- * the frame header and checksums, these frames are at most {@link handshakeFrameBytesMax} bytes long, because their
- * sender is not authenticated yet.
+ * Kinds 1 to 3 keep this format in every version, so that two nodes can detect when they have no version in common.
+ * Including the frame header and checksums, these frames are at most {@link handshakeFrameBytesMax} bytes long, because
+ * their sender is not authenticated yet.
  */
 import {
   ByteReader,
@@ -164,7 +164,7 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
 }
 
 /**
- * Makes a string that is received from or sent to a peer safe for one line of a log.
+ * Sanitizes a string so that it can be logged on one line. Used for text sent to or received from a peer.
  *
  * @param text - Any text.
  * @returns At most 250 characters, without control characters.

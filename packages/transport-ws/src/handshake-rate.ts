@@ -3,7 +3,7 @@
  * in communications", 1986, describes it as the leaky bucket). The limit is checked as soon as a TCP connection is
  * accepted, before the connection uses further resources. The caller provides the time.
  *
- * An address from which a peer has connected before does not use the shared bucket, so that a flood from other
+ * Once a peer has connected from an address, that address bypasses the shared bucket, so that a flood from other
  * addresses cannot keep a peer from reconnecting.
  */
 

@@ -23,9 +23,9 @@
  *   |  verified; then it admits             |
  * ```
  *
- * Either side may send a refusal instead of its next frame. The connection is up for a side that has both sent and
- * received a welcome. A listener reveals nothing about itself before it has checked the dialer's hello. Both admissions
- * run concurrently.
+ * Either side may send a refusal instead of its next frame. A side considers the connection up once it has both sent
+ * and received a welcome. A listener reveals nothing about itself before it has checked the dialer's hello. Both
+ * admissions run concurrently.
  */
 import { DecodeError, type HelloRefusal, type Incarnation, type NodeId, type PeerHello } from '@synod/core';
 import {
@@ -84,9 +84,9 @@ export interface HandshakeTerms {
   readonly wantedId?: NodeId;
   /** Whether a node is a configured peer. */
   isKnown(id: NodeId): boolean;
-  /** Whether the dialer's certificate names a node. Omitted when no certificate is required. */
+  /** Whether the dialer's certificate was issued for the given node. Omitted when no certificate is required. */
   readonly certificateNames?: (id: NodeId) => boolean;
-  /** Proves and verifies the token; omitted when this node has none. */
+  /** Creates and verifies token proofs; omitted when this node has no token. */
   readonly authentication?: HandshakeAuthentication;
 }
 

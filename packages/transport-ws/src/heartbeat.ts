@@ -1,6 +1,6 @@
 /**
  * Detects dead connections. Each side sends a heartbeat (a WebSocket ping) every period, and any received bytes count
- * as a sign of life: while a peer sends a large frame, its heartbeats wait behind that frame. Heartbeats are not
+ * as a sign of life, because a peer's heartbeats can be stuck behind a large frame. Heartbeats are not
  * answered, so a peer cannot make this side queue answers. The detector counts periods, not milliseconds: a pause of
  * this process counts as only one period, however long it was. Data that arrived during the pause is read before the
  * next period ends, so a live peer is not declared dead.

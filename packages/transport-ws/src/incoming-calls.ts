@@ -1,6 +1,6 @@
 /**
- * Serves the calls that a peer makes over one connection. Their number and bytes are limited, and each has the caller's
- * deadline.
+ * Serves the calls that a peer makes over one connection. The number and total size of open calls are limited. Each
+ * call inherits the caller's deadline.
  */
 import {
   type CallbackGuard,

@@ -91,7 +91,7 @@ export class LaneQueue {
     return this.#sealed.length === 0 && this.#open === undefined && (this.#backlog?.payloads ?? 0) === 0;
   }
 
-  /** Whether the queue is at most half full. Only then are callers that wait for room notified. */
+  /** Whether the queue is at most half full. Callers that wait for room are notified when this becomes true. */
   get hasRoom(): boolean {
     return this.queuedBytes * 2 <= this.#laneBytesMax;
   }

@@ -43,7 +43,7 @@ export class Listener implements TransportListener {
    * @param settings - Address and limits.
    * @param pendingHandshakes - Limits unauthenticated connections.
    * @param owner - Receives new sockets and failures.
-   * @param tls - TLS settings; plain TCP without them.
+   * @param tls - TLS settings, or `undefined` for plain TCP.
    */
   constructor(
     settings: TransportSettings,

@@ -26,11 +26,11 @@ import type { StreamHandler, StreamOptions } from './stream-table.js';
 /** Calls and streams between nodes. */
 export interface NodeExchange {
   /**
-   * Calls a method of a peer. The promise always settles: by the answer, the deadline, the signal, the loss of the peer
-   * or `close`.
+   * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
+   * aborted, the connection is lost, or the transport is closed.
    *
    * @param peer - The peer to call.
-   * @param method - Name of the handler there, 1 to 128 bytes of UTF-8.
+   * @param method - Name of the peer's handler, 1 to 128 bytes of UTF-8.
    * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied.
    * @param options - Timeout and abort signal.
    * @returns The handler's answer.
@@ -57,7 +57,7 @@ export interface NodeExchange {
    * Opens a bidirectional byte stream to a peer.
    *
    * @param peer - The peer.
-   * @param name - Name of the handler there, 1 to 128 bytes of UTF-8.
+   * @param name - Name of the peer's handler, 1 to 128 bytes of UTF-8.
    * @param options - Header, timeout and abort signal.
    * @returns The stream, once the peer accepted it.
    * @throws ExchangeError (as a rejection) when it was not accepted.

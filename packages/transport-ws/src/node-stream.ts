@@ -105,7 +105,7 @@ export class StreamEnd implements NodeStream {
   /**
    * @param id - Its id on the connection.
    * @param subject - The peer, the name and the header of the stream.
-   * @param windowBytes - Bytes that the other end may send before they are read.
+   * @param windowBytes - Bytes that the other end may send ahead of the reader.
    * @param owner - The connection's stream table.
    */
   constructor(
@@ -235,7 +235,7 @@ export class StreamEnd implements NodeStream {
   receiveChunk(chunk: Uint8Array): void {
     if (this.#endReceived) throw new DecodeError('received a chunk after the end of its stream');
     this.#window.receive(chunk.length);
-    // A view of a small chunk would keep the whole received message in memory, so it is copied.
+    // A view of a small chunk would keep the whole received message in memory, so the chunk is copied.
     const kept = chunk.buffer.byteLength > chunk.length * 2 ? new Uint8Array(chunk) : chunk;
     const reader = this.#reader;
     if (reader === undefined) {

@@ -40,8 +40,9 @@ export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
   /** Like `protocolLaneBytesMax`, but for the lane `snapshot`. Default 4 MiB. */
   readonly snapshotLaneBytesMax: number;
   /**
-   * No further frames are written to a peer's socket while it buffers this many bytes that the operating system has not
-   * accepted yet. For snapshot frames the limit is a quarter of this value. 4096 to 2^30. Default 1 MiB.
+   * Maximum number of bytes in a peer's socket that wait for the operating system to accept them. At this limit, no
+   * further frames are written to the socket. For snapshot frames the limit is a quarter of this value. 4096 to 2^30.
+   * Default 1 MiB.
    */
   readonly socketBytesMax: number;
   /**
@@ -100,7 +101,8 @@ export interface ReconnectOptions {
  *
  * @param request - The request.
  * @param response - Its response.
- * @param certificateNames - Tells whether the client's certificate names a node; `undefined` when none is required.
+ * @param certificateNames - Tells whether the client's certificate was issued for a given node; `undefined` when none
+ * is required.
  */
 export type HttpHandler = (
   request: IncomingMessage,
@@ -329,8 +331,8 @@ function parseAddress(id: NodeId, address: string, scheme: 'ws' | 'wss' | undefi
 /**
  * Returns the settings of every WebSocket, at both ends. Compression is off: it costs more time than it saves on the
  * wire, and lets a peer control memory use. Pings are not answered, because a peer could make this side queue answers
- * without limit. Messages are limited to one frame and to few fragments: nodes send each message in one piece, and many
- * fragments would need more memory than the length of the message.
+ * without limit. A message may be at most `frameBytesMax` long and have only a few fragments. Nodes never fragment
+ * their messages, and each fragment costs extra memory.
  *
  * @param limits - The limits.
  */

@@ -1,11 +1,12 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
  * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
- * limits no longer apply to data in the socket. The order is: protocol, calls, then snapshot payloads and streams in
- * turn.
+ * limits no longer apply to data in the socket. Protocol messages are sent first, then calls. Snapshot payloads and
+ * streams come last and alternate.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
- * to one socket's input would be sent before the next socket's input is read; in an echo benchmark that was not faster.
+ * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
+ * benchmark.
  */
 import { ByteWriter, type GroupId, type Lane } from '@synod/core';
 import { type ExchangeItem, exchangeFrameKind, itemTag, writeItemHead } from './exchange-items.js';

@@ -1,6 +1,6 @@
 /**
- * Calls that this side makes over one connection. Each settles exactly once: by its answer, its deadline, its signal or
- * the end of the connection.
+ * Calls that this side makes over one connection. Each settles exactly once: when it is answered, times out or is
+ * aborted, or when the connection ends.
  */
 import { type Clock, type NodeId, timerDelayMsMax } from '@synod/core';
 import { CallTable } from './call-table.js';

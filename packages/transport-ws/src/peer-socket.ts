@@ -1,6 +1,6 @@
 /**
- * Interfaces of the WebSocket and the platform that connections use: `ws` on Node.js, the platform's WebSocket in a
- * browser.
+ * The WebSocket and platform interfaces that connections depend on. They are backed by `ws` on Node.js and by the
+ * built-in WebSocket in a browser.
  */
 import type { Socket } from 'node:net';
 import type { NodeId } from '@synod/core';
@@ -53,15 +53,15 @@ export interface RemoteEnd {
   readonly tcp: Socket | undefined;
   /** Its address, for logs. */
   readonly remote: string;
-  /** Whether its certificate names a node; `undefined` when no certificate is required. */
+  /** Whether its certificate was issued for a given node; `undefined` when no certificate is required. */
   readonly certificateNames: ((id: NodeId) => boolean) | undefined;
 }
 
 /** Receives the events of a listener. */
 export interface ListenerOwner {
   /**
-   * A client opened a WebSocket and is not authenticated yet. `certificateNames` tells whether its certificate names a
-   * node; `undefined` when no certificate is required.
+   * A client opened a WebSocket and is not authenticated yet. `certificateNames` tells whether its certificate was
+   * issued for a given node. It is `undefined` when no certificate is required.
    */
   onSocket(
     socket: PeerSocket,
@@ -89,7 +89,7 @@ export interface TransportListener {
 export interface Platform {
   /** Calls a function at the end of the current turn of the event loop. */
   afterTurn(callback: () => void): void;
-  /** Scheme of all addresses; `undefined` allows both. */
+  /** Scheme of all addresses; `undefined` allows both `ws` and `wss`. */
   readonly scheme: 'ws' | 'wss' | undefined;
   /**
    * Opens a WebSocket to a peer; `onWrongCertificate` is called when the certificate of the other end does not name

@@ -1,8 +1,8 @@
 /**
  * Limits the resources that unauthenticated clients can use. A connection is counted here from the moment its TCP
  * connection is accepted until it has sent a valid hello. The number and the lifetime of such connections are limited.
- * When there are too many, the oldest is closed and not the newest: idle clients then cannot lock out a peer, whose
- * connection only has to last until it has sent its hello.
+ * When there are too many, the oldest is closed. Idle clients therefore cannot lock out a peer: the peer's connection
+ * only has to survive until its hello arrives.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '@synod/core';
@@ -19,7 +19,7 @@ export class PendingHandshakes {
   /**
    * @param clock - The clock.
    * @param connectionsMax - Maximum number of connections.
-   * @param timeoutMs - Milliseconds that each connection has to send a valid hello.
+   * @param timeoutMs - Time limit for a connection to send a valid hello, in milliseconds.
    * @param onRejected - Called for each connection that is closed, with the reason.
    */
   constructor(

@@ -1,5 +1,5 @@
 /**
- * The transport on sockets that the caller provides, for example simulated ones. Needs no module of Node.js.
+ * Runs the transport on sockets that the caller provides, for example simulated ones. Needs no module of Node.js.
  *
  * @packageDocumentation
  */

@@ -12,7 +12,7 @@ export type RefusalReason = HelloRefusalCode | RejectReason;
 
 const eventIntervalMs = 1000;
 
-/** Counts refusals, and emits events for those that have no event of their own. */
+/** Counts refusals, and emits events for those that are not reported elsewhere. */
 export class Refusals {
   readonly #clock: Clock;
   readonly #onEvent: (event: TransportEvent) => void;

@@ -17,8 +17,8 @@ import type { ExchangeLink } from './exchange-link.js';
 import { type NodeStream, StreamEnd, type StreamOwner } from './node-stream.js';
 
 /**
- * Handles the streams that peers open under one name. The stream ends when the handler's promise settles: then its
- * writing direction is finished, and the stream is cancelled if the opener is still sending. If the handler throws, the
+ * Handles the streams that peers open under one name. The stream ends when the handler's promise settles. The handler's
+ * side then finishes writing. If the opener is still sending, the stream is cancelled. If the handler throws, the
  * opener receives the error.
  */
 export type StreamHandler = (stream: NodeStream) => void | Promise<void>;
@@ -39,7 +39,7 @@ export interface StreamLimits {
   readonly frameBytesMax: number;
   /** Maximum number of open streams that each side may have initiated. */
   readonly streamsOpenMax: number;
-  /** Bytes that the other end may send before they are read. */
+  /** Bytes that the other end may send ahead of the reader. */
   readonly streamWindowBytes: number;
   /** Maximum size of a chunk, in bytes. */
   readonly streamChunkBytes: number;

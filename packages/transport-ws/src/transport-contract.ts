@@ -23,8 +23,8 @@ export interface ListenAddress {
 /** Options for closing a transport. */
 export interface CloseOptions {
   /**
-   * Milliseconds that open calls and streams have to finish before the connections are closed. Peers are notified, and
-   * neither side starts new calls or streams meanwhile. 0 to 2^31 - 1. Default 0.
+   * How long to wait for open calls and streams to finish before closing the connections, in milliseconds. Peers are
+   * notified, and neither side starts new calls or streams meanwhile. 0 to 2^31 - 1. Default 0.
    */
   readonly drainMs?: number;
 }

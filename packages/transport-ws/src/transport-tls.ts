@@ -1,9 +1,9 @@
 /**
  * TLS between nodes. Both ends present a certificate signed by the cluster's own authority, and the certificate must
- * name the node that presents it. One of the certificate's DNS subject alternative names must equal the node id
- * exactly. If there are no such names, the common name must equal the id. Wildcards are not supported. Host names in
- * addresses are ignored: a node is identified by its certificate, wherever it runs. The option `acceptsCertificate`
- * replaces this rule.
+ * name the node that presents it. This means that one of the certificate's DNS subject alternative names must equal the
+ * node id exactly. If there are no such names, the common name must equal the id. Wildcards are not supported. Host
+ * names in addresses are ignored: a node is identified by its certificate, wherever it runs. The option
+ * `acceptsCertificate` replaces this rule.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';

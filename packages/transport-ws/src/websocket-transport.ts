@@ -239,7 +239,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   async #shutDown(drainMs: number): Promise<void> {
     const running = this.#running;
     if (running === undefined) return;
-    // Await the start even if it has finished, so that no callback is called synchronously from `close`.
+    // Await `#starting` even if it has already settled, so that no callback is called synchronously from `close`.
     const listens = await settled(this.#starting);
     this.#draining = true;
     if (listens && drainMs > 0) await this.#drain(drainMs);

@@ -37,8 +37,8 @@ const noIncarnation = '0'.repeat(32);
  * ensures this. Needs as much memory as opening the storage (the live entries), plus one segment.
  * @param fileSystem - File system of the storage.
  * @param visit - Called for each range of the log in order: a batch with its records, or invalid bytes.
- * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and every newest
- * snapshot is readable.
+ * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and the newest
+ * snapshot of every group is readable.
  * @throws InvalidArgumentError when there is no storage.
  * @throws {@link StorageVersionError} when a file has a later format.
  *
@@ -127,8 +127,8 @@ class Inspector {
   }
 
   /**
-   * Reads all segments. Takes the groups from the recovered log or, if the log is damaged, from the batches before the
-   * damage.
+   * Reads all segments. The state of the groups comes from the recovered log. If the log is damaged, the state comes
+   * from the batches before the damage.
    */
   async #walkLog(
     incarnation: Incarnation | undefined,

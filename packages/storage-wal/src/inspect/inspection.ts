@@ -94,7 +94,7 @@ export interface InspectedSegment {
   readonly headerGood: boolean;
   /** Number of valid batches. */
   readonly batches: number;
-  /** Numbers of the first and the last batch; absent when there is none. */
+  /** Numbers of the first and the last batch; absent when the segment has no valid batch. */
   readonly batchNumbers?: { readonly first: number; readonly last: number };
   /** Number of entries in these batches, including overwritten and discarded ones. */
   readonly entries: number;

@@ -1,5 +1,6 @@
 /**
- * Reads the content of a storage without opening it. Repairs and changes nothing, and also works for a retired storage.
+ * Reads the content of a storage without opening it. Does not repair or change anything. Also works for a retired
+ * storage.
  */
 import type { FileSystem, GroupId, RecoveredState, SnapshotMeta, SnapshotReader } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';

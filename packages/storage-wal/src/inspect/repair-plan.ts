@@ -19,7 +19,7 @@ import type {
 
 /** One step of a repair. */
 export type RepairStep =
-  /** Copies the end of a file, then cuts it off. */
+  /** Truncates a file, after saving a copy of the removed bytes. */
   | {
       readonly type: 'cut';
       readonly file: string;
@@ -32,8 +32,8 @@ export type RepairStep =
   /** Moves a file to the directory `set-aside`. */
   | { readonly type: 'setAside'; readonly file: string; readonly reason: string }
   /**
-   * Creates the identity file again, with the incarnation from the segment headers. The node is then not admitted and
-   * knows no peers.
+   * Creates the identity file again, with the incarnation from the segment headers. The new file lists no peers and
+   * marks the node as not admitted.
    */
   | { readonly type: 'rebuildIdentity'; readonly own: string; readonly reason: string }
   /** Retires the storage: no node may run on it again. */

@@ -1,6 +1,6 @@
 /**
- * Executes a planned repair. All bytes that a step removes are first copied durably to `set-aside/`, so a repair can be
- * undone by hand. Files that are no longer needed are deleted without a copy.
+ * Executes a planned repair. Removed data is first copied durably to `set-aside/`, so a repair can be undone by hand.
+ * Only files that are no longer needed are deleted without a copy.
  */
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
 import { encodeIdentity, identityPath } from '../identity-file.js';

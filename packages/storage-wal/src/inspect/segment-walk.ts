@@ -9,7 +9,9 @@ import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, segmentSalt } fro
 import { SegmentReader } from '../segment-reader.js';
 import type { InspectedRecord, InspectedSection, InspectedSegment } from './inspection.js';
 
-/** Called for each range of the log in order. If it returns a promise, the next call waits for it. */
+/**
+ * Called for each range of the log in order. If it returns a promise, the next call is made after the promise resolves.
+ */
 export type SectionVisitor =
   | ((section: InspectedSection) => void)
   | ((section: InspectedSection) => Promise<void>);
