@@ -1,6 +1,6 @@
 /**
- * Client for web pages and other programs that are not nodes of the cluster. It calls the commands and watches the
- * views (named parts of the state) that a node offers with the option `serve`.
+ * Client for web pages and other programs that are not nodes of the cluster. It calls commands and watches views (named
+ * parts of the state). A node offers both through its option `serve`.
  *
  * @example A page that switches a flag.
  * ```ts
@@ -47,7 +47,7 @@ export interface Client<Commands, Views> {
    * latest value is yielded.
    *
    * @param view - Name of the view.
-   * @param options - Signal that ends the loop.
+   * @param options - Abort signal that stops the watch.
    */
   watch<Name extends keyof Views & string>(
     view: Name,
@@ -65,8 +65,8 @@ export type ClientOf<M> =
  * Connects to a node that offers commands and views. The client reconnects whenever the connection is lost, until it is
  * closed.
  *
- * @param url - Address of the node, such as `wss://example.org/state`, or of several nodes. The client switches to the
- * next address when the connection is lost, or when the node has been silent or without a leader for six seconds.
+ * @param url - Address of the node, such as `wss://example.org/state`, or a list of addresses. The client switches to
+ * the next address when the connection is lost, or when the node has been silent or without a leader for six seconds.
  * @param options - WebSocket class.
  * @throws InvalidArgumentError when there is no address or the platform has no WebSocket.
  *

@@ -1,7 +1,7 @@
-/** Errors of commands. The errors of `@synod/replica` are used too. */
+/** Errors of commands. Calls can also fail with the errors of `@synod/replica`. */
 import { type Effect, SynodError } from '@synod/core';
 
-/** The handler of a command threw. The state is as before the call. Code `COMMAND_FAILED`. */
+/** The handler of a command threw. The state is unchanged. Code `COMMAND_FAILED`. */
 export class CommandFailedError extends SynodError {
   /** Name of the command. */
   readonly command: string;
@@ -27,7 +27,7 @@ export class InvalidInputError extends SynodError {
 
 /**
  * A handler is not deterministic: it used a clock or random numbers, or had different effects when it was run twice.
- * The state is as before the call. These checks are disabled in production. Code `NOT_DETERMINISTIC`.
+ * The state is unchanged. These checks are disabled in production. Code `NOT_DETERMINISTIC`.
  */
 export class NotDeterministicError extends SynodError {
   /** @param message - What was found, and what to use instead. */

@@ -1,4 +1,4 @@
-/** Opens a node on the disk and the network of this machine. */
+/** Opens a node that uses the real disk and network. */
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -96,7 +96,8 @@ const joinMs = 15_000;
 const addMs = 3000;
 
 /**
- * Opens a node of a cluster. It takes part as soon as it has connected to enough others; calls wait until then.
+ * Opens a node of a cluster. The node becomes active as soon as it has connected to enough peers; calls wait until
+ * then.
  *
  * @param options - Machine, id, directory and addresses.
  * @throws InvalidArgumentError when an option is wrong, TransportListenError when the port is in use,

@@ -1,4 +1,7 @@
-/** Checks of options, for callers without TypeScript. Each throws an InvalidArgumentError that names the option. */
+/**
+ * Validates options at run time, for callers that do not use TypeScript. Each check throws an InvalidArgumentError that
+ * names the option.
+ */
 import {
   describeValue,
   type EngineKind,

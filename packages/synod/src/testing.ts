@@ -1,5 +1,6 @@
 /**
- * Tests for state machines: in memory without waiting, on a whole cluster in this process, and in a simulation with faults.
+ * Tools for testing a state machine: synchronously in memory, on a whole cluster in this process, and in a simulation
+ * with faults.
  *
  * @example A cluster of three that loses its leader.
  * ```ts

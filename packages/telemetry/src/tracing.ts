@@ -1,5 +1,6 @@
 /**
- * OpenTelemetry spans for the path of a write through all replicas. The application registers the SDK.
+ * OpenTelemetry spans for the path of a write through all replicas. The application must register the OpenTelemetry SDK
+ * itself.
  *
  * @packageDocumentation
  */

@@ -6,8 +6,8 @@ import { DecodeError } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 
 /**
- * Longest allowed call timeout, in milliseconds. Results are kept for ten minutes, and a retry must arrive while the
- * result of the first attempt is still kept.
+ * Longest allowed call timeout, in milliseconds. Results expire after ten minutes, and a retry must arrive before the
+ * first attempt's result expires.
  */
 export const callTimeoutMsMax = 5 * 60_000;
 

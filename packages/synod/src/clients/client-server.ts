@@ -41,7 +41,7 @@ export interface ServeOptions<Commands, Views> {
   readonly views?: readonly (keyof Views & string)[];
   /**
    * Origins of the pages that may connect, as browsers send them, such as `https://example.org`. Default: none. Clients
-   * other than browsers send no origin and are accepted, so protect the port by `authorize` or a firewall.
+   * other than browsers send no origin and are accepted, so protect the port with `authorize` or a firewall.
    */
   readonly origins?: readonly string[];
   /**
@@ -50,7 +50,7 @@ export interface ServeOptions<Commands, Views> {
    */
   readonly connectionsMax?: number;
   /**
-   * Decides whether a client may connect, for example by a cookie.
+   * Decides whether a client may connect, for example by checking a cookie.
    *
    * @param request - The HTTP request that opens the connection.
    */

@@ -39,8 +39,7 @@ const againMsMax = 5000;
 /** Interval between pings that check whether the connection still works, in milliseconds. */
 const pingMs = 2000;
 /**
- * Initial limit on the number of ping intervals for which a node may be silent. At the limit, the client tries the next
- * address.
+ * Number of ping intervals without a response after which the client tries the next address (initial value).
  */
 const silentPingsMin = 3;
 const silentPingsMax = 30;
@@ -50,8 +49,8 @@ export class ClientConnection {
   readonly #urls: readonly string[];
   readonly #createSocket: (url: string) => ClientSocket;
   /**
-   * Random string that distinguishes the calls of this client from those of all others. Pages without TLS have no
-   * `randomUUID`.
+   * Random string that distinguishes the calls of this client from those of all others. It is not a UUID, because
+   * browsers offer `randomUUID` only in secure contexts.
    */
   readonly #token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
   readonly #open = new Map<number, OpenRequest>();
@@ -157,7 +156,7 @@ export class ClientConnection {
     this.#request(number, {
       bytes: encodeMessage([number, 'watch', view]),
       received: (value, answer) => {
-        // After an interruption, the node sends the newest value again.
+        // Skip duplicates: after a reconnect, the node sends the newest value again.
         if (isEqual(answer, last)) return;
         last = answer;
         newest = { value };

@@ -1,6 +1,6 @@
 /**
  * Format of the commands in the log. The node that receives the call encodes the request; the leader prepends a
- * timestamp. All calls of one turn of the event loop are in one request, so they share one entry of the log.
+ * timestamp. All calls made in the same turn of the event loop form one request, so they share one entry of the log.
  */
 import { ByteReader, ByteWriter, DecodeError, type NodeId } from '@synod/core';
 import { decode, encode } from '../state/codec.js';

@@ -1,6 +1,6 @@
 /**
- * State of a machine with its time and timers. It changes only by the methods here, which have the same effect on every
- * node.
+ * State of a machine with its time and timers. It is changed only through the methods in this file, which have the same
+ * effect on every node.
  */
 
 import {
@@ -26,7 +26,7 @@ import { type Handler, type MachineVersion, Versions } from './versions.js';
 export interface Stamp {
   /** Milliseconds since 1970. */
   readonly nowMs: number;
-  /** Milliseconds for which the cluster has had a leader. Timers use this value as their clock. */
+  /** Total time during which the cluster has had a leader, in milliseconds. Timers use this value as their clock. */
   readonly uptimeMs: number;
   /** Whether handlers are checked for determinism. */
   readonly isChecked: boolean;
@@ -72,7 +72,7 @@ export class MachineState {
   /** The version whose handlers run. */
   #active: MachineVersion;
   #root: Root;
-  /** While an older version is active: the state migrated to the newest version. */
+  /** A copy of the state, migrated to the newest version. Used for reads while an older version is active. */
   #preview: { readonly digest: number; readonly state: Record<string, unknown> } | undefined;
   #queue = new TimerQueue();
 

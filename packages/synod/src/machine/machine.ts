@@ -1,4 +1,4 @@
-/** State machines from plain functions. */
+/** Defines state machines whose handlers are plain functions. */
 
 import {
   describeValue,
@@ -44,7 +44,7 @@ export interface HandlerContext {
 /** Context of a command. `Timers` maps the names of timers to their inputs. */
 export interface CommandContext<Timers> extends HandlerContext {
   /**
-   * Starts a timer. A waiting timer with the same name and input is restarted instead.
+   * Starts a timer. If a timer with the same name and input is already pending, that timer is restarted.
    *
    * @param ms - Delay in milliseconds, at least 1. The timer fires once and never early. It is delayed by any time
    * during which the cluster has no leader, and by up to two more seconds for each election.
@@ -53,7 +53,7 @@ export interface CommandContext<Timers> extends HandlerContext {
    */
   after<Name extends keyof Timers>(ms: number, timer: Name, input: Timers[Name]): void;
   /**
-   * Cancels a timer. Has no effect if none with this name and input is waiting.
+   * Cancels a timer. Has no effect if no timer with this name and input is pending.
    *
    * @param timer - Name of the timer.
    * @param input - The input that it was started with.
@@ -98,7 +98,7 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
   readonly timers?: TimerHandlers<State, Timers>;
   /**
    * Handlers of commands. Each changes the state in place and returns a result. If a handler throws, its changes are
-   * discarded, and only the call fails.
+   * discarded, and the call fails. The node keeps running.
    */
   readonly commands: Commands &
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;

@@ -32,8 +32,9 @@ export interface Played<State, Commands> {
 }
 
 /**
- * Runs a machine in memory. Time passes only by `advance`, and starts at 2000-01-01. Handlers are checked: using the
- * platform's clock or random numbers throws an error, and each handler runs twice to compare its effects.
+ * Runs a machine in memory. The clock starts at 2000-01-01 and moves only when you call `advance`. Handlers are
+ * checked: using the platform's clock or random numbers throws an error, and each handler runs twice to check that its
+ * effects are the same.
  *
  * @param machine - The machine.
  *

@@ -91,7 +91,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     return this.#sessions.answersOf(session);
   }
 
-  /** Returns the newest version that all of these nodes have; 0 if any of them has not taken part yet. */
+  /** Returns the newest version that all of these nodes have; 0 if any of them has not opened a session yet. */
   versionOf(nodes: readonly NodeId[]): number {
     return this.#sessions.versionOf(nodes);
   }

@@ -1,7 +1,7 @@
 /**
- * Sessions, which ensure that a command is executed once however often it is proposed (Raft dissertation §6.3). They
- * are part of the replicated state. A node has one session at a time. Because many calls can be in flight, a session
- * stores the results of its node's oldest unanswered call and of all later calls.
+ * Sessions, which ensure that a command is executed only once, even if it is proposed several times (Raft dissertation
+ * §6.3). They are part of the replicated state. A node has one session at a time. Because many calls can be in flight,
+ * a session stores the results of its node's oldest unanswered call and of all later calls.
  */
 
 import type { NodeId } from '@synod/core';

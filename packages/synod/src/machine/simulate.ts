@@ -40,7 +40,7 @@ export interface SimulateOptions<State, Commands> {
   readonly engine?: EngineKind;
   /** First and last seed. Each seed is one run with different faults. Default 1 to 10. */
   readonly seeds?: readonly [first: number, last: number];
-  /** Seconds of virtual time with faults in each run. Default 5. Longer runs find rarer bugs. */
+  /** How long faults are injected in each run, in virtual seconds. Default 5. Longer runs find rarer bugs. */
   readonly seconds?: number;
 }
 

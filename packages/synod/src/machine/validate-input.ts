@@ -43,7 +43,7 @@ export function validateInput(
 /**
  * Validates and copies an input without waiting.
  *
- * @throws {@link InvalidInputError} also if the schema is asynchronous.
+ * @throws {@link InvalidInputError} when the input is invalid or the schema is asynchronous.
  */
 export function validateInputNow(
   machine: Machine<unknown, unknown>,

@@ -1,4 +1,4 @@
-/** Finds handlers that use the clock or random numbers of the platform, which differ between the nodes. */
+/** Detects handlers that use the platform's clock or random numbers. These values differ between the nodes. */
 import { NotDeterministicError } from '../errors.js';
 
 const realDate = globalThis.Date;

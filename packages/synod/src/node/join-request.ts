@@ -1,7 +1,7 @@
 /**
  * Joins a running cluster. The new node sends an HTTP request to the peer port of any member, and is added as a
- * learner. If the cluster has a token, the request contains an HMAC-SHA-256 (RFC 2104) of a challenge from the member,
- * keyed with the token. This prevents replay attacks.
+ * learner. If the cluster has a token, the member sends a challenge. The new node signs it with HMAC-SHA-256 (RFC
+ * 2104), using the token as the key. The challenge prevents replay attacks.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
@@ -147,7 +147,7 @@ export class JoinRequests {
     this.#parts = parts;
   }
 
-  /** Answers a request. `certificateNames` tells whether the certificate of the sender names a node. */
+  /** Answers a request. `certificateNames` tells whether the sender's certificate was issued for a given node id. */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,

@@ -8,7 +8,7 @@ import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { LeaderTime } from './leader-time.js';
 import { warn } from './node-warnings.js';
 
-/** What the leader needs of its node. */
+/** Dependencies that the node provides to the leader's tasks. */
 export interface LeaderParts {
   readonly clock: Clock;
   /** Returns milliseconds since 1970. */

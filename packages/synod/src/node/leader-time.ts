@@ -1,8 +1,8 @@
 /**
- * Replicated time. The leader gives each command two times: the time of day, and the uptime, which is the time for which
- * the cluster has had a leader. Both follow the leader's monotonic clock, so a change of the system time has no effect.
- * Timers are measured by the uptime: they wait while there is no leader, and a little longer after an election, so that
- * clients can renew their locks (as etcd extends leases when a leader is elected).
+ * Replicated time. The leader attaches two timestamps to each command: the time of day and the uptime. The uptime is
+ * the total time during which the cluster has had a leader. Both follow the leader's monotonic clock, so a change of
+ * the system time has no effect. Timers run on the uptime, so they pause while there is no leader. They stay paused
+ * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
  */
 import type { Clock } from '@synod/core';
 import type { MachineState, Stamp } from '../machine/machine-state.js';
@@ -36,7 +36,7 @@ export class LeaderTime {
     this.#isChecked = isChecked;
   }
 
-  /** Continues from the replicated time, because this node has become leader. */
+  /** Starts the clock from the replicated time. Called when this node becomes leader. */
   begin(): void {
     this.#startMs = this.#clock.now();
     this.#startNowMs = Math.max(this.#state.nowMs, this.#timeOfDay());

@@ -165,7 +165,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#running().status().engine.membership;
   }
 
-  /** Starts the node. If this fails, the caller stops it. */
+  /** Starts the node. If starting fails, the caller must stop the node. */
   async open(): Promise<void> {
     const { id, founders, storage, clock, defer, tickMs, addresses, onEvent } = this.#parts;
     const host = await openReplicaHost({
@@ -264,12 +264,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     await this.#parts.storage.close();
   }
 
-  /** Starts an election, to have a leader sooner. */
+  /** Starts an election without waiting for the election timeout. */
   campaign(): void {
     this.#replica?.campaign();
   }
 
-  /** Resolves when this node takes part and knows a leader. */
+  /** Resolves when this node has been admitted to the cluster and knows a leader. */
   async ready(): Promise<void> {
     await this.#host?.admitted;
     await this.#replica?.waitForLeader({ timeoutMs: callTimeoutMs });

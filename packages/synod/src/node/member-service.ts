@@ -1,5 +1,5 @@
 /**
- * Changes the members of the cluster from any node. The leader makes each change in short steps, and the node that was
+ * Lets any node change the cluster's membership. The leader makes each change in short steps, and the node that was
  * called repeats its request until the change is complete. The change therefore continues even if the leader changes.
  */
 

@@ -7,7 +7,7 @@ export interface ClusterMember {
   readonly id: NodeId;
   /** `voter` counts in majorities; `learner` has a copy of the state and answers calls, but has no vote. */
   readonly role: 'voter' | 'learner';
-  /** Address for the other nodes, if the leader knows it. */
+  /** Address at which the other nodes reach this member, if the leader knows it. */
   readonly address?: string;
 }
 
@@ -21,8 +21,8 @@ export interface MemberOptions {
 }
 
 /**
- * The members of the cluster. The functions work on every node. They resolve to the new members when the change is
- * complete, and can be repeated safely.
+ * The members of the cluster. The functions work on every node. They resolve to the updated member list when the change
+ * is complete, and can be repeated safely.
  */
 export interface Members {
   /** Returns the members, as the leader knows them. */
@@ -31,11 +31,11 @@ export interface Members {
    * Adds a node as a learner, or changes the address of a member. Not needed for nodes that are opened with `join`.
    *
    * @param id - The node.
-   * @param address - Its address for the other nodes, such as `ws://10.0.0.4:7000`.
+   * @param address - Address at which the other nodes reach it, such as `ws://10.0.0.4:7000`.
    */
   add(id: NodeId, address?: string, options?: MemberOptions): Promise<readonly ClusterMember[]>;
   /**
-   * Gives a learner a vote, as soon as it has caught up.
+   * Promotes a learner to voter as soon as it has caught up.
    *
    * @param id - The learner.
    */

@@ -67,7 +67,7 @@ export class NodeWarnings {
   }
 
   #refused(peer: string, { code, reason }: { readonly code: string; readonly reason: string }): void {
-    // A node that joins is unknown to some members for a moment.
+    // Do not warn about an unknown node: some members learn of a joining node slightly later than others.
     if (code !== 'UNKNOWN_NODE')
       this.#report('refused', `and ${peer} cannot work together (${code}): ${reason}`);
   }

@@ -25,9 +25,9 @@ export interface Node<State, Commands> {
    */
   readonly version: number;
   /**
-   * Calls commands. Each call is executed once, by whichever node leads, and resolves when it is durable on a majority
-   * of nodes. When a call fails, check the error's `effect`: `none` means that the command never takes effect, and
-   * `unknown` means that it may.
+   * Calls commands. Each call is sent to the current leader and takes effect once. It resolves after the command is
+   * durable on a majority of nodes. When a call fails, check the error's `effect`: `none` means that the command never
+   * takes effect, and `unknown` means that it may.
    */
   readonly commands: Calls<Commands>;
   /** Lists and changes the members of the cluster. */
@@ -78,7 +78,8 @@ export interface Node<State, Commands> {
 
   /**
    * Transfers the leadership to another node if this one leads, waits up to 1.5 seconds for open calls, and closes the
-   * node. Calls that are not answered by then reject, and `effect` of the error says whether they may take effect.
+   * node. Calls that are still unanswered are rejected. The error's `effect` says whether such a call may still take
+   * effect.
    */
   close(): Promise<void>;
 

@@ -1,7 +1,7 @@
 /**
- * Calls of this node that have no answer yet. All calls of one turn are sent in one request. A call is resent to the
- * leader after an election, after a refusal, and when no answer arrives. Resending stops when the call is applied on
- * this node or times out.
+ * Calls of this node that have no answer yet. All calls made in the same turn of the event loop are sent in one
+ * request. A call is resent to the leader after an election, after a refusal, and when no answer arrives. Resending
+ * stops when the call is applied on this node or times out.
  */
 
 import { type Clock, type NodeId, SynodError } from '@synod/core';
@@ -72,7 +72,7 @@ const againMs = 500;
 /** Error codes for which a retry would not help. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
-/** Error that stands in for a refusal when a request cannot be sent, because there is no leader or no connection. */
+/** If there is no leader or no connection, a request is treated as if it had been refused with this error. */
 const notSent = new SynodError({ code: 'NO_LEADER', message: 'there is no leader', retryable: true });
 
 /** The open calls of one node. */
@@ -92,7 +92,7 @@ export class OpenCalls {
   readonly #batches = new Map<number, Batch>();
   /** Number of requests so far. */
   #attempts = 0;
-  /** Time at which the session is requested again. */
+  /** Time at which the request to open a session is retried. */
   #openAgainMs = Number.NEGATIVE_INFINITY;
   #stopTimer: (() => void) | undefined;
   /** Called when no call is open any more. */

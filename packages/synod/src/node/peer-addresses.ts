@@ -1,6 +1,6 @@
 /**
  * Addresses of the other nodes. Once any node has joined, the log contains the addresses of all members, so a node
- * finds all others after a restart. The option `peers` has precedence, so that a node can be moved.
+ * finds all others after a restart. The option `peers` has precedence, so that a node can move to a new address.
  */
 import type { Clock, LogIndex, Membership, NodeId, PeerAddress } from '@synod/core';
 
@@ -127,7 +127,7 @@ export class PeerAddresses {
     const scheme = this.#configured.get(this.#self)?.split('//')[0];
     return [...new Set([...ids, ...known])].flatMap((id) => {
       const address = this.of(id);
-      // After TLS was enabled or disabled, addresses in the log can have the other scheme.
+      // After TLS was enabled or disabled, addresses in the log can still have the old scheme (`ws:` or `wss:`).
       const isUsable = address !== undefined && (scheme === undefined || address.startsWith(`${scheme}//`));
       return isUsable && id !== this.#self ? [{ id, address }] : [];
     });

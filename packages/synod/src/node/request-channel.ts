@@ -1,7 +1,7 @@
 /**
  * Sends requests from any node to the leader, over the transport that the consensus engine uses. Requests can be lost
- * or arrive twice: sessions ensure that each command is executed once. If a request contains calls, the leader responds
- * only when it refuses the request. On success, the sender sees the results when it applies the commands.
+ * or arrive twice, but sessions ensure that each command is executed once. If a request contains calls, the leader
+ * responds only when it refuses the request. On success, the sender sees the results when it applies the commands.
  * {@link RequestChannel.ask} is for the few messages that need an answer, such as membership changes.
  */
 import {
@@ -79,7 +79,7 @@ export class RequestChannel implements Transport {
     if (transport.clusterId !== undefined) this.clusterId = transport.clusterId;
   }
 
-  /** Sets the receiver. Requests that arrive earlier are ignored, so their senders repeat them. */
+  /** Sets the receiver. Requests that arrive before this call are ignored, so their senders repeat them. */
   onRequest(handler: RequestHandler): void {
     this.#handler = handler;
   }

@@ -48,9 +48,9 @@ export interface TestCluster<State, Commands> {
     machine?: Machine<NewState, NewCommands>,
   ): Promise<Node<NewState, NewCommands>>;
   /**
-   * Opens another node, which joins the cluster as a learner. `members.promote` gives it a vote.
+   * Opens another node, which joins the cluster as a learner. `members.promote` makes it a voter.
    *
-   * @param id - Its id, which no node had before.
+   * @param id - Its id, which must not have been used before.
    * @returns The node.
    */
   join(id: NodeId): Promise<Node<State, Commands>>;

@@ -22,7 +22,7 @@ export class Capture {
   readonly #keyed = new Map<Keyed, Kept>();
   readonly #lists = new Map<readonly unknown[], readonly unknown[]>();
 
-  /** Keeps the value of a key. Call it before each change. */
+  /** Saves the old value of a key. Call it before each change. */
   keep(container: Keyed, key: Key, isDeletion: boolean): void {
     let kept = this.#keyed.get(container);
     if (kept === undefined) {
@@ -36,7 +36,7 @@ export class Capture {
     if (!isOld) kept.added++;
   }
 
-  /** Keeps the elements of an array. Call it before each change. */
+  /** Saves the old elements of an array. Call it before each change. */
   keepList(list: readonly unknown[]): void {
     if (!this.#lists.has(list)) this.#lists.set(list, [...list]);
   }
@@ -45,7 +45,7 @@ export class Capture {
    * Returns an object as it was at the time of the capture: the object itself if it has not changed, otherwise a copy.
    *
    * @param container - The object.
-   * @param keysMax - Number of keys above which a changed object is not copied, and the result is `undefined`.
+   * @param keysMax - If a changed object has more keys than this, the result is `undefined` instead of a copy.
    */
   record(container: Record<string, unknown>, keysMax: number): Readonly<Record<string, unknown>> | undefined {
     const kept = this.#keyed.get(container);

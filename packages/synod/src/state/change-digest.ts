@@ -31,7 +31,10 @@ export class ChangeDigest {
     this.#add(key);
   }
 
-  /** Adds the change of an array. Only its ends are read, because arrays can be long and mostly change there. */
+  /**
+   * Adds the change of an array. Only the first and last elements are read, because arrays can be long and mostly
+   * change at their ends.
+   */
   replaced(elements: readonly unknown[]): void {
     this.#mix(elements.length);
     for (const element of elements.slice(0, elementsMax)) this.#add(element);

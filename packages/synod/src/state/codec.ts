@@ -12,7 +12,8 @@ const packr = new Packr({
 
 /**
  * Escape prefix for strings that begin with a byte order mark or with the prefix itself. Without its optional native
- * module, msgpackr drops the mark at the start of a long text, so nodes and pages would decode different values.
+ * module, msgpackr drops the mark at the start of a long text, so without escaping, nodes and browsers would decode
+ * different values.
  */
 const prefix = '_\uFEFF';
 
@@ -31,7 +32,7 @@ export function encode(value: unknown): Uint8Array {
  *
  * @param bytes - A buffer that ends with the bytes from {@link encode}.
  * @param start - Offset at which the encoded value begins.
- * @throws DecodeError when they are damaged.
+ * @throws DecodeError when the bytes are damaged.
  */
 export function decode(bytes: Uint8Array, start = 0): unknown {
   try {

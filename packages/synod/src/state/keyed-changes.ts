@@ -18,7 +18,7 @@ export class KeyedChanges implements Edit {
   #moved: Set<Key> | undefined;
   /** Keys of the dates and byte arrays that were read. */
   #copied: Set<Key> | undefined;
-  /** Number of keys that were added, less those that were deleted. */
+  /** Number of keys that were added, minus the number that were deleted. */
   #growth = 0;
 
   constructor(base: Keyed, owner: DraftOwner, depth: number) {

@@ -5,8 +5,8 @@ import { checkKey, checkName } from './plain-data.js';
 import { StateAccessError } from './state-access-error.js';
 
 /**
- * Proxy traps that reject operations not needed for plain data. Without these traps, such operations would change the
- * state directly.
+ * Proxy traps that reject the operations that plain data does not need. Without these traps, such operations would
+ * change the state directly.
  */
 export class PlainTraps {
   defineProperty(): never {

@@ -6,7 +6,7 @@
 import { isBytes, SynodError } from '@synod/core';
 import type { Key } from './container.js';
 
-/** A value is not plain data. Definite error: nothing was changed. Code `NOT_PLAIN_DATA`. */
+/** A value is not plain data. Nothing was changed. Code `NOT_PLAIN_DATA`. */
 export class PlainDataError extends SynodError {
   /** @param message - Where the value is, and what is allowed. */
   constructor(message: string) {
@@ -95,7 +95,7 @@ function copyText(text: string): string {
 }
 
 class Copier {
-  /** Keys that lead to the value that is copied now. */
+  /** Path from the root to the value that is being copied. */
   readonly #path: Key[] = [];
   readonly #subject: string;
   readonly #depth: number;

@@ -1,7 +1,7 @@
 /**
  * Writes a state in pieces, and reads it again. The state is flattened to a list of tokens, depth first:
  *
- * - an array `[type, size]` begins a container; `size` elements, or pairs of key and value, follow;
+ * - an array `[type, size]` begins a container; it is followed by `size` elements or key-value pairs;
  * - an object is a record that contains only scalars;
  * - anything else is a scalar, a date or a byte array.
  *
@@ -30,7 +30,7 @@ interface Frame {
  * Writes a state as it was when it was captured.
  *
  * @param root - The state.
- * @param capture - Values that have changed since.
+ * @param capture - The original values of everything that has changed since the capture.
  * @returns The pieces. Commands may be applied between two of them.
  */
 export function* writeState(root: Container, capture: Capture): Generator<Uint8Array> {
@@ -130,7 +130,7 @@ export class StateReader {
   /**
    * Reads the next bytes.
    *
-   * @throws DecodeError when they are damaged.
+   * @throws DecodeError when the bytes are damaged.
    */
   write(chunk: Uint8Array): void {
     this.#rest.raw(chunk);
@@ -165,7 +165,7 @@ export class StateReader {
 /** A container that is being read. */
 interface OpenContainer {
   readonly container: Container;
-  /** Number of elements or pairs that are missing. */
+  /** Number of elements or pairs that remain to be read. */
   left: number;
   /** The key whose value comes next. */
   key: Key;

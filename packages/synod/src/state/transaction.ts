@@ -1,7 +1,7 @@
 /**
- * Lets a handler change plain data in place without changing the state yet. The handler works on proxies that remember
- * what it writes. At the end the changes are either applied together or dropped, so a handler that throws leaves no
- * trace, not even in the order of keys.
+ * Lets a handler use ordinary assignments while the real state stays unchanged. The handler works on proxies that
+ * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
+ * leaves no trace, not even in the order of keys.
  */
 import { type Container, isContainer, type Keyed } from './container.js';
 import type { DraftOwner, Edit } from './draft-owner.js';
@@ -76,7 +76,7 @@ export class Transaction implements DraftOwner {
     return edits;
   }
 
-  /** Ends the transaction. Proxies that were kept throw from now on. */
+  /** Ends the transaction. If the handler kept a proxy, using that proxy now throws. */
   close(): void {
     this.#isOpen = false;
   }

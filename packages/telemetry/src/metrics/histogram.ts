@@ -30,7 +30,7 @@ export class Histogram {
   readonly #counts = boundsMs.map(() => 0);
   #sumMs = 0;
 
-  /** Adds a duration in milliseconds, for `count` operations. Negative and non-finite durations are ignored. */
+  /** Records `count` operations that each took `durationMs`. Negative and non-finite durations are ignored. */
   observe(durationMs: number, count = 1): void {
     if (!Number.isFinite(durationMs) || durationMs < 0) return;
     const bucket = boundsMs.findIndex((boundMs) => durationMs <= boundMs);

@@ -57,7 +57,7 @@ const callsMax = 64;
 
 /** Traces the writes of one group. Every node of the group needs its own tracer. */
 export class WriteTracer<Message extends EngineMessage> {
-  /** The engine for the replica: return it from `createEngine`. */
+  /** The wrapped engine that the replica must use. Return it from `createEngine`. */
   readonly engine: ConsensusEngine<Message>;
   /** Stops accepting traces from peers. */
   readonly close: () => void;
