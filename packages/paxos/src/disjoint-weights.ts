@@ -1,7 +1,7 @@
 /**
  * Checks weighted quorums for intersection: two disjoint quorums exist if some set of nodes has at least the weight
- * that phase 1 needs and leaves enough for phase 2. It is not enough to compare the sum of both thresholds with the
- * total, because nodes cannot be split: some sums of weights are impossible.
+ * that phase 1 needs and the remaining nodes have enough weight for phase 2. It is not enough to compare the sum of
+ * both thresholds with the total, because nodes cannot be split: some sums of weights are impossible.
  */
 
 /**

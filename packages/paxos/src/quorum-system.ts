@@ -27,8 +27,9 @@ export type QuorumRule =
    */
   | { readonly type: 'sizes'; readonly phase1: number; readonly phase2: number }
   /**
-   * Nodes whose weights sum to at least a threshold. Voters without a weight have weight 1; voters with weight 0 never
-   * contribute to a quorum. The sum of all weights is at most {@link weightMax}.
+   * A quorum is any set of voters whose weights sum to at least the threshold of the phase. Voters that are not listed
+   * in `weights` have weight 1; voters with weight 0 never contribute to a quorum. The sum of all weights is at most
+   * {@link weightMax}.
    */
   | {
       readonly type: 'weighted';
@@ -38,7 +39,7 @@ export type QuorumRule =
     }
   /**
    * Each voter belongs to one row. A phase-2 quorum contains all nodes of one row; a phase-1 quorum contains one node
-   * of each row, such as a column (Flexible Paxos §5.3).
+   * of each row. For example, each column is a phase-1 quorum (Flexible Paxos §5.3).
    */
   | { readonly type: 'grid'; readonly rows: readonly (readonly NodeId[])[] }
   /** An explicit list of quorums. Every superset of a listed quorum is a quorum too. */

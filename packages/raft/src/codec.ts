@@ -1,7 +1,7 @@
 /**
  * Binary encoding of Raft messages. Each message begins with its type number. Format version, sender and receiver are
  * known from the connection and not repeated. An append does not contain the indexes of its entries, and encodes each
- * term as the difference to the previous one.
+ * term as the difference from the previous one.
  *
  * Nodes of different releases can run in one cluster: a message without newer fields has the same bytes as in the first
  * release. Newer fields follow the message as numbered fields. The top bit of the type number indicates their presence.

@@ -81,7 +81,7 @@ export function rememberDropped(state: RaftState, entries: readonly Entry[]): vo
 
 /**
  * Reports an unknown outcome for a membership change whose entry was truncated. The entry that is later committed at
- * its index does not reveal the outcome, because another leader may complete the change with an entry of its own.
+ * its index does not reveal the outcome, because another leader may complete the change by appending a new entry.
  */
 function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex): void {
   state.outbox.refuse({

@@ -29,8 +29,8 @@ function followLeader(state: RaftState, message: AppendEntries | Heartbeat | Ins
 }
 
 /**
- * Appends a leader's entries if the preceding entry matches. Otherwise refuses, with a hint at where the logs may
- * match.
+ * Appends a leader's entries if the preceding entry matches. Otherwise refuses, with a hint that says where the logs
+ * may match.
  */
 export function receiveAppendEntries(state: RaftState, message: AppendEntries): void {
   const malformed = reasonMalformed(message, state.settings.dataBytesMax);
@@ -73,8 +73,8 @@ function reasonMalformed(message: AppendEntries, dataBytesMax: number): string |
 }
 
 /**
- * Appends the missing entries. Existing entries are truncated only if they conflict, because a late or shorter append
- * says nothing about the entries after it (§5.3, step 3 of figure 2).
+ * Appends the missing entries. Existing entries are truncated only if they conflict, because a delayed or short append
+ * does not invalidate the entries beyond its end (§5.3, step 3 of figure 2).
  *
  * @returns The index up to which the log now matches the leader's, or `undefined` if the entries begin after the end of
  *   the log.

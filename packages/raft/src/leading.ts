@@ -249,8 +249,8 @@ function stream(state: RaftState, peer: NodeId, progress: Progress): void {
 }
 
 /**
- * Handles a refused append: the follower's log differs at the index before the entries, so go back to the last index
- * where both logs can match (§5.3).
+ * Handles a refused append. The follower's log does not match at `prevLogIndex`, so the leader goes back to the last
+ * index where both logs can match (§5.3).
  */
 export function receiveAppendRefused(state: RaftState, progress: Progress, message: AppendRefused): void {
   const at = { index: message.refusedIndex, term: state.log.termAt(message.refusedIndex) ?? 0 };

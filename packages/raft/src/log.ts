@@ -153,7 +153,9 @@ export class RaftLog {
     return least;
   }
 
-  /** Returns entries from an index on, at most `bytesMax` bytes of them but at least one entry. */
+  /**
+   * Returns consecutive entries, starting at `from`. Stops at `bytesMax` bytes, but always includes the first entry.
+   */
   slice(from: LogIndex, bytesMax: number): LogSlice {
     const last = this.#lastSlice;
     // Reuse the last slice, because all up-to-date followers receive the same entries.
@@ -191,7 +193,7 @@ export class RaftLog {
     this.#unsavedBytes += entry.data.length + overheadBytes;
   }
 
-  /** Removes the entries from an index on and returns them. */
+  /** Removes and returns the entry at `from` and all later entries. */
   truncate(from: LogIndex): readonly Entry[] {
     invariant(from > this.#discarded.index, `truncation at ${from} must not affect the discarded prefix`);
     this.#lastSlice = undefined;
@@ -230,7 +232,7 @@ export class RaftLog {
     const term = this.termAt(index);
     if (term === undefined || index <= this.#discarded.index) return undefined;
     // Remove the entries in place: an abandoned array in the old generation of the heap would keep all its entries
-    // alive. A copy here halved the commit rate of a busy group.
+    // alive. In a measurement, copying the array here halved the commit rate of a busy group.
     this.#entries.splice(0, index - this.#discarded.index);
     this.#discarded = { index, term };
     this.#discardThrough = this.#discarded;
@@ -350,7 +352,7 @@ export class RaftLog {
 
 const overheadBytes = entryBytesOf(0);
 
-/** Returns an entry's size in bytes as the limits count it, or 0 for `undefined`. */
+/** Returns an entry's size in bytes as counted towards the size limits, or 0 for `undefined`. */
 export function entryBytes(entry: Entry | undefined): number {
   return entry === undefined ? 0 : entry.data.length + overheadBytes;
 }

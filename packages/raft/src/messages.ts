@@ -81,8 +81,8 @@ export interface AppendRefused extends EngineMessage {
   /** `prevLogIndex` of the refused append. */
   readonly refusedIndex: LogIndex;
   /**
-   * Highest index at which the logs can match. After it, up to the refused index, all of the follower's entries have a
-   * higher term than `prevLogTerm`.
+   * Highest index at which the logs can match. The follower's later entries, up to the refused index, all have a higher
+   * term than `prevLogTerm`.
    */
   readonly hintIndex: LogIndex;
   /** Term of the entry at that index. */
@@ -127,8 +127,8 @@ export interface HeartbeatAnswer extends EngineMessage {
 }
 
 /**
- * Offers a snapshot in place of discarded entries (§7). The snapshot's data was transferred before and is durable at
- * the receiver.
+ * Offers a snapshot in place of discarded entries (§7). The snapshot's data has already been transferred and is durable
+ * at the receiver.
  */
 export interface InstallSnapshot extends EngineMessage {
   readonly type: 'installSnapshot';
@@ -150,7 +150,7 @@ export interface ReadRequest extends EngineMessage {
    * restart.
    */
   readonly startNumber: number;
-  /** Number of the request; begins again after a restart. */
+  /** Number of the request; the numbering starts over after a restart. */
   readonly request: number;
 }
 

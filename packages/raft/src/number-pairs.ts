@@ -1,6 +1,6 @@
 /**
- * A queue of number pairs, for pending saves and appends. These queues become empty all the time, and a normal array
- * that is shifted would release and reallocate its memory each time.
+ * A queue of number pairs, for pending saves and appends. These queues are emptied very often. A normal array would
+ * release its memory whenever `shift` empties it, and then allocate it again.
  */
 import type { FieldVisitor } from '@synod/core/engine-parts';
 

@@ -242,7 +242,7 @@ function tick(state: RaftState, missed: number): void {
   if (state.progress.size > 0) tickHeartbeat(state);
 }
 
-/** Detects a stalled disk: counts for how many ticks the same save has been the oldest pending one. */
+/** Detects a stalled disk: counts the ticks during which the oldest pending save has not changed. */
 function tickSaves(state: RaftState): void {
   const oldest = state.log.oldestSave;
   state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;
@@ -369,7 +369,8 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 
 /**
  * Answers a message of an earlier term, so that its sender learns the higher term and steps down. A stale leader might
- * not learn the term from vote requests, because nodes with an active leader refuse those without adopting their term.
+ * not learn the term from vote requests, because nodes with an active leader refuse vote requests without adopting the
+ * candidate's term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

@@ -44,7 +44,7 @@ export function changeMembership(state: RaftState, change: MembershipChange, pro
 
 function reasonToRefuse(state: RaftState, change: MembershipChange): Reason | undefined {
   if (state.role !== 'leader') return reasonNotLeader(state);
-  // The joint membership is the longest entry of a change.
+  // Of the entries that a change appends, the joint membership is the largest.
   const joint = { ...change.target, outgoingVoters: votersOf(state.membership) };
   return (
     reasonConflict(state.memberships, change.ifMembershipIndex) ??

@@ -77,8 +77,8 @@ export interface RaftState {
   electionElapsed: number;
   heartbeatElapsed: number;
   /**
-   * Current election timeout in ticks, drawn at random whenever the timer is reset: from `electionTicks` to twice that,
-   * and more for a lower priority.
+   * Current election timeout in ticks. It is drawn at random whenever the timer is reset, from `electionTicks` to twice
+   * that. Nodes with a lower priority wait longer.
    */
   electionTimeout: number;
   /** Ticks since the engine was started, including missed ones. */
@@ -86,8 +86,8 @@ export interface RaftState {
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
   ticksSinceLeader: number;
   /**
-   * Sequence number of the oldest pending save at the last tick; `stalledTicks` counts for how many ticks it has been
-   * the oldest.
+   * Sequence number of the oldest pending save at the last tick; `stalledTicks` is the number of ticks for which that
+   * save has been the oldest.
    */
   stalledSave: number;
   stalledTicks: number;
@@ -261,9 +261,9 @@ function passiveRole(state: RaftState): Role {
 }
 
 /**
- * Whether this node may campaign. Voters may, and so may a removed voter until it knows that its removal is committed.
- * The removed voter might be the only node that has the membership entry and can commit it (dissertation §4.2.2). Its
- * own vote does not count then.
+ * Whether this node may campaign. Every voter may campaign. A removed voter may also campaign until it knows that its
+ * removal is committed. The removed voter might be the only node that has the membership entry and can commit it
+ * (dissertation §4.2.2). Its own vote does not count then.
  */
 export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): boolean {
   if (quorum.isVoter(id)) return true;

@@ -1,7 +1,7 @@
 /**
  * Leadership transfer (dissertation §3.10): the leader stops accepting commands, waits until the target has the whole
- * log, and tells it to campaign immediately. It gives up after an election timeout. The target's vote requests are
- * marked as a transfer, so that voters consider them even though they have recently heard from the leader.
+ * log, and tells it to campaign immediately. The leader gives up after an election timeout. The target's vote requests
+ * are marked as a transfer, so that voters consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
 import { abortTransfer, mostAdvancedVoter, startTransfer } from '@synod/core/engine-parts';

@@ -1,8 +1,8 @@
 /**
- * Admission: the rule that keeps a node that has lost its disk from voting again. Such a node has also lost the votes
- * and promises that it gave (Paxos Made Live §5.1), and no protocol tolerates a voter that forgets them.
+ * Admission prevents a node from voting again after it has lost its disk. Such a node has also lost the votes and
+ * promises that it gave (Paxos Made Live §5.1), and no protocol tolerates a voter that forgets them.
  *
- * When a storage is created, it gets a random id, called its incarnation, and each node durably records the
+ * When a node's storage is created, it gets a random id, called the node's incarnation. Each node durably records the
  * incarnations of its peers. A node with a new storage is not admitted: it neither votes nor acknowledges until enough
  * peers have recorded its incarnation. Let N be the number of voters and m = floor(N / 2) + 1 a majority of them. The
  * node must be accepted by min(m, N - 1) other voters.
@@ -16,7 +16,7 @@
  * When members change, nodes that remember an incarnation may leave, and nodes that have never met the others may join.
  * Therefore, before the voters change, a majority of the new voters must record the incarnations of all new voters
  * (`ReplicaHost.recordPeer`). Then at most N - m of the N new voters lack a record of any given member's incarnation.
- * That is fewer than the min(m, N - 1) voters that a new incarnation of this member would need.
+ * That is fewer than the min(m, N - 1) voters that a new incarnation of this member would need for admission.
  */
 import {
   type HelloRefusal,

@@ -41,7 +41,7 @@ export interface ApplyHooks {
   readonly restore: (meta: SnapshotMeta) => Promise<SnapshotMeta>;
   /** Returns the size in bytes of the last snapshot that was taken or restored. */
   readonly snapshotBytes: () => number;
-  /** Called before each command that is applied. */
+  /** Called before each command is applied. */
   readonly beforeCommand: (index: LogIndex, command: Uint8Array) => void;
   /** Called after the entries `from` to `to` have been applied. */
   readonly applied: (from: LogIndex, to: LogIndex) => void;
@@ -148,7 +148,7 @@ export class ApplyLoop<Result> {
    *
    * @param interval - Number of entries and bytes between two snapshots.
    * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
-   * size. That minimum is multiplied by at most 2, to bound the memory that the log uses.
+   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
    */
   isSnapshotDue(
     { snapshotEveryEntries: entries, snapshotEveryBytes: bytes }: Required<SnapshotInterval>,

@@ -1,8 +1,8 @@
 /**
- * Handles a full disk. Saves that the engines have already requested use the storage's reserved disk space if possible,
- * and wait otherwise. Proposals are refused before they reach an engine, a leader transfers its leadership to a node
- * that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is space
- * again, normal operation resumes.
+ * Handles a full disk. A save that an engine has already requested is written to the reserved disk space. If that is
+ * not possible, the save waits. Proposals are refused before they reach an engine, a leader transfers its leadership to
+ * a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
+ * space again, normal operation resumes.
  */
 import type { Clock, GroupId, NodeId, NodeStorage } from '@synod/core';
 import type { RuntimeEvent } from './events.js';
@@ -80,7 +80,7 @@ export class DiskSpaceWatch {
   }
 
   /**
-   * Waits until some work is done or the disk is full. On a full disk, the work might never finish.
+   * Waits until `work` has finished or the disk is full. On a full disk, the work might never finish.
    *
    * @param work - The work.
    * @param clock - Clock for the checks.

@@ -3,9 +3,10 @@
  * and executed. This batches the work: everything that arrived during one turn shares one save and one payload per
  * peer.
  *
- * Several saves can be in flight, up to a limit. The storage makes them durable in order, and waiting saves share
- * syncs. While the limit is reached, no effects are taken. A stalled disk therefore also stops the messages of this
- * node, so a leader whose disk hangs loses its followers instead of continuing to lead without being able to write.
+ * Several saves can be in flight, up to a limit. The storage makes them durable in order, and one sync can cover
+ * several of them. At the limit, the driver no longer calls `takeEffects`. A stalled disk therefore also stops this
+ * node from sending messages, so a leader whose disk hangs loses its followers instead of continuing to lead without
+ * being able to write.
  */
 import {
   type Clock,

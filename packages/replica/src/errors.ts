@@ -1,6 +1,6 @@
 /**
- * Errors of calls on a replica. Callers must distinguish definite errors, after which the command never takes effect,
- * from unknown outcomes, after which it may have taken effect.
+ * Errors of calls on a replica. Callers must distinguish two kinds. After a definite error, the command never takes
+ * effect. After an unknown outcome, it may have taken effect.
  */
 import { type Effect, type EngineKind, type LogIndex, type NodeId, SynodError } from '@synod/core';
 
@@ -45,7 +45,7 @@ export class ConflictError extends SynodError {
   }
 }
 
-/** The command is larger than an entry may be. Definite error. */
+/** The command exceeds the maximum size of an entry. Definite error. */
 export class CommandTooLargeError extends SynodError {
   /** @param reason - The size and the limit. */
   constructor(reason: string) {
@@ -118,7 +118,9 @@ export class ClosedError extends SynodError {
   }
 }
 
-/** This node does not take part yet, because too few peers have recorded its incarnation. Definite error. */
+/**
+ * This node does not take part in consensus yet, because too few peers have recorded its incarnation. Definite error.
+ */
 export class NotAdmittedError extends SynodError {
   /** @param reason - Number of peers that have answered, and the number needed. */
   constructor(reason: string) {

@@ -1,4 +1,4 @@
-/** Passes events to listeners. Errors of listeners do not affect the replica. */
+/** Passes events to listeners. Errors thrown by listeners do not affect the replica. */
 import { inspect } from 'node:util';
 import {
   type Clock,

@@ -71,7 +71,7 @@ export type RuntimeEvent =
   /**
    * Replicas have different states at the same index. This needs the attention of an operator. `differing` lists the
    * replicas that differ from the majority, or from the leader if there is no majority. A replica that finds itself in
-   * this list stops answering.
+   * this list refuses further reads and proposals.
    */
   | { readonly type: 'stateDiverged'; readonly index: LogIndex; readonly differing: readonly NodeId[] }
   /** The disk of this node is full. Proposals are refused here until there is space again. */

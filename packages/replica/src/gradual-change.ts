@@ -39,7 +39,7 @@ export interface GradualChangeOptions extends CallOptions, Pick<ChangeOptions, '
  *
  * @param replica - Replica on the leader's node.
  * @param target - The new members, as for `Replica.changeMembership`.
- * @param options - Time limit and signal. If the signal is aborted, learners that were already added stay.
+ * @param options - Time limit and signal. If the signal is aborted, any learners added so far remain members.
  * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
  * changed.
  * @throws {@link GradualChangeError}, which contains the step at which the change stopped, the learners that were

@@ -71,8 +71,9 @@ export function identityOf(
 }
 
 /**
- * Returns the number of ticks for which a node must not take part after a start. Before the restart, the node may have
- * granted a longer lease than its current settings allow. The engine itself waits only for the current lease duration.
+ * Returns the number of ticks that a restarted node must wait before it takes part in consensus. Before the restart,
+ * the node may have granted a longer lease than its current settings allow. The engine itself waits only for the
+ * current lease duration.
  */
 export function ticksToWait(
   recorded: GroupIdentity | undefined,

@@ -352,8 +352,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   /**
-   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, also resets
-   * the count of idle ticks.
+   * Returns whether this node is the leader and the group has exchanged only heartbeats for at least `ticks` ticks. If
+   * so, also resets the count of idle ticks.
    */
   hasIdled(ticks: number): boolean {
     if (this.#idleTicks < ticks || !this.isLeader) return false;

@@ -1,7 +1,7 @@
 /**
- * Messages between two hosts, in addition to the payloads of their groups: identities, quiescence and heartbeats. All
- * messages to one peer in one turn share a payload, regardless of the number of groups. Each message starts with a byte
- * for its type.
+ * Messages that hosts exchange about identities, quiescence and heartbeats. They are separate from the payloads of the
+ * groups. All messages to one peer in one turn share a payload, regardless of the number of groups. Each message starts
+ * with a byte for its type.
  */
 import {
   type ByteReader,
@@ -37,7 +37,7 @@ export interface QuiescentGroup {
   readonly term: Term;
 }
 
-/** Summary of a set of quiescent groups, with which two hosts can check whether they agree. */
+/** Summary of a set of quiescent groups, which lets two hosts check whether they have the same set. */
 export interface GroupsSummary {
   /** Number of groups. */
   readonly count: number;

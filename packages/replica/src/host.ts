@@ -21,16 +21,16 @@ export interface HostOptions {
   readonly id: NodeId;
   /**
    * The founding voters of the cluster. They must always be the same on every node, including nodes that join later;
-   * their order does not matter. They are recorded when the node is admitted and compared at each later start: only
-   * {@link Replica.changeMembership} changes members. Leave this out for nodes that join a cluster. The recorded voters
-   * are then used, and a new node learns them from the first peer that it reaches.
+   * their order does not matter. They are recorded when the node is admitted and compared at each later start, so this
+   * option cannot change the members. Use {@link Replica.changeMembership} for that. Omit this option for nodes that
+   * join a cluster. The recorded voters are then used, and a new node learns them from the first peer that it reaches.
    */
   readonly membershipIds?: readonly NodeId[];
   /** Durable storage. Closing the host also closes the storage. */
   readonly storage: NodeStorage;
   /** Transport to the peers, not started yet. The host starts and closes the transport. */
   readonly transport: Transport;
-  /** Clock. Default: that of the runtime. */
+  /** Clock. Default: the system clock. */
   readonly clock?: Clock;
   /**
    * Schedules the execution of the engines' effects to run after pending I/O has been processed. Default:
@@ -47,8 +47,8 @@ export interface HostOptions {
    */
   readonly quiesceAfterTicks?: number;
   /**
-   * Maximum rate at which this node sends snapshots, in bytes per second, for all groups and peers together, so that a
-   * peer that catches up does not slow down the others. Chunks are sent whole, so the rate can be exceeded for the
+   * Maximum rate at which this node sends snapshots, in bytes per second, for all groups and peers together. The limit
+   * keeps a lagging peer from slowing down the others. Chunks are sent whole, so the rate can be exceeded for the
    * duration of one chunk. Default: limited only by the transport and the peers.
    */
   readonly snapshotBytesPerSecond?: number;
@@ -83,7 +83,7 @@ export interface HostStatus {
   readonly state: 'running' | 'failed' | 'closed';
   /** Admission state. */
   readonly admission: AdmissionStatus;
-  /** The founding voters of the cluster; `undefined` while a node that joins has not learned them. */
+  /** The founding voters of the cluster; `undefined` while a joining node has not learned them. */
   readonly founders: readonly NodeId[] | undefined;
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];

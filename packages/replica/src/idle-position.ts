@@ -6,7 +6,10 @@ export interface IdlePosition {
   /** The current leader. */
   readonly leader: NodeId;
   readonly term: Term;
-  /** Last committed entry: durable and applied here, and on all members if this node leads. */
+  /**
+   * Index of the last committed entry. The entry is durable and applied on this node. If this node is the leader, all
+   * members have also acknowledged the entry.
+   */
   readonly index: LogIndex;
   readonly membership: Membership;
 }
@@ -28,7 +31,8 @@ export interface PausableReplica {
 
 /**
  * Returns the log position of an idle engine, otherwise `undefined`. An engine is idle if every committed entry is
- * durable and applied. For a leader, this must hold on every member.
+ * durable and applied. A leader must also have committed its whole log, and every member must have acknowledged that
+ * log.
  *
  * @remarks A follower may have entries that the leader does not know, such as a value that only this follower accepted
  * before a Paxos leader failed. Such entries do not keep the group from being idle: a later leader decides their

@@ -35,10 +35,13 @@ export interface ReplicaLimits {
   readonly pendingReadsMax?: number;
   /** Timeout of calls that do not set one, in milliseconds. Default 5000. */
   readonly callTimeoutMs?: number;
-  /** Maximum number of saves in flight. At this limit, the engine's effects wait. Default 16. */
+  /**
+   * Maximum number of saves in flight. At this limit, the replica stops executing the engine's effects until a save
+   * completes. Default 16.
+   */
   readonly savesInFlightMax?: number;
   /**
-   * Maximum number of payload bytes that are accepted from peers while the engine's effects are blocked by the disk.
+   * Maximum number of payload bytes that are accepted from peers while the replica is waiting for a slow or full disk.
    * Further payloads are dropped. Default 64 MiB.
    */
   readonly stalledBytesMax?: number;

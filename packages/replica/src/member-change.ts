@@ -39,7 +39,7 @@ export interface MemberChangeOptions {
   readonly membershipIndex: LogIndex;
   /** Time limit in milliseconds. */
   readonly timeoutMs: number;
-  /** Clock. Default: that of the runtime. */
+  /** Clock. Default: the system clock. */
   readonly clock?: Clock;
 }
 
@@ -47,13 +47,13 @@ export interface MemberChangeOptions {
 const retryMs = 100;
 
 /**
- * Changes the members as planned. New nodes are learners first, and get a vote when they have caught up.
+ * Changes the members as planned. New nodes are learners first, and become voters when they have caught up.
  *
  * @param replica - Replica on the leader's node.
  * @param plan - The change, from `planMember` or `planRemoval`.
  * @param options - Host, time limit and how to reach other nodes.
- * @returns `undefined` when the change is complete. If the time limit expires between two steps, a description of what
- * the change waits for. To continue, plan and make the same change again.
+ * @returns `undefined` when the change is complete. If the time limit expires between two steps, returns a description
+ * of what the change waits for. To continue, plan and make the same change again.
  * @throws {@link NotReadyError} when too few of the new voters are connected, and the errors of
  * `Replica.changeMembership`.
  */

@@ -13,7 +13,10 @@ import {
 export interface MemberUpdate {
   /** The member. */
   readonly id: NodeId;
-  /** Its role. Default: the role of the replaced member, or its current role, or `learner`. */
+  /**
+   * Its role. Default: the role of the member that it replaces. Otherwise an existing member keeps its role, and a new
+   * one is a `learner`.
+   */
   readonly role?: Member['role'] | undefined;
   /** Its address. Default: its current one. */
   readonly address?: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Payloads between two replicas of a group. The first byte is the kind. Engine messages or one step of a snapshot
- * transfer follow.
+ * Payloads between two replicas of a group. The first byte is the kind. It is followed either by engine messages or by
+ * one message of the snapshot or skip protocol.
  */
 import { type ByteReader, type ByteWriter, DecodeError } from '@synod/core';
 
@@ -138,7 +138,7 @@ export function readSnapshotProgress(reader: ByteReader): SnapshotProgress {
   return { transfer, offset, outcome };
 }
 
-/** Writes a whole payload that describes the part that the receiver already has. */
+/** Writes a whole payload that tells the sender which part of the snapshot the receiver already has. */
 export function writeSnapshotResume(
   writer: ByteWriter,
   { transfer, offset, checksum }: SnapshotResume,

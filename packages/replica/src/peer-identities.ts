@@ -238,7 +238,7 @@ export class PeerIdentities {
 
   #foundersProblem(id: NodeId, theirs: readonly NodeId[]): string | undefined {
     const own = this.#parts.founders();
-    // A node that joins has no founding members yet: it adopts the list that the first peer sends.
+    // A joining node does not know the founding members yet: it adopts the list that the first peer sends.
     if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ` +

@@ -41,7 +41,7 @@ import { refusalError } from './refusal-error.js';
 import type { Applied, CallOptions, ChangeOptions, ProposeOptions } from './replica.js';
 import { hasSpaceFor } from './reserve-shares.js';
 
-/** Number of commands in a batch after which further commands are copied into shared memory. */
+/** Once a batch has this many commands, further commands are copied into a shared buffer. */
 const pooledCommandsMin = 16;
 
 interface CallBase {

@@ -3,19 +3,20 @@
  * idle groups then cost almost nothing. CockroachDB uses the same name; TiKV calls it hibernation.
  *
  * How a group becomes quiescent: nothing but heartbeats has happened for a while, and the leader sees that everything
- * is committed, applied and acknowledged by all members. The leader's host then stops the ticks of its replica and
- * sends an offer to the hosts of the members. Each of them agrees, and makes its replica quiescent, if the replica is
- * idle at the same index under the same leader and term. When all have agreed, the leader's replica is quiescent too.
- * If a member does not agree in time, the leader gets ticks again, and its heartbeats wake the others.
+ * is committed and applied locally, and that all members have acknowledged it. The leader's host then stops the ticks
+ * of its replica and sends an offer to the hosts of the members. Each of them agrees, and makes its replica quiescent,
+ * if the replica is idle at the same index under the same leader and term. When all have agreed, the leader's replica
+ * is quiescent too. If a member does not agree in time, the leader gets ticks again, and its heartbeats wake the
+ * others.
  *
  * Safety does not depend on any of this: an engine without ticks is a node whose clock stands still, which consensus
  * allows at any time. Only leader leases depend on clocks, so a replica that was woken does not use its lease until a
  * quorum has confirmed a read barrier (see `reads.ts`).
  *
- * Liveness depends on two mechanisms. Everything that reaches a quiescent replica wakes it first: a call, a peer's
- * message, or the loss of the leader's host. And hosts regularly send each other a heartbeat (pulse) with a summary of
- * the quiescent groups that they lead. If the summaries differ for long, the hosts compare the groups one by one and
- * wake those on which they disagree. The protocol therefore tolerates the loss of any message between hosts.
+ * Liveness depends on two mechanisms. First, a quiescent replica is woken by any call, by a peer's message, and by the
+ * loss of the leader's host. Second, hosts regularly send each other a heartbeat (pulse) with a summary of the
+ * quiescent groups that they lead. If the summaries keep differing, the hosts compare the groups one by one and wake
+ * those on which they disagree. The protocol therefore tolerates the loss of any message between hosts.
  */
 import {
   type Defer,

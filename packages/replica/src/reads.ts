@@ -156,7 +156,7 @@ export class Reads {
   }
 
   /**
-   * Makes reads of mode `lease` use the read index until such a read has succeeded.
+   * Makes reads of mode `lease` fall back to the read index until a new read barrier is confirmed.
    *
    * A lease is measured in ticks, and this engine got no ticks while it was quiescent. By the engine's tick count, an
    * old lease may still be valid although other nodes elected a new leader long ago. Once a new read barrier is

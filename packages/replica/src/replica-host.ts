@@ -103,8 +103,8 @@ interface HostedReplica extends PausableReplica, DiskSpaceUser {
   start(): void;
   tick(): void;
   /**
-   * Returns whether this node leads and nothing but heartbeats has happened for a number of ticks. If so, also resets
-   * the count of idle ticks.
+   * Returns whether this node is the leader and the group has exchanged only heartbeats for at least `ticks` ticks. If
+   * so, also resets the count of idle ticks.
    */
   hasIdled(ticks: number): boolean;
   receive(from: NodeId, payload: Uint8Array): void;
@@ -138,7 +138,7 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #rate: SendRate;
   readonly #diskSpaceWatch: DiskSpaceWatch;
   readonly #turns: Defer;
-  /** Identity and founding members; `undefined` while a node that joins has not learned them. */
+  /** Identity and founding members; `undefined` while a joining node has not learned them. */
   #founding: { readonly identity: NodeIdentity; readonly membership: Membership } | undefined;
   readonly #identities: PeerIdentities;
   /** Settings of open groups. Groups with equal settings share one object. */

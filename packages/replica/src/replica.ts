@@ -37,8 +37,9 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
    */
   readonly stateMachine: StateMachine<Result>;
   /**
-   * Number of applied entries after which the next snapshot is taken. Default 10 000. After a snapshot of more than 8
-   * MiB, both this interval and `snapshotEveryBytes` are extended until the log has about half the size of that snapshot.
+   * Number of applied entries after which the next snapshot is taken. Default 10 000. If the last snapshot exceeded 8
+   * MiB, the next one also waits until the log has grown by half of the excess. This applies to `snapshotEveryBytes`,
+   * too.
    */
   readonly snapshotEveryEntries?: number;
   /** Size of applied commands, in bytes, after which the next snapshot is taken. Default 64 MiB. */
@@ -47,7 +48,7 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
   readonly limits?: ReplicaLimits;
   /**
    * Commands that are not passed to the state machine because its `apply` throws on them. Use the index and term from
-   * the error. Give the same list to all nodes, and only if all of them stopped at the command: if one node applies a
+   * the error. Give the same list to all nodes. List a command only if every node stopped at it: if one node applies a
    * command and another skips it, their states diverge. Keep each command in the list until the stored snapshots of all
    * nodes cover its index. If the log has a different entry at this index, the replica stops before that entry.
    */
@@ -178,7 +179,9 @@ export interface ReplicaStatus {
 export interface ReplicaMetrics {
   /** Accepted calls of `propose` and `changeMembership`. */
   readonly proposals: number;
-  /** Proposals that exceeded a limit, met a full disk, or were accepted and then ended with an error. */
+  /**
+   * Proposals that were refused because of a limit or a full disk, or that were accepted and then ended with an error.
+   */
   readonly proposalsFailed: number;
   /**
    * Batches in which proposals were passed to the engine. The average batch has `proposals / proposalBatches`
@@ -246,9 +249,9 @@ export interface Replica<Result> {
    * @param options - Time limit, signal, and whether the command frees disk space.
    * @returns Position of the command in the log, and the result of the state machine.
    * @throws {@link NotLeaderError} naming the leader, {@link OverloadedError}, {@link CommandTooLargeError},
-   * {@link SupersededError}, {@link NotAdmittedError}, {@link ClosedError}, {@link ReplicaFailedError}, and, before the
-   * command was passed to the engine, {@link TimedOutError} and {@link AbortedError}: the command never takes effect,
-   * unless `effect` of the error says otherwise.
+   * {@link SupersededError}, {@link NotAdmittedError}, {@link ClosedError}, or {@link ReplicaFailedError}. Until the
+   * command is passed to the engine, {@link TimedOutError} and {@link AbortedError} are also possible. After any of
+   * these errors, the command never takes effect, unless the error's `effect` says otherwise.
    * @throws {@link OutcomeUnknownError} when the call times out, is aborted or is ended by a shutdown after the command
    * was passed to the engine: the command may take effect.
    *
@@ -280,8 +283,8 @@ export interface Replica<Result> {
   /**
    * Makes a read with bounded staleness, on any node. If the local state is known to be fresh enough, the answer is
    * immediate and needs no message to other nodes. Otherwise the read is linearizable, like {@link Replica.read}, and
-   * also confirms the state for later reads. These reads are not linearizable in general: a later read on one node can
-   * return an older state than an earlier read on another node.
+   * later bounded reads can rely on its barrier. Bounded reads are not linearizable in general: a later read on one
+   * node can return an older state than an earlier read on another node.
    *
    * @param query - Reads from the state machine, synchronously.
    * @param options - Maximum staleness; kind of barrier, time limit and signal for when the local state is too old.
@@ -342,8 +345,8 @@ export interface Replica<Result> {
   forgetLeader(): void;
 
   /**
-   * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. For a node whose
-   * state is damaged, for example because its hash differs from that of the other nodes. Until the snapshot arrives,
+   * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. Use it on a node
+   * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
    * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
    * has no effect on a leader: transfer the leadership first. The request ends when this node becomes leader or the
    * replica is closed.

@@ -7,7 +7,7 @@
 export class SendRate {
   readonly #bytesPerTick: number;
   #left: number;
-  /** Transfers that wait, in the order in which they continue. */
+  /** Waiting transfers, in the order in which they will be resumed. */
   readonly #waiting = new Set<() => void>();
 
   /** @param bytesPerTick - Bytes that each tick adds; infinite for no limit. */

@@ -2,9 +2,9 @@
  * Ensures that a command is skipped on all nodes or on none. An operator lists the commands that make the state machine
  * throw on every node. A node that reaches such a command asks the others before it skips it:
  *
- * - A node that has the command on its own list agrees.
- * - A node that has applied the command objects. The state of the asking node would diverge, so the asking node stops
- *   instead of skipping.
+ * - A node agrees if the command is on its own list.
+ * - A node disagrees if it has applied the command. The state of the asking node would diverge, so the asking node
+ *   stops instead of skipping.
  * - A node whose restored snapshot covers the command cannot tell whether it was applied. If so many nodes give this
  *   answer that no majority can agree, the asking node stops.
  * - Other nodes do not answer yet.

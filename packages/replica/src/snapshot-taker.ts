@@ -22,7 +22,7 @@ import type { SnapshotStore } from './snapshot-store.js';
 const retryDelayMsMin = 100;
 const retryDelayMsMax = 10_000;
 
-/** Codes of errors that have not changed the log or the stored snapshot, so that the next snapshot may succeed. */
+/** Error codes after which the next snapshot may succeed, because the log and the stored snapshot are unchanged. */
 const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAILED'];
 
 /**

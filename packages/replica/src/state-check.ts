@@ -42,7 +42,7 @@ export interface StateCheckParts {
    * compared instead.
    */
   readonly digest: (() => string | undefined) | undefined;
-  /** Returns the current members. Only voters count for the majority. */
+  /** Returns the current members. Only voters count towards the majority. */
   readonly members: () => readonly { readonly id: NodeId; readonly role: 'voter' | 'learner' }[];
   readonly leader: () => NodeId | undefined;
   /** Returns the last index of the log. */

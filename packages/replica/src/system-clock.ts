@@ -1,7 +1,7 @@
-/** Clock and event loop of the runtime. Only this file of the package uses them directly. */
+/** Clock and event loop of the JavaScript platform. Only this file of the package uses them directly. */
 import { type Clock, type Defer, timerDelayMs } from '@synod/core';
 
-/** Monotonic clock and timers of the runtime. */
+/** Monotonic clock and timers of the JavaScript platform. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   after(delayMs, callback) {

@@ -66,7 +66,7 @@ const second = 1_000_000;
 /**
  * Draws the script of a seed.
  *
- * @param seed - An integer from 0.
+ * @param seed - A non-negative integer.
  * @param options - Length, faults and size of the run.
  */
 export function drawScript(seed: number, options: ScriptOptions = {}): Script {
@@ -192,7 +192,7 @@ const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
 
 /**
  * Probability that a run omits a kind of fault. Listed only for the kinds that permanently remove a node, are harmless,
- * or take long.
+ * or take a long time.
  */
 const absence: Partial<Readonly<Record<PlainKind, number>>> = {
   wipe: 0.85,

@@ -189,9 +189,9 @@ export function drawLeaseFaults(
 }
 
 /**
- * Draws a sequence in which one node leads two terms, and responses of the first term arrive in the second. The leader
- * and one follower are cut off from the other nodes, and the leader keeps accepting commands. A new leader overwrites
- * these commands. Then the old leader is elected again while the follower is unreachable.
+ * Draws a sequence in which one node is the leader in two terms, and responses from the first term arrive in the
+ * second. The leader and one follower are cut off from the other nodes, and the leader keeps accepting commands. A new
+ * leader overwrites these commands. Then the old leader is elected again while the follower is unreachable.
  *
  * @param random - A random stream that nothing else uses.
  * @param ids - Ids of all nodes.

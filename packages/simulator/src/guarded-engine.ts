@@ -1,6 +1,6 @@
 /**
- * Calls of the engine under test, with errors converted to violations. Separate functions, because a closure for each
- * call would be slow.
+ * Calls the engine under test and converts its errors to violations. Each engine method has its own wrapper, because a
+ * closure for each call would be slow.
  */
 import type { ConsensusEngine, Effects, EngineInput, EngineMessage, NodeId } from '@synod/core';
 import { engineFailure } from './violation.js';

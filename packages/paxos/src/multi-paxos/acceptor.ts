@@ -20,7 +20,7 @@ import type { PaxosState } from './state.js';
  */
 const answerRangesMax = 32;
 
-/** Handles phase 1: promises the ballot and reports votes from the requested slot on. */
+/** Handles phase 1: promises the ballot and reports the votes for the requested slot and later slots. */
 export function receivePrepare(state: PaxosState, message: Prepare): void {
   if (message.ballot === state.proposer.ballot)
     return ignore(state, message, `ballot ${message.ballot} is this node's own`);

@@ -60,8 +60,8 @@ export function receiveLearn(state: PaxosState, message: Learn): void {
 
 /**
  * Announces this node's decided index to the current voters; called on nodes that are not voters. Only the old members
- * decide a membership change: if their leader is gone, they may be the only nodes that know the new membership. They
- * repeat the announcement until a voter confirms that it knows the membership.
+ * decide a membership change: if their leader is gone, they may be the only nodes that know the new membership. The old
+ * members repeat the announcement until a voter confirms that it knows the membership.
  */
 export function announce(state: PaxosState): void {
   const { memberships, quorums } = state;

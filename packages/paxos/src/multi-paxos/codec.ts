@@ -1,7 +1,7 @@
 /**
  * Binary encoding of Multi-Paxos messages. Each message begins with its type number and its ballot. Format version,
  * sender and receiver are known from the connection and not repeated. Ballots of values are encoded as the difference
- * to the ballot of the message or vote, and slots as the difference to the previous slot.
+ * from the ballot of the message or vote, and slots as the difference from the previous slot.
  */
 import {
   type ByteReader,

@@ -31,8 +31,8 @@ export function countVotes(state: PaxosState): void {
 }
 
 /**
- * Handles the decided index of a leader. This node's votes in the leader's ballot are for the decided values. A vote in
- * an earlier ballot may be for another value, so it does not count.
+ * Handles the decided index of a leader. Up to that index, every value that this node voted for in the leader's ballot
+ * is decided. A vote in an earlier ballot may be for another value, so it does not count.
  */
 export function markDecided(state: PaxosState, decided: LogIndex): void {
   if (decided <= state.commitIndex) return;
@@ -83,8 +83,8 @@ export function learn(state: PaxosState, entries: readonly Entry[]): boolean {
 }
 
 /**
- * Whether a decision shows that this node's ballot cannot continue: a later ballot first proposed the value, or this
- * leader proposed another value in the slot.
+ * Whether a decision shows that this node's ballot cannot continue: the value was first proposed in a later ballot, or
+ * this leader proposed another value in the slot.
  */
 function contradicts({ role, proposer, slots }: PaxosState, { index, term }: Entry): boolean {
   if (proposer.ballot === 0) return false;
@@ -96,8 +96,8 @@ function contradicts({ role, proposer, slots }: PaxosState, { index, term }: Ent
 export function emitCommitted(state: PaxosState): void {
   const { memberships, emittedIndex } = state;
   const stopSign = memberships.latest.index;
-  // The leader holds back a decided membership entry until the new members can continue on their own. Applying the
-  // entry answers the caller, who may then shut down the old members immediately.
+  // The leader holds back a decided membership entry until the new members can continue on their own. Once the entry is
+  // applied, the caller gets its answer and may then shut down the old members immediately.
   const isHeld = state.role === 'leader' && stopSign > emittedIndex && !newMembersHaveChange(state);
   const last = isHeld ? stopSign - 1 : state.commitIndex;
   const through = Math.min(last, state.slots.durableIndex);
@@ -114,8 +114,8 @@ export function emitCommitted(state: PaxosState): void {
 }
 
 /**
- * Whether the new members can continue without the old members, who decided the change. This requires that a phase-2
- * quorum of the new members has everything up to the membership entry.
+ * Whether the new members can continue without the old members (the nodes that decided the change). This requires that
+ * a phase-2 quorum of the new members has everything up to the membership entry.
  */
 export function newMembersHaveChange({ memberships, quorums, progress, slots, id }: PaxosState): boolean {
   const { index } = memberships.latest;

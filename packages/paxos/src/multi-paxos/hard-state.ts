@@ -14,7 +14,7 @@ export interface VotesAgain extends SlotRange {
 
 /** The durable record that is stored beside the entries. */
 export interface HardState {
-  /** Highest ballot promised, or voted in. */
+  /** Highest ballot that this node has promised or has voted in. */
   readonly promised: Term;
   /** All slots up to this one are decided, and their values are in the stored entries or the snapshot. */
   readonly decided: LogIndex;

@@ -37,7 +37,7 @@ export function tickElection(state: PaxosState): void {
   requestPromises(state);
 }
 
-/** Starts a campaign by probing whether this node could be elected, if it may lead. */
+/** If this node is allowed to lead, starts a campaign by probing whether it could be elected. */
 export function campaign(state: PaxosState, reason: string): void {
   resetElectionClock(state);
   if (state.role === 'leader' || isBoundByLease(state)) return;
@@ -154,7 +154,8 @@ export function sendNominate(state: PaxosState, to: NodeId, transfer: boolean): 
 }
 
 /**
- * Handles a request to campaign: this node is more advanced than the sender, or the leader transfers its leadership.
+ * Handles a request to campaign. The request is sent when this node is more advanced than the sender, or when the
+ * leader transfers its leadership.
  */
 export function receiveNominate(state: PaxosState, message: Nominate): void {
   recordBallot(state, message.ballot);

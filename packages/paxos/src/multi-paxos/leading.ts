@@ -180,8 +180,8 @@ export function receiveAccepted(state: PaxosState, progress: Progress, message: 
 }
 
 /**
- * Handles a heartbeat answer, which shows that the acceptor has promised no higher ballot: confirms reads and detects
- * lost messages.
+ * Handles a heartbeat answer, which shows that the acceptor has promised no higher ballot. Uses the answer to confirm
+ * reads and to detect lost messages.
  */
 export function receiveHeartbeatAnswer(
   state: PaxosState,

@@ -1,4 +1,4 @@
-/** Puts a decided membership into effect from the next slot on: quorums, peers and this node's role change together. */
+/** Puts a decided membership into effect for all later slots. Quorums, peers and this node's role change together. */
 import type { Entry, LogIndex, Membership } from '@synod/core';
 import { Progress } from './progress.js';
 import {

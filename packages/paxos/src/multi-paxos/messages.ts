@@ -75,7 +75,7 @@ export interface Vote {
   readonly ballot: Term;
 }
 
-/** Phase 1b: a promise, with some or all of the votes from the requested slot on. */
+/** Phase 1b: a promise, with some or all of the votes for the requested slot and later slots. */
 export interface PromiseGiven extends EngineMessage {
   readonly type: 'promise';
   /** The promised ballot. */
@@ -108,7 +108,7 @@ export interface Accept extends EngineMessage {
   readonly ballot: Term;
   /** Values to vote for, in ascending order of slots. */
   readonly entries: readonly Entry[];
-  /** The leader's decided index. Votes in this ballot up to this slot are for the decided values. */
+  /** The leader's decided index. Up to this slot, every value that the receiver voted for in this ballot is decided. */
   readonly decided: LogIndex;
 }
 
@@ -160,7 +160,7 @@ export interface HeartbeatAnswer extends EngineMessage {
 }
 
 /**
- * Offers a snapshot in place of discarded slots. The snapshot's data was transferred before and is durable at the
+ * Offers a snapshot in place of discarded slots. The snapshot's data has already been transferred and is durable at the
  * receiver.
  */
 export interface InstallSnapshot extends EngineMessage {
@@ -201,7 +201,7 @@ export interface ReadRequest extends EngineMessage {
   readonly ballot: Term;
   /** The follower's restart counter, with which it recognizes answers to requests from before a restart. */
   readonly startNumber: number;
-  /** Number of the request; begins again after a restart. */
+  /** Number of the request; the numbering starts over after a restart. */
   readonly request: number;
 }
 
@@ -227,7 +227,7 @@ export interface VotesRequest extends EngineMessage {
    * The sender's restart counter. The sender uses it to recognize answers to requests that it sent before a restart.
    */
   readonly startNumber: number;
-  /** Number of the request; begins again after a restart. */
+  /** Number of the request; the numbering starts over after a restart. */
   readonly request: number;
 }
 

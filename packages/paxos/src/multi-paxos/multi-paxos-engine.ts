@@ -247,7 +247,7 @@ function tick(state: PaxosState, missed: number): void {
   tickLeader(state);
 }
 
-/** Detects a stalled disk: counts for how many ticks the same save has been the oldest pending one. */
+/** Detects a stalled disk: counts the ticks during which the oldest pending save has not changed. */
 function tickSaves(state: PaxosState): void {
   const oldest = state.slots.oldestSave;
   state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;

@@ -20,7 +20,7 @@ interface Sent {
 /** The leader's replication state of one acceptor. */
 export class Progress {
   state: ProgressState = 'probe';
-  /** Highest slot up to which the acceptor durably knows all decisions. */
+  /** Highest slot up to which the acceptor knows all decisions and has them on disk. */
   decided: LogIndex = 0;
   nextIndex: LogIndex = 1;
   /** Decided index in the latest accept message. */
@@ -31,7 +31,10 @@ export class Progress {
   silentTicks = 0;
   /** The acceptor's highest promised ballot if it exceeds the leader's ballot; otherwise 0. */
   promisedAbove: Term = 0;
-  /** Heartbeat round used to detect lost messages: all slots up to `markedThrough` were sent before it. 0 for none. */
+  /**
+   * Heartbeat round used to detect lost messages: all slots up to `markedThrough` were sent before this round's
+   * heartbeat. 0 if no round is marked.
+   */
   markedRound = 0;
   markedThrough: LogIndex = 0;
   /** Slots with a durable vote in the leader's ballot. */
@@ -124,8 +127,8 @@ export class Progress {
   }
 
   /**
-   * Starts to replicate from the first missing slot on. Called for the acceptor's first message to this leader, and for
-   * the first one after a snapshot.
+   * Starts replication at the first missing slot. Called for the acceptor's first message to this leader, and for the
+   * first one after a snapshot.
    */
   replicate(): void {
     this.state = 'replicate';

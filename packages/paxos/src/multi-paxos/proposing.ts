@@ -41,8 +41,8 @@ export function requestPromises(state: PaxosState, transferBallot: Term = 0): vo
 }
 
 /**
- * Sends a phase-1 request. It waits for the save, because a ballot that is not durable could be used again after a
- * crash.
+ * Sends a phase-1 request. The request is held until the ballot is saved, because a ballot that is not durable could be
+ * used again after a crash.
  */
 function requestPromise(state: PaxosState, to: NodeId, promiser: Promiser, transferBallot: Term): void {
   promiser.position = Math.max(promiser.position, state.commitIndex + 1);
@@ -165,8 +165,8 @@ function becomeLeader(state: PaxosState): void {
   const { proposer } = state;
   changeRole(state, 'leader', 'a phase-1 quorum promised its ballot');
   proposer.nextSlot = state.commitIndex + 1;
-  // Nodes that refused because they still heard the old leader may promise now, and after a membership change their
-  // promises may be needed.
+  // Nodes that refused because they still heard from the old leader may promise now, and after a membership change
+  // their promises may be needed.
   proposer.refusers.clear();
   setLeader(state, state.id);
   for (const peer of state.peers) {

@@ -1,10 +1,10 @@
 /**
  * Reads without a leader (Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos, HotStorage 2019). A node
  * asks the voters for the last slot in which they voted. Every value that was decided before the read has votes from a
- * phase-2 quorum, which intersects every phase-1 quorum. So the highest answer of a phase-1 quorum is at least the last
- * decided slot. The node waits until all slots up to this answer are decided (the paper's "rinse" phase), and then
- * reads. Without an active leader such a slot may never be decided, so a read that has waited for an election timeout
- * is retried through the leader.
+ * phase-2 quorum, which intersects every phase-1 quorum. So once a phase-1 quorum has answered, the highest reported
+ * slot is at least the last decided slot. The node waits until all slots up to that one are decided (the paper's
+ * "rinse" phase), and then reads. Without an active leader such a slot may never be decided, so a read that has waited
+ * for an election timeout is retried through the leader.
  *
  * The membership may change in the meantime. A phase-2 quorum of the old members has then voted for the membership
  * entry, so the answers include its slot. The read waits until that slot is decided, and then starts again with the new
@@ -70,8 +70,8 @@ function countAnswers(state: PaxosState, round: QuorumRound): void {
   // If the membership has changed, answers of the old members are not sufficient, and the read starts again.
   if (memberships.latest.index !== round.membershipIndex) return;
   if (quorums.phase1((voter) => round.answers.has(voter)) !== 'won') return;
-  // Wait at least for the slot of the membership entry. Earlier members decided the slots up to that entry, so the
-  // current voters may have no votes in those slots.
+  // Wait at least for the slot of the membership entry. The slots up to that entry were decided by the previous
+  // members, so the current voters may have no votes in those slots.
   let through = round.membershipIndex;
   for (const [voter, last] of round.answers) if (quorums.isVoter(voter) && last > through) through = last;
   round.through = through;

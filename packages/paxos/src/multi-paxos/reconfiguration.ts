@@ -1,9 +1,9 @@
 /**
  * Membership changes use a stop-sign, as in OmniPaxos: the new membership is an entry in a slot of its own, and the
  * leader proposes nothing more until the old members have decided that slot. Only the new members decide the following
- * slots, and their leader needs promises from a phase-1 quorum of them. There are no joint quorums, and a change takes
- * effect in the very next slot (in Lampson's terms, alpha is 1): a change interrupts the pipeline for one round trip,
- * and exactly one membership decides each slot.
+ * slots, and the leader needs promises from a phase-1 quorum of the new members. There are no joint quorums, and a
+ * change takes effect in the very next slot (in Lampson's terms, alpha is 1): a change interrupts the pipeline for one
+ * round trip, and exactly one membership decides each slot.
  */
 import { entryBytes, type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
 import {

@@ -118,7 +118,7 @@ export function recordBallot(state: PaxosState, ballot: Term): void {
   if (ballot > state.highestSeen) state.highestSeen = ballot;
 }
 
-/** Becomes a follower (or learner) of a leader, or of none yet. */
+/** Becomes a follower or learner. `leader` is `undefined` if no leader is known yet. */
 export function becomeFollower(state: PaxosState, leader: NodeId | undefined, reason: string): void {
   changeRole(state, passiveRole(state), reason);
   setLeader(state, leader);

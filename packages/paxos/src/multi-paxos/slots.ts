@@ -37,7 +37,7 @@ interface Slot {
  */
 const notTaken = -1;
 
-/** The changes of slots that the next save contains. */
+/** The slot changes that go into the next save. */
 export interface UnsavedSlots {
   readonly receipt: SaveReceipt;
   readonly discardThrough: LogPosition | undefined;
@@ -63,7 +63,7 @@ export class Slots {
   /** Slots whose entry is not part of any save yet. */
   #unsaved: LogIndex[] = [];
   #votedAgain = false;
-  /** Last slot with a vote for an adopted value, that is, a value that an earlier ballot first proposed. */
+  /** Last slot with a vote for an adopted value, that is, a value that was first proposed in an earlier ballot. */
   #votedAgainThrough: LogIndex = 0;
   #discardThrough: LogPosition | undefined;
   #savesUnderWay: number[] = [];
@@ -209,7 +209,10 @@ export class Slots {
     return this.vote(entry, Math.max(known?.ballot ?? 0, entry.term));
   }
 
-  /** Returns consecutive values from a slot on, at most `bytesMax` bytes of them but at least one value. */
+  /**
+   * Returns consecutive values, starting at slot `from`. Stops at `bytesMax` bytes, but always includes the first
+   * value.
+   */
   slice(from: LogIndex, through: LogIndex, bytesMax: number): SlotSlice {
     const last = this.#lastSlice;
     // Reuse the last slice, because all up-to-date followers receive the same values.
@@ -282,10 +285,10 @@ export class Slots {
   }
 
   /**
-   * Returns the votes for adopted values in undecided slots, for the save that was just taken. A value is adopted if an
-   * earlier ballot first proposed it. Slots whose value is part of a later save are left out, because the disk still
-   * has another value there. This loses the ballot of this node's vote for that other value. That is safe: the other
-   * value can no longer be decided, because a later ballot has proposed a different one.
+   * Returns the votes for adopted values in undecided slots, for the save that was just taken. A value is adopted if it
+   * was first proposed in an earlier ballot. Slots whose value is part of a later save are left out, because the disk
+   * still has another value there. This loses the ballot of this node's vote for that other value. That is safe: the
+   * other value can no longer be decided, because a later ballot has proposed a different one.
    */
   votesAgain(decided: LogIndex): readonly VotesAgain[] {
     const found: VotesAgain[] = [];
@@ -436,7 +439,7 @@ export class Slots {
   }
 }
 
-/** Returns an entry's size in bytes as the limits count it. */
+/** Returns an entry's size in bytes as counted towards the size limits. */
 export function entryBytes(entry: Entry): number {
   return entryBytesOf(entry.data.length);
 }

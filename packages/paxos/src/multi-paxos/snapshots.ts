@@ -29,7 +29,7 @@ export function offerSnapshot(state: PaxosState, to: NodeId): boolean {
   return true;
 }
 
-/** Handles the result of sending a snapshot. A leader continues after the peer's next message. */
+/** Handles the result of sending a snapshot. A leader resumes replication when the peer's next message arrives. */
 export function receiveSnapshotSent(state: PaxosState, peer: NodeId, delivered: boolean): void {
   state.offered.delete(peer);
   const progress = state.progress.get(peer);

@@ -51,8 +51,8 @@ export interface Proposer {
   /** The proposer's ballot; 0 if the node has none. */
   ballot: Term;
   /**
-   * Sequence number of the save that makes the ballot durable; 0 once it is durable, `Infinity` until such a save was
-   * taken.
+   * Sequence number of the save that makes the ballot durable; 0 once it is durable, `Infinity` until the ballot is
+   * included in a save.
    */
   save: number;
   readonly promisers: Map<NodeId, Promiser>;
@@ -116,8 +116,8 @@ export interface PaxosState {
   electionElapsed: number;
   heartbeatElapsed: number;
   /**
-   * Current election timeout in ticks, usually drawn at random when the timer is reset: from `electionTicks` to twice
-   * that, and more for a lower priority.
+   * Current election timeout in ticks. It is usually drawn at random when the timer is reset, from `electionTicks` to
+   * twice that. Nodes with a lower priority wait longer.
    */
   electionTimeout: number;
   /** Ticks since the engine was started, including missed ones. */
@@ -125,8 +125,8 @@ export interface PaxosState {
   /** Ticks since the last message from a leader of any ballot, capped at `electionTicks`. */
   ticksSinceLeader: number;
   /**
-   * Sequence number of the oldest pending save at the last tick; `stalledTicks` counts for how many ticks it has been
-   * the oldest.
+   * Sequence number of the oldest pending save at the last tick; `stalledTicks` is the number of ticks for which that
+   * save has been the oldest.
    */
   stalledSave: number;
   stalledTicks: number;

@@ -20,8 +20,8 @@ export class RegisterAcceptor {
   }
 
   /**
-   * Handles phase 2, together with phase 1 of the next ballot. Returns whether the vote is granted. A repeated request
-   * for the last vote is granted again, even though the acceptor has meanwhile promised the next ballot.
+   * Handles phase 2, together with phase 1 of the next ballot. Returns whether the vote is granted. If the request that
+   * led to the last vote is repeated, it is granted again, even though the acceptor has since promised the next ballot.
    */
   accept(ballot: Term, value: Uint8Array | undefined, next: Term): boolean {
     if (this.vote?.ballot === ballot) return true;

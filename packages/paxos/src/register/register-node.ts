@@ -74,8 +74,8 @@ export class RegisterNode {
   /** Highest ballot round issued or seen. */
   #round: number;
   /**
-   * Highest round that is reserved, including by saves that are not durable yet. `#reservedDurably` is the highest one
-   * whose reservation is durable.
+   * Highest reserved round, even if its reservation is not durable yet. `#reservedDurably` is the highest one whose
+   * reservation is durable.
    */
   #reserved: number;
   #reservedDurably: number;

@@ -41,8 +41,8 @@ export type SynodOutcome =
 
 /**
  * The effects since they were last taken. The order is mandatory: make `save` durable and send `sendNow` in parallel.
- * Once this save and all earlier ones are durable, pass the input `saved` to the node and send `sendAfterSave`. Effects
- * without a save also wait for earlier saves.
+ * Once this save and all earlier ones are durable, pass the input `saved` to the node and send `sendAfterSave`. If
+ * there is no `save`, `sendAfterSave` must still wait for all earlier saves.
  */
 export interface SynodEffects {
   /** The write to make durable. */

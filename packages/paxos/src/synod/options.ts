@@ -7,8 +7,8 @@ export interface SynodLimits {
   /** Ticks after which an unanswered request is retransmitted, at least 1. Default 4. */
   readonly resendTicks?: number;
   /**
-   * Maximum backoff in ticks after a higher ballot preempted the proposer for the first time, at least 1. The backoff
-   * is random, and its maximum doubles with each further preemption. Default 2.
+   * Maximum backoff after the proposer's first preemption by a higher ballot, in ticks. At least 1. The backoff is
+   * random, and its maximum doubles with each further preemption. Default 2.
    */
   readonly backOffTicks?: number;
   /** Upper limit of the backoff in ticks, at least `backOffTicks`. Default 64. */

@@ -28,7 +28,7 @@ import { resolveOptions, type SynodOptions, type SynodSettings } from './options
 import { Proposer } from './proposer.js';
 import { decodeSynodRecord, encodeSynodRecord } from './synod-record.js';
 
-/** An answer of this node's own acceptor that waits until its state is durable. */
+/** An answer from this node's own acceptor. It is held back until the acceptor's state is durable. */
 interface OwnAnswer {
   readonly sequence: number;
   readonly message: SynodPromise | { readonly type: 'accepted'; readonly ballot: Term };

@@ -16,8 +16,8 @@ export interface ClusterBudget {
   /** Number of heartbeat rounds, over all leaders. Default 0. */
   readonly heartbeats?: number;
   /**
-   * Number of messages that may be lost while later messages on the same link are delivered. Only for the network
-   * `links`: in an unordered network any message can be delayed forever without using up this budget. Default 0.
+   * Number of messages that may be lost while later messages on the same link are delivered. Applies only if `network`
+   * is `links`: in an unordered network any message can be delayed forever without using up this budget. Default 0.
    */
   readonly drops?: number;
   /**

@@ -187,7 +187,10 @@ function permutationsOf(places: readonly number[]): readonly (readonly number[])
   );
 }
 
-/** `n2 receives appendEntries from n1: term 1, prevLogIndex 0, entries [1 of term 1]`. */
+/**
+ * Describes a message, for example as
+ * `n2 receives appendEntries from n1: term 1, prevLogIndex 0, entries [1 of term 1]`.
+ */
 function describeMessage(message: EngineMessage): string {
   const { from, to } = message;
   const fields: string[] = [];

@@ -75,7 +75,7 @@ export interface NodeSetting<Message extends EngineMessage> {
   readonly savesAtOnce: boolean;
 }
 
-/** Returns a node that starts for the first time. */
+/** Returns the state of a node that starts for the first time. */
 export function newNode<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   id: NodeId,
@@ -84,7 +84,7 @@ export function newNode<Message extends EngineMessage>(
   return started(setting, initial);
 }
 
-/** Returns a node after an input. */
+/** Returns a node's state after an input. */
 export function stepped<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   node: ExploredNode<Message>,
@@ -95,7 +95,7 @@ export function stepped<Message extends EngineMessage>(
   return turn.end();
 }
 
-/** Returns a node after its oldest pending write became durable. */
+/** Returns a node's state after its oldest pending write became durable. */
 export function saved<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   node: ExploredNode<Message>,
@@ -105,7 +105,10 @@ export function saved<Message extends EngineMessage>(
   return turn.end();
 }
 
-/** Returns a node after a crash and restart. The first `savesKept` pending writes are durable, the others are lost. */
+/**
+ * Returns a node's state after a crash and restart. The first `savesKept` pending writes are durable, the others are
+ * lost.
+ */
 export function restarted<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   node: ExploredNode<Message>,
@@ -128,7 +131,7 @@ export function restarted<Message extends EngineMessage>(
   return outcome;
 }
 
-/** Returns a log after a write. */
+/** Returns the log that results from applying a write. */
 export function written(log: readonly Entry[], write: DurableWrite): readonly Entry[] {
   const { discardThrough, truncateFrom, entries } = write;
   invariant(discardThrough === undefined, 'explored nodes must not use snapshots');
