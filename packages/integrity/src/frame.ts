@@ -6,13 +6,13 @@
  * offset  bytes  what
  *      0      1  magic 0xA7
  *      1      1  version 1
- *      2      1  checksum of the frame: 0 for CRC-32C, else the byte of another one
+ *      2      1  checksum of the frame: 0 for CRC-32C, otherwise the id of the algorithm
  *      3      1  reserved, 0
  *      4      4  payload length
  *      8      4  header check: CRC-32C of bytes 0 to 7
  *     12      4  frame check: CRC-32C of bytes 0 to 7 and of the payload; 0 with another checksum
  *     16         payload
- *                digest of bytes 0 to 11 and of the payload, with another checksum than CRC-32C alone
+ *                digest of bytes 0 to 11 and of the payload; absent with CRC-32C
  * ```
  *
  * The header has its own checksum because the length field is used before the payload has arrived. Without this

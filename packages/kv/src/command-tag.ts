@@ -9,11 +9,11 @@ export interface CommandTag {
   /** Number of the command in that process. */
   readonly request: number;
   /**
-   * Refuses the command with `METADATA_CHANGED` unless {@link KvStateMachine.metadataVersion} has this value. Use it,
-   * for example, when permissions were checked against that version.
+   * The store refuses the command with `METADATA_CHANGED` unless {@link KvStateMachine.metadataVersion} has this value.
+   * Use it, for example, when permissions were checked against that version.
    */
   readonly ifMetadataVersion?: number | undefined;
-  /** Refuses the command with `NO_SPACE` if {@link KvStats.totalBytes} is already above this quota. */
+  /** The store refuses the command with `NO_SPACE` if {@link KvStats.totalBytes} is already above this quota. */
   readonly quotaBytes?: number | undefined;
 }
 
@@ -26,7 +26,7 @@ const shared = new ByteWriter(1024);
  * that it has forwarded.
  *
  * @param command - Any command without a tag.
- * @param tag - The tag. It takes at most 35 bytes, which do not count for `requestBytesMax`.
+ * @param tag - The tag. It takes at most 35 bytes, which do not count towards `requestBytesMax`.
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeTagged(command: Uint8Array, tag: CommandTag): Uint8Array {

@@ -26,8 +26,8 @@ export interface CompareAndSetRequest {
  * Encodes a command that sets a key.
  *
  * @param request - Key, value and options.
- * @param sequence - Session and sequence number, so that a retry is not applied again. Without it, a retry is applied
- * again.
+ * @param sequence - Session and sequence number, so that a retry is not applied again. If omitted, a retried command
+ * can be applied twice.
  * @returns The command, for a replica's `propose`. Decode its result with {@link readPut}.
  * @throws InvalidArgumentError when the key is empty, the value is missing, or a number is out of range.
  * @example

@@ -7,7 +7,7 @@ export type ByteSource = Uint8Array | string;
  * A key with its value, revisions and version. Immutable: a later put creates a new object.
  *
  * @remarks The byte arrays are shared with the store: do not modify them. They are views into blocks of 64 KiB,
- * so copy those that you keep for long.
+ * so copy any array that you keep for a long time.
  */
 export interface KeyValue {
   /** The key: at least 1 byte. */

@@ -83,7 +83,10 @@ export interface KvStats {
   readonly keys: number;
   /** Total size of all keys and values in bytes. */
   readonly bytes: number;
-  /** Size including history, leases, metadata and about 65 bytes per version. The same on every node. */
+  /**
+   * Size of the store in bytes, including history, leases, metadata and an overhead of about 65 bytes per version. The
+   * same on every node.
+   */
   readonly totalBytes: number;
   /** Number of open sessions. */
   readonly sessions: number;
@@ -281,7 +284,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.keys.historyOf(textOf(keyOf(key)));
   }
 
-  /** Returns all kept versions and tombstones in the order of their revisions. Later commands do not affect them. */
+  /**
+   * Returns all kept versions and tombstones in the order of their revisions. Later commands do not affect the result.
+   */
   versions(): Iterable<KeyValue> {
     const frozen = this.#store.keys.log.freeze();
     return {

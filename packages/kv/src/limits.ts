@@ -53,7 +53,10 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 const gibibyte = 1024 * mebibyte;
 
-/** A transaction may read the same data repeatedly. In total it may read the size of the store plus this many bytes. */
+/**
+ * A transaction may read the same data repeatedly. The total that it reads may exceed the size of the store by at most
+ * this many bytes.
+ */
 export const repeatedBytesMax = 256 * mebibyte;
 
 /** Default limits. The same in every version of this package. */

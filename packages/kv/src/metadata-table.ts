@@ -1,4 +1,4 @@
-/** A small table of strings outside the key space, for the configuration of a server. */
+/** A small table of strings outside the key space, for server configuration. */
 import type { MetadataEntry } from './control-command.js';
 import { hashOfText } from './state-digest.js';
 

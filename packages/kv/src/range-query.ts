@@ -66,7 +66,7 @@ function collect(keys: KeyView, request: RangeRequest<Uint8Array>, countMax: num
   keys.visit(intervalOf(request), (kv) => {
     if (!filtered || matchesFilter(kv, request)) kvs.push(kv);
     if (isSorted) return kvs.length < countMax;
-    // Keep only the keys that sort first, so that the memory depends on the limit and not on the range.
+    // Keep only the keys that sort first, so that memory use depends on the limit and not on the size of the range.
     if (kvs.length >= 2 * countMax + 64) {
       sort(kvs, order);
       kvs.length = countMax;

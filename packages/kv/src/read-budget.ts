@@ -61,7 +61,8 @@ export class ReadBudget {
     const interval = intervalOf(range);
     const putSizes = this.#measureWrites();
     if (revision > 0) {
-      // At a past revision, even counting has to visit every key, including those that were created later.
+      // At a past revision, even a request for only the count has to visit every key, including those that were created
+      // later.
       if (!isOneKey(range)) this.#lookupsLeft -= this.#keys.countWithDeleted(interval) + putSizes.size;
       this.scan(range, this.#keys.at(revision));
     } else if (isOneKey(range)) {

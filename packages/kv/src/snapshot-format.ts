@@ -1,10 +1,10 @@
 /**
- * Snapshot format, version 2: eight bytes of name, one byte of version, then records. Each record is preceded by its
- * length (32 bits, not counting the length field itself) and begins with its kind. The records come in this order: the
- * header; the sessions (least recently used first); the commands that set up leases, metadata and alarms; the key
- * versions (ordered by revision); and an end record with the digest of the state. Format version 1, which can still be
- * read, has only the current keys after the sessions. The numeric codes in this file are stored on disk: add new ones,
- * but never change existing ones.
+ * Snapshot format, version 2: an eight-byte format name, a one-byte format version, then records. Each record is
+ * preceded by its length (32 bits, not counting the length field itself) and begins with its kind. The records come in
+ * this order: the header; the sessions (least recently used first); the commands that set up leases, metadata and
+ * alarms; the key versions (ordered by revision); and an end record with the digest of the state. Format version 1,
+ * which can still be read, has only the current keys after the sessions. The numeric codes in this file are stored on
+ * disk: add new ones, but never change existing ones.
  */
 
 import { ByteWriter, encodeUtf8, type Fingerprint } from '@synod/core';

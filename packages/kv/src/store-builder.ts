@@ -35,8 +35,8 @@ export interface KvContents {
 }
 
 /**
- * Returns the records that give an empty store these leases, metadata, alarms and history limit. A record is a log
- * index and a command, and is valid until the next one is requested.
+ * Returns the records that give an empty store these leases, metadata, alarms and history limit. Each record consists
+ * of a log index and a command. Its bytes are valid only until the next record is requested.
  */
 export function* setupRecords(contents: Omit<KvContents, 'versions'>): Generator<Uint8Array> {
   const writer = new ByteWriter(64);

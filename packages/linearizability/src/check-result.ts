@@ -25,7 +25,10 @@ export interface PartitionReport<Input, Output> {
   readonly key: string | number | undefined;
   /** Operations of the partition, in the order of the history. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** Verdict on the partition. It is also `unknown` if another partition decided the check first. */
+  /**
+   * Verdict on the partition. It is also `unknown` if the check stopped early because another partition is not
+   * linearizable.
+   */
   readonly verdict: Verdict;
   /** Number of operations that the search tried, including repeated attempts. */
   readonly stepsTaken: number;

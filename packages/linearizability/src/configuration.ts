@@ -52,7 +52,7 @@ export class Configuration<State, Input, Output> {
    * Position of the first closed operation that has not taken effect, with operations sorted by answer time.
    */
   frontier = 0;
-  /** Number of the current state. */
+  /** The current state, identified by its number in the transition table. */
   state = initialState;
   /**
    * Moment of the last overwrite; {@link none} if no operation has overwritten the state. Operations that were called

@@ -14,7 +14,7 @@ import { Transitions } from './transitions.js';
 export interface TimeLimit {
   /** Returns the current time, such as `() => performance.now()`. */
   readonly now: () => number;
-  /** Time on the clock `now` at which the check ends. */
+  /** The check ends when `now()` reaches this time. */
   readonly endsAt: number;
 }
 

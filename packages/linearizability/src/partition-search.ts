@@ -12,7 +12,7 @@
  *    directly before the last overwriting operation, or before the next one.
  * 4. Rule 3 covers all unobserved changes. So a change that the search chooses in any other way must be observed before
  *    it is overwritten.
- * 5. An operation with unknown outcome takes effect only if that makes a difference for the next operations.
+ * 5. An operation with unknown outcome takes effect only if doing so makes a difference to the next operations.
  *
  * These rules lose no linearization. Proof: among the visited configurations that can be completed, take one
  * whose completion needs the fewest chosen steps; break ties by the fewest other steps. Suppose that a rule
@@ -116,7 +116,10 @@ export class PartitionSearch<State, Input, Output> {
     return this.#longest.frontier;
   }
 
-  /** Whether paths were abandoned by look-ahead. More answers might then be explainable. */
+  /**
+   * Whether paths were abandoned by look-ahead. If so, an abandoned path might have explained more answers than the
+   * longest path.
+   */
   get hasLookedAhead(): boolean {
     return this.#hasLookedAhead;
   }

@@ -50,8 +50,8 @@ const blockFramesMax = 8;
 /** Time for the client to send its preface, and to close a connection that the server has ended. */
 const waitMs = 10_000;
 /**
- * Limits the rate of frames that are cheap to send but cause work: resets (CVE-2023-44487) and changes of the initial
- * window. The burst is large because etcd's clients end every watch with a reset.
+ * Rate limit for frames that are cheap to send but expensive to handle: resets (CVE-2023-44487) and changes of the
+ * initial window. The burst is large because etcd's clients end every watch with a reset.
  */
 const workLimit = { burst: 200_000, perMs: 10 };
 

@@ -7,7 +7,7 @@ export interface StreamOwner {
   readonly writer: FrameWriter;
   /** The peer's initial window for each stream. */
   readonly initialWindow: number;
-  /** Streams that wait for the connection's window or the socket, in the order in which they continue. */
+  /** Streams that are blocked by the connection's window or by a full socket. They are resumed in this order. */
   readonly blocked: Set<Http2Stream>;
   remove(stream: Http2Stream): void;
 }

@@ -1,4 +1,6 @@
-/** A call through the JSON gateway. Streams are sequences of objects; each response is one line. */
+/**
+ * A call through the JSON gateway. A stream is a sequence of JSON objects. Each response is written on its own line.
+ */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import { decodeJson, encodeJson, JsonScanner } from './json.js';
 import { encodedSize } from './protobuf.js';

@@ -11,7 +11,10 @@ import {
   setField,
 } from './schema.js';
 
-/** Text under construction. Long texts move to buffers, because both heap size and string length are limited. */
+/**
+ * Text under construction. When `text` gets long, it is moved to a buffer in `earlier`, because both heap size and
+ * string length are limited.
+ */
 interface Output {
   text: string;
   readonly earlier: Buffer[];
@@ -62,7 +65,7 @@ function writeValue(output: Output, { kind, message, labels }: Field, value: unk
 }
 
 /**
- * Decodes a message. Unknown fields are ignored, and `null` is the default value.
+ * Decodes a message. Unknown fields are ignored, and a field that is `null` gets its default value.
  *
  * @throws Error when the text is malformed or a value has the wrong type.
  */

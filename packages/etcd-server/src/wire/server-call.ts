@@ -38,7 +38,7 @@ export interface CallHost {
   isDraining: boolean;
 }
 
-/** Ends streaming calls when the server stops. Clients continue them on another node. */
+/** The error with which streaming calls end when the server stops. Clients then resume the calls on another node. */
 export const serverStopped = new RpcError(status.unavailable, 'etcdserver: server stopped');
 const canceled = new RpcError(status.canceled, 'context canceled');
 const deadlineExceeded = new RpcError(status.deadlineExceeded, 'context deadline exceeded');
@@ -93,7 +93,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   protected abstract sendHeaders(): void;
   /** Completes the response: with an error, with the message of a unary call, or with neither. */
   protected abstract finish(error: RpcError | undefined, body?: Buffer | string): void;
-  /** Whether the client is gone. This is known some time before the event `close`. */
+  /** Whether the client is gone. This can become true before the `close` event is emitted. */
   protected abstract get isDisconnected(): boolean;
 
   get timeoutMs(): number | undefined {

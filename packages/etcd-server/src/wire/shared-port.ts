@@ -15,7 +15,7 @@ const ALPNProtocols = Buffer.from('\x08http/1.1\x02h2');
 /**
  * Intercepts the HTTP/2 connections of an HTTP or HTTPS server before the server handles them.
  *
- * @param server - The server. Its `headersTimeout` also limits the time until the first bytes.
+ * @param server - The server. Its `headersTimeout` also limits the time until the first bytes arrive.
  * @param undecided - A set in which this function tracks the connections whose protocol is not known yet.
  * @param onHttp2 - Receives each HTTP/2 connection.
  */
@@ -41,7 +41,7 @@ export function divertHttp2(
   });
 }
 
-/** Reads the first bytes and puts them back. Reports no protocol if the connection closes first. */
+/** Reads the first bytes and puts them back. Calls `done` without a protocol if the connection closes first. */
 function detectProtocol(
   socket: Socket,
   timeoutMs: number,

@@ -25,8 +25,8 @@ export interface PhiOptions {
    */
   readonly acceptablePauseMs?: number;
   /**
-   * Time for which a suspected peer must send heartbeats without a gap before it is trusted again, at least 0. Reduces
-   * flapping. Default twice `firstEstimateMs`.
+   * A suspected peer is trusted again once it has sent regular heartbeats for this long. At least 0. Reduces flapping.
+   * Default twice `firstEstimateMs`.
    */
   readonly minUpTimeMs?: number;
   /**

@@ -8,7 +8,7 @@ import { type MemberUpdate, overrides } from './messages.js';
 
 /** A queue of updates with the number of times that each was sent. */
 export class GossipQueue {
-  /** Updates by the number of times that they were sent; oldest first. */
+  /** Element n holds the updates that have been sent n times, oldest first. */
   readonly #byTimes: Map<string, MemberUpdate>[] = [];
   /** Keys of the updates of each member. */
   readonly #keys = new Map<string, string[]>();
@@ -30,7 +30,7 @@ export class GossipQueue {
 
   /**
    * Adds an update and removes older ones about the same member. Suspicions raised by different members are all kept,
-   * because each counts as a confirmation at other members.
+   * because receivers count each one as an independent confirmation.
    *
    * @param update - The update.
    */

@@ -35,7 +35,7 @@ export class LocalHealth {
   }
 
   /**
-   * Changes the score. Positive points mean that this member seems slow, negative ones that it seems healthy.
+   * Changes the score. Points are added when this member seems slow, and subtracted when it seems healthy.
    *
    * @param points - Change of the score.
    * @param reason - Human-readable reason, for logs.

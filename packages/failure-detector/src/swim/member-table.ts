@@ -48,7 +48,7 @@ export class MemberTable {
   readonly #events: SwimEvent[];
   readonly #records = new Map<NodeId, MemberRecord>();
   readonly #suspicions = new Map<NodeId, Suspicion>();
-  /** Members that died or left, in order of time. The oldest are removed first. */
+  /** Members that died or left, oldest first. They are removed in this order. */
   readonly #gone = new Set<NodeId>();
   #incarnation: number;
   #hasLeft = false;

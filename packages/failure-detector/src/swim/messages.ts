@@ -27,8 +27,8 @@ export interface MemberUpdate {
    */
   readonly incarnation: number;
   /**
-   * The member that reported the state: the one whose probe failed or whose suspicion expired, or the member itself if
-   * it is alive or has left.
+   * The member that reported the state. For `suspect` and `dead`, this is the member whose probe failed or whose
+   * suspicion expired. For `alive` and `left`, it equals `id`.
    */
   readonly by: NodeId;
 }

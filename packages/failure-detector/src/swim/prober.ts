@@ -57,7 +57,7 @@ const nackShare = 0.8;
 
 const unknownLink: LinkStatus = { reach: 'unknown', roundTripMs: undefined };
 
-/** Sends probes, and pings on behalf of other members. */
+/** Sends this member's probes. Also pings targets on behalf of other members. */
 export class Prober {
   readonly #settings: SwimSettings;
   readonly #context: ProberContext;
@@ -184,7 +184,7 @@ export class Prober {
     this.#answer(relay, 'ack');
   }
 
-  /** Handles a nack: the asked member is alive, but the target has not answered that member's ping. */
+  /** Handles a nack: the member that was asked to ping is alive, but the target has not answered that member's ping. */
   nack({ from, sequence, target }: Extract<SwimMessage, { type: 'nack' }>): void {
     const probe = this.#probe;
     if (probe?.sequence === sequence && probe.target === target && probe.asked?.has(from))

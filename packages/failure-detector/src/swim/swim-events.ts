@@ -104,7 +104,10 @@ export type SwimInput =
    * answers.
    */
   | { readonly type: 'join'; readonly now: number; readonly addresses: readonly string[] }
-  /** Leaves the group. The others learn that this member left and did not die. Do not call `step` again afterwards. */
+  /**
+   * Leaves the group. The others learn that this member left deliberately, so they do not declare it dead. Do not call
+   * `step` again afterwards.
+   */
   | { readonly type: 'leave'; readonly now: number };
 
 /** Status of another member. */

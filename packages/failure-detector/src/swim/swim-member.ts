@@ -308,7 +308,7 @@ export class SwimMember {
     return this.#settings.messageBytesMax - headerBytesMax;
   }
 
-  /** Returns how often each update is sent: λ log n (SWIM §4.1). */
+  /** Returns how many times each update is sent: λ log n (SWIM §4.1). */
   #transmissions(): number {
     const decades = Math.ceil(decimalLogarithm(this.#table.liveCount + 1));
     return this.#settings.retransmitMultiplier * decades;

@@ -25,7 +25,7 @@ export interface KnownMember {
 export interface SwimOptions {
   /** Id of this member: unique in the group, and unchanged after a restart. */
   readonly id: NodeId;
-  /** Address of this member for others: 1 to 255 printable ASCII characters without spaces. */
+  /** Address at which others reach this member: 1 to 255 printable ASCII characters without spaces. */
   readonly address: string;
   /**
    * Source of random choices, such as the order of probes and their start time. Use a different seed for each member,
@@ -39,7 +39,7 @@ export interface SwimOptions {
    */
   readonly incarnation?: number;
   /**
-   * Initial members, such as from a shared configuration. They are considered alive in incarnation 0 until another
+   * Initial members, for example from a shared configuration. They are considered alive in incarnation 0 until another
    * update arrives, and are not gossiped. May include this member. Default none.
    */
   readonly knownMembers?: readonly KnownMember[];
@@ -58,8 +58,8 @@ export interface SwimOptions {
    */
   readonly suspicionMultiplier?: number;
   /**
-   * Factor by which the suspicion timeout is longer while no other member confirms the suspicion: β of Lifeguard §IV-B.
-   * With 1, the timeout is fixed, as in SWIM. 1 to 100. Default 6.
+   * The factor β of Lifeguard §IV-B: the timeout of an unconfirmed suspicion is β times the minimum timeout. With 1,
+   * the timeout is fixed, as in SWIM. 1 to 100. Default 6.
    */
   readonly suspicionMaxMultiplier?: number;
   /** Number of confirmations that reduce the timeout to its minimum: K of Lifeguard §IV-B. 1 to 10. Default 3. */

@@ -75,8 +75,8 @@ export interface SenderOptions extends DeliveryLimits {
    */
   readonly inFlightBlocks?: number;
   /**
-   * Number of later transmissions that must have arrived before a block is considered lost (fast retransmit, RFC 5681
-   * 3.2, RFC 9002 6.1.1). 1 to 2^20. Default 3.
+   * An unacknowledged block is considered lost once this many later transmissions have arrived (fast retransmit, RFC
+   * 5681 3.2, RFC 9002 6.1.1). 1 to 2^20. Default 3.
    */
   readonly reorderBlocks?: number;
   /**
@@ -101,8 +101,8 @@ export interface SenderOptions extends DeliveryLimits {
   /** Limits on retransmissions. */
   readonly retryBudget?: RetryBudgetOptions;
   /**
-   * Time without an expected answer after which the peer is considered dead, in ms. In addition, three consecutive
-   * timeouts must have expired. At least 1. Default 60 000.
+   * The peer is considered dead when the sender has waited this long for an answer, in ms. In addition, three
+   * consecutive timeouts must have expired. At least 1. Default 60 000.
    */
   readonly deadAfterMs?: number;
 }

@@ -74,7 +74,7 @@ export class Outstanding {
     return stateNames[this.#states[this.#place(sequence)] ?? offered] ?? 'offered';
   }
 
-  /** Returns how often a block was sent. */
+  /** Returns how many times a block was sent. */
   tries(sequence: number): number {
     return this.#tries[this.#place(sequence)] ?? 0;
   }

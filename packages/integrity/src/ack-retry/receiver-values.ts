@@ -49,13 +49,13 @@ export interface ReceiverStatus {
   readonly senderEpoch: number;
   /** Sequence number of the next block in order. */
   readonly next: number;
-  /** Blocks received out of order. */
+  /** Blocks that arrived out of order and still follow a missing block. */
   readonly heldBlocks: number;
   readonly heldBytes: number;
   readonly delivered: number;
   /** Blocks received more than once. */
   readonly duplicates: number;
-  /** Blocks received out of order. */
+  /** Total number of blocks received out of order. */
   readonly outOfOrder: number;
   /** Blocks dropped because the window had no room for them, or because out-of-order blocks are not kept. */
   readonly unheld: number;

@@ -10,7 +10,7 @@
  * 3 data             sequence u32, transmission u32, last u8, and the block to the end
  * 4 acknowledgement  receiver varint, next u32, transmission u32, ranges
  * 5 reset            receiver varint, reason u8, known connection varint
- * ranges             more u8, count varint, then as often: missing varint, received varint
+ * ranges             more u8, count varint, then for each range: missing varint, received varint
  * ```
  *
  * Integers are little-endian. Type numbers are never reused, and both ends ignore segments of unknown types, so a later

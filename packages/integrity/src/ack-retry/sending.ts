@@ -30,7 +30,7 @@ export interface AcknowledgedBlocks {
   readonly hasMore: boolean;
   /** The highest transmission number that arrived. */
   readonly arrived: number;
-  /** Transmissions sent up to this time would have been acknowledged by now if they had arrived. */
+  /** Cutoff time. An unacknowledged transmission is overdue if it was sent at or before this time. */
   readonly overdueMs: number;
 }
 
@@ -119,7 +119,7 @@ export class Sending {
     return this.#budget.tokens;
   }
 
-  /** Returns when a retransmission that waits for the budget can be sent. */
+  /** If a retransmission is waiting for the retry budget, returns the time at which it can be sent. */
   budgetAtMs(nowMs: number): number | undefined {
     return this.#isBudgetSpent ? this.#budget.nextAtMs(nowMs) : undefined;
   }
@@ -164,7 +164,8 @@ export class Sending {
   }
 
   /**
-   * Marks blocks that the receiver does not have, even if it acknowledged them selectively over an earlier connection.
+   * Marks blocks to be sent because the receiver lacks them. This includes blocks that it acknowledged selectively over
+   * an earlier connection.
    */
   #markMissing(from: number, end: number): void {
     for (let sequence = from; sequence < Math.min(end, this.end); sequence++) {

@@ -1,7 +1,8 @@
 /**
  * Computes the CRC of two concatenated parts from the CRCs of the parts. The remainder of the first part is shifted by
  * the length of the second part. This shift is a multiplication by x^(8 length) modulo the generator. The power is
- * computed by repeated squaring, so any length needs at most 53 + 53 multiplications of 32 steps.
+ * computed by repeated squaring, so any length needs at most 53 squarings and 53 other multiplications. Each takes 32
+ * steps.
  */
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 

@@ -14,7 +14,7 @@ import type { CarryRemainder } from './crc-tables.js';
 import { instantiate } from './platform.js';
 import { type Code, moduleOf, op } from './wasm-module.js';
 
-/** Bytes of one vector load, and of one iteration of the loop. */
+/** Number of bytes that one vector load reads, and that one loop iteration processes. */
 const vectorBytes = 16;
 const stepBytes = 64;
 
@@ -53,7 +53,7 @@ export function createFoldedDivision(
   const { memory, run: fold } = instance;
   const historyOffset = dataOffset - span;
 
-  /** Folds a number of bytes and leaves the last folded ones before `dataOffset`. */
+  /** Folds `bytes` bytes of the data. The most recently folded bytes remain in memory just before `dataOffset`. */
   const foldBody = (data: Uint8Array, start: number, bytes: number, remainder: number): void => {
     memory.fill(0, historyOffset, dataOffset);
     // The initial remainder must be XORed into the first four data bytes. Storing the remainder `span` bytes before the

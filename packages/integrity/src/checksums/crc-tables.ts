@@ -4,7 +4,7 @@
  * platform and is the fastest method for short inputs.
  *
  * The loop exists once for each polynomial, in `crc32.ts` and `crc32c.ts`. V8 omits bounds
- * checks only if the tables are constants of the function; a shared function would reach two thirds of the speed.
+ * checks only if the tables are constants of the function; a shared function would reach only two thirds of the speed.
  */
 
 /**

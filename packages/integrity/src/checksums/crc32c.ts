@@ -98,7 +98,7 @@ export function crc32cBackends(): BackendReport {
 
 /**
  * Creates the function for table-driven polynomial division. The tables are local to this function, because
- * bundlers turn constants of a module into variables, which are slower.
+ * bundlers turn module-level constants into variables, which are slower.
  */
 function createDivision(): CarryRemainder {
   const tables = createTables(crc32cPolynomial);

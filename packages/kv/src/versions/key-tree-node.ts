@@ -56,7 +56,7 @@ export class Leaf {
     this.entries.splice(index, 1);
   }
 
-  /** Moves the entries from a position on into a new right neighbour. */
+  /** Moves the entries at and after `index` into a new right neighbour. */
   splitAt(index: number): Leaf {
     return new Leaf(this.keys.splice(index), this.entries.splice(index));
   }
@@ -126,7 +126,7 @@ export class Branch {
     this.lows.splice(index, 1);
   }
 
-  /** Moves the children from a position on into a new right neighbour. */
+  /** Moves the children at and after `index` into a new right neighbour. */
   splitAt(index: number): Branch {
     const children = this.children.splice(index);
     const lows = this.lows.splice(index);

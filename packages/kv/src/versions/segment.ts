@@ -17,7 +17,7 @@ export const columns = {
   previous: 3,
   /** Id of a version further back in the key's history, or 0. Shortens the search in a long history. */
   skip: 4,
-  /** Hash of all keys that exist after this version. */
+  /** Hash of all keys that exist after this version is written. */
   hash: 5,
   /** Offset in the block at which the version ends. */
   end: 6,

@@ -138,7 +138,7 @@ export class VersionedKeys implements KeyView {
     return last.segment.get(last.row, columns.hash);
   }
 
-  /** Iterates over the changes from a revision on. */
+  /** Iterates over the changes of revision `first` and all later revisions. */
   *changesSince(first: number): Generator<RevisionChanges> {
     let revision = first;
     let changes: Change[] = [];

@@ -35,7 +35,7 @@ export type RegisterInput = RegisterRead | RegisterWrite;
 export type CompareAndSetRegisterInput = RegisterInput | RegisterCompareAndSet;
 
 /**
- * Creates a model of a register. A read answers the value; a write has no answer.
+ * Creates a model of a register. The answer of a read is the register's value; a write has no answer.
  *
  * @param initial - Value before the first write. Default `null`.
  * @returns The model, for {@link checkHistory}.
@@ -45,9 +45,9 @@ export function register(initial: RegisterValue = null): Model<RegisterValue, Re
 }
 
 /**
- * Creates a model of a register with compare-and-set, like the one with which Jepsen tests etcd. A read answers the
- * value. A compare-and-set answers `true` if it found `from` and set `to`, and `false` if it found another value and
- * set nothing. A write has no answer.
+ * Creates a model of a register with compare-and-set, like the one with which Jepsen tests etcd. The answer of a read
+ * is the register's value. A compare-and-set answers `true` if it found `from` and set `to`, and `false` if it found
+ * another value and set nothing. A write has no answer.
  *
  * @param initial - Value before the first write. Default `null`.
  * @returns The model, for {@link checkHistory}.

@@ -38,7 +38,7 @@ export interface Scene {
   readonly findings: readonly string[];
 }
 
-/** Number of drawn operations that were called after the one that fails. */
+/** Of the operations that were called after the failing one, at most this many are drawn. */
 const laterOperationsMax = 20;
 
 /** Selects the part of a partition to draw. */
@@ -71,7 +71,9 @@ export function sceneOf<State, Input, Output>(
   };
 }
 
-/** Returns all operations, or as many as allowed around the failure, in the order of calls. */
+/**
+ * Returns all operations, in the order of their calls. If there are too many, returns only those around the failure.
+ */
 function chooseOperations<Input, Output>(
   { operations, linearization }: PartitionReport<Input, Output>,
   failure: Failure<Input, Output> | undefined,
