@@ -10,6 +10,7 @@ import {
   drawMembershipFaults,
   drawOldTerms,
   drawTriggeredFaults,
+  drawUnannouncedCommits,
 } from './draw-triggered-faults.js';
 import { exponential, pick } from './drawing.js';
 import {
@@ -63,6 +64,15 @@ const profiles: readonly FaultProfile[] = [
 
 const second = 1_000_000;
 
+/** Conditions under which even a leader that lasts a fraction of a second replicates several commands. */
+const busyConditions = {
+  clients: 8,
+  thinkUs: 150_000,
+  patienceUs: 200_000,
+  delayMeanUs: 1_000,
+  syncUs: 1_000,
+};
+
 /**
  * Draws the script of a seed.
  *
@@ -79,8 +89,17 @@ export function drawScript(seed: number, options: ScriptOptions = {}): Script {
   const nodes = options.nodes ?? drawnNodes;
   const ticks = options.ticks ?? drawnTicks;
   const clockDriftMax = root.fork('clocks').chance(0.3) ? 0.1 : undefined;
-  const conditions = { ...drawConditions(root.fork('weather')), clockDriftMax };
   const allowed = options.faults ?? faultKinds;
+  const hasTriggered = allowed.includes('triggered') && profile.triggeredMax > 0;
+  const commits = root.fork('unannounced commits');
+  // Only in short runs, because busy clients make a run expensive.
+  const hidesCommits = hasTriggered && drawnTicks <= 300 && commits.chance(0.25);
+  const conditions = {
+    ...drawConditions(root.fork('weather')),
+    ...(hidesCommits && busyConditions),
+    clockDriftMax,
+  };
+  const untilUs = ticks * conditions.tickUs;
   const drawnSpares = pick(root.fork('spares'), [0, 1, 1, 2, 3]);
   const spares = allowed.includes('changeMembers') || allowed.includes('replace') ? drawnSpares : 0;
   const ids = { founders: nodeIds(nodes), all: allNodeIds({ nodes, spares }) };
@@ -88,24 +107,22 @@ export function drawScript(seed: number, options: ScriptOptions = {}): Script {
   for (const kind of faultKinds) {
     const random = root.fork(`fault ${kind === 'triggered' ? 'ambush' : kind}`);
     if (!allowed.includes(kind)) continue;
-    const untilUs = ticks * conditions.tickUs;
     const drawn =
       kind === 'triggered'
         ? drawTriggeredFaults(random, ids.all, untilUs, profile.triggeredMax)
         : drawFaults(kind, random, ids, untilUs, profile);
     steps.push(...(clockDriftMax === undefined ? drawn : limitDrift(drawn, clockDriftMax)));
   }
-  const untilUs = ticks * conditions.tickUs;
   const triggered = [
+    ...(hidesCommits ? drawUnannouncedCommits(commits, ids, untilUs) : []),
     ...(steps.some(({ fault }) => fault.type === 'changeMembers')
       ? drawMembershipFaults(root.fork('ambushes of members'), ids, untilUs)
       : []),
     ...(clockDriftMax === undefined ? [] : drawLeaseFaults(root.fork('ambushes of leases'), ids, untilUs)),
   ];
-  if (allowed.includes('triggered') && profile.triggeredMax > 0)
-    steps.push(...triggered.filter(({ fault }) => allowed.includes(fault.fault.type)));
-  if (allowed.includes('triggered') && profile.triggeredMax > 0)
+  if (hasTriggered)
     steps.push(
+      ...triggered.filter(({ fault }) => allowed.includes(fault.fault.type)),
       ...drawOldTerms(root.fork('old terms'), ids, untilUs).filter(({ fault }) =>
         allowed.includes(fault.type),
       ),

@@ -224,6 +224,38 @@ export function drawOldTerms(
   return steps;
 }
 
+/**
+ * Draws a sequence in which a new leader must choose between conflicting entries (Paxos Made Simple §2.2, P2c; Raft
+ * §5.4.1). A leader accepts commands in a minority. Its successor commits other commands at the same indexes, but is cut
+ * off before any follower learns that. The minority then returns, often with the longest log, for the next election.
+ *
+ * @param random - A random stream that nothing else uses.
+ * @param nodes - All nodes.
+ * @param untilUs - Duration of the fault injection phase.
+ */
+export function drawUnannouncedCommits(
+  random: Random,
+  { founders }: NodesOfScript,
+  untilUs: number,
+): readonly TriggeredStep[] {
+  const steps: TriggeredStep[] = [];
+  const apartUs = 3 * second;
+  for (let atUs = second; atUs + apartUs < untilUs; atUs += 2 * apartUs) {
+    const once = (when: Trigger, afterUs: number, fault: PlainFault) =>
+      steps.push({
+        atUs,
+        fault: { type: 'triggered', when, each: 1, times: 1, afterUs, forUs: apartUs, fault },
+      });
+    const side = founders.length < 5 ? ['it'] : ['it', pick(random, founders)];
+    once('proposes', 0, { type: 'partition', side, forUs: 2 * second });
+    // The acknowledgements reach the successor only when it can no longer send.
+    const heldUs = random.integer(100, 500) * millisecond;
+    for (const from of founders) once('leads', 0, { type: 'clog', from, to: 'it', forUs: heldUs });
+    once('leads', heldUs, { type: 'isolate', node: 'it', direction: 'out', forUs: apartUs });
+  }
+  return steps;
+}
+
 /** A trigger, the maximum delay after it, and the fault. */
 interface TriggeredRule {
   readonly when: Trigger;
