@@ -1,3 +1,4 @@
+import { drawScript, runScript } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { bugPage, searchBug } from './bug-search.js';
 import { paxosBugs } from './paxos-bugs.js';
@@ -19,6 +20,22 @@ describe('planted bugs in Multi-Paxos', () => {
       const result = await searchBug(bugNamed(name, paxosBugs), { cpuSecondsMax: 60 });
       expect(result.run?.finding?.invariant).toBe(invariant);
       expect(bugPage([result], 'paxos')).toContain('--engine paxos --bugs');
+    },
+    120_000,
+  );
+
+  it.each(['lowest-vote', 'first-page-only'])(
+    '%s is found by runs that delay messages to a new leader',
+    async (name) => {
+      const subject = await bugNamed(name, paxosBugs).load();
+      const scripts = Array.from({ length: 500 }, (_, seed) => drawScript(seed)).filter(({ steps }) =>
+        steps.some(
+          ({ fault }) => fault.type === 'triggered' && fault.when === 'leads' && fault.fault.type === 'clog',
+        ),
+      );
+      expect(
+        scripts.some((script) => runScript(script, subject).finding?.invariant === 'one value chosen'),
+      ).toBe(true);
     },
     120_000,
   );
