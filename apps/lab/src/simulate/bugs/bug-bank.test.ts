@@ -8,7 +8,8 @@ import { loadChangedRaft } from './planted-bug.js';
 const searched = [
   ['vote-before-save', 'durable before promised'],
   ['small-majority', 'committed is durable'],
-  ['any-log-wins', 'state machine safety'],
+  ['any-log-wins', 'leader completeness'],
+  ['conflict-kept', 'state machine safety'],
   ['applied-twice', 'user check'],
   ['reads-without-leader', 'read freshness'],
   ['stale-cache', 'history'],
