@@ -335,13 +335,21 @@ describe('events', () => {
 
   it.runIf(process.env.SYNOD_LONG)(
     'leave the page responsive and the cause visible at 5,000 a second',
-    async () => {
+    async ({ annotate }) => {
       const page = await open();
       await page.getByText('Live').waitFor();
       const session = await page.context().newCDPSession(page);
       // CPU time of the page's thread, which does not depend on the load of the machine.
       await session.send('Performance.enable', { timeDomain: 'threadTicks' });
       gateway.sendEvent('n1', { type: 'storageFull' });
+      const frames = await page.evaluateHandle(() => {
+        const timesMs: number[] = [];
+        requestAnimationFrame(function onFrame(timeMs) {
+          timesMs.push(timeMs);
+          requestAnimationFrame(onFrame);
+        });
+        return timesMs;
+      });
       const startMs = performance.now();
       for (let sent = 0; sent < 50_000; await page.waitForTimeout(10)) {
         for (; sent < Math.min(50_000, 5 * (performance.now() - startMs)); sent += 2) {
@@ -352,6 +360,14 @@ describe('events', () => {
       await page.getByText('25,000× since').waitFor({ state: 'attached' });
       const { metrics } = await session.send('Performance.getMetrics');
       expect(metrics.find(({ name }) => name === 'TaskDuration')?.value).toBeLessThan(3);
+      // Frame times depend on the load of the machine, so they are only reported.
+      const gapsMs = (await frames.jsonValue())
+        .map((timeMs, index, all) => timeMs - (all[index - 1] ?? timeMs))
+        .sort((a, b) => a - b);
+      const quantiles = [0.5, 0.99, 1].map((share) =>
+        gapsMs[Math.ceil(share * gapsMs.length) - 1]?.toFixed(1),
+      );
+      await annotate(`${gapsMs.length} frames; median, p99 and maximum: ${quantiles.join(', ')} ms`);
       expect(await page.getByText('its disk is full').count()).toBe(1);
       expect(problems).toEqual([]);
     },

@@ -45,7 +45,11 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine}`, () => {
         path: path.join(directory, `${engine}-${task.name.replace(/\W+/g, '-')}.png`),
       });
     if (await button('Heal all').isEnabled()) await button('Heal all').click();
-    await appears('[data-verdict="healthy"]');
+    await appears('[data-verdict="healthy"]').catch(async (cause: unknown) => {
+      throw new Error(`the cluster is not healthy: ${await page.locator('.verdict').allTextContents()}`, {
+        cause,
+      });
+    });
     await appears('[data-history="linearizable"]');
     expect(errors.splice(0)).toEqual([]);
   });

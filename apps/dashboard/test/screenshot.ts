@@ -13,7 +13,7 @@ const bytesMax = 300_000;
 /**
  * Takes the screenshots.
  *
- * @param folder - Directory for `dashboard.png` and `dashboard-dark.png`.
+ * @param folder - Directory for `dashboard.png`, `dashboard-dark.png` and `time-travel.png`.
  */
 export async function takeScreenshots(folder: string): Promise<void> {
   const cluster = await startCluster('--snapshot-entries', '200', '--retained-entries', '20');
@@ -32,6 +32,11 @@ export async function takeScreenshots(folder: string): Promise<void> {
     await saveScreenshot(page, path.join(folder, 'dashboard.png'));
     await page.emulateMedia({ colorScheme: 'dark' });
     await saveScreenshot(page, path.join(folder, 'dashboard-dark.png'));
+    await page.emulateMedia({ colorScheme: 'light' });
+    await page.getByRole('link', { name: 'Recordings' }).click();
+    await page.getByRole('button', { name: 'Fetch from the cluster' }).click();
+    await page.locator('.viewer').waitFor();
+    await saveScreenshot(page, path.join(folder, 'time-travel.png'));
   } finally {
     await browser.close();
     await cluster.stop();

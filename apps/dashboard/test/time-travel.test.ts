@@ -159,6 +159,9 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await page.waitForURL(new RegExp(`engine=${engine}&nodes=5&seed=42&timeouts=off`));
     await click('Free play');
     expect(await page.locator('[data-node]').count()).toBe(3);
+    // On the line between n3 and n2, beside its button.
+    await page.locator('.ring').click({ position: { x: 100, y: 218 } });
+    await expectStep('n2 loses its link to n3');
   });
 
   const offered = lessons.filter(({ engines }) => engines.includes(engine));
@@ -198,6 +201,12 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await page.keyboard.press('End');
     await click('Previous event');
     await expectStep('logs: the disk is full');
+    await click('Go to the difference');
+    await click('Leader');
+    await click('Cause');
+    await expectStep('the save is durable');
+    await click('Cause');
+    await expectStep(/votes for n1|promises ballot/);
     await click('Go to the difference');
     await expectStep('n2 has applied the log up to index 6');
     await expectAccessible();

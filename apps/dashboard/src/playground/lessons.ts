@@ -133,7 +133,7 @@ const duellingProposers: Lesson = {
     },
     { act: 'campaign-n3', until: leads('n3') },
     {
-      act: 'write-n3 cut-n2-n3',
+      act: 'write-n3 cut-n3-n2',
       say: 'Meanwhile n2 promises a higher ballot to n3, which proposes v2 for the same slot just as its link fails.',
     },
     {

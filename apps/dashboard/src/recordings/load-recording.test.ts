@@ -21,6 +21,13 @@ describe.each(['raft', 'paxos'] as const)('a recording of %s', (engine) => {
     }
   });
 
+  it('sends a vote at the step that completes its save, and links it to the decision', () => {
+    const vote = load(sampleRecording(engine)).start.received[0]?.sent;
+    expect(vote?.inputs).toEqual(['saved']);
+    expect(vote?.cause?.events.map(({ type }) => type)).toContain('voteAnswered');
+    expect(vote?.recordedStep).toBe((vote?.cause?.recordedStep ?? 0) + 1);
+  });
+
   it('starts at the step that applies the first entry with another state hash', () => {
     const { trace, start, differences } = load(sampleRecording(engine, { wrongHashFromIndex: 6 }));
     expect(differences).toMatchObject([{ text: 'n1 and n2 have different state hashes at index 6.' }]);

@@ -61,7 +61,8 @@ export function* loadRecording(
         replay,
         `Replaying ${node} (run ${runs.indexOf(run) + 1} of ${runs.length})`,
       );
-      tracer.finish(result);
+      const next = runs[runs.indexOf(run) + 1];
+      tracer.finish(result, next?.node === node && next.firstStep === 1);
       if (result.difference === undefined) continue;
       const { step, atUs, description } = result.difference;
       builds.push({
@@ -156,7 +157,9 @@ class BoundedLane implements Lane {
   /** Returns the step that contains a difference. Call it before the clock is shifted. */
   stepOf({ step, atUs }: Difference): Step | undefined {
     if (atUs <= (this.removedUs ?? -1)) return undefined;
-    return this.steps.find((each) => each.atUs >= atUs && (each.recordedStep ?? 0) >= step);
+    return this.steps.find(
+      (each) => each.cause === undefined && each.atUs >= atUs && (each.recordedStep ?? 0) >= step,
+    );
   }
 }
 

@@ -77,6 +77,9 @@ function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): 
         );
     }
   }
+  // If clocks drift, no constant offsets fit all messages, and every round raises them all.
+  const commonUs = Math.min(...lanes.map(({ offsetUs }) => offsetUs));
+  for (const lane of lanes) lane.offsetUs -= commonUs;
   for (const { steps, offsetUs } of lanes) for (const step of steps) step.atUs += offsetUs;
 }
 

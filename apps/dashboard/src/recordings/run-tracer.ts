@@ -9,8 +9,8 @@ import {
 import type { RecordedRun, ReplayedRun, RunRecord } from '@synod/core/recording';
 import type { DisplayedState } from '../role-mark.js';
 import type { Message } from '../viewer/protocols.js';
-import { StepBuilder } from '../viewer/step-builder.js';
-import type { Step } from '../viewer/trace.js';
+import { StepBuilder, stepAfter } from '../viewer/step-builder.js';
+import type { Mark, Step } from '../viewer/trace.js';
 import type { Comparison, RecordedPlace } from './comparison.js';
 
 /** Receives the results of a {@link RunTracer}. */
@@ -27,6 +27,9 @@ export class RunTracer {
   readonly #output: TracerOutput;
   readonly #builder = new StepBuilder();
   #last: { readonly engine: ConsensusEngine<Message>; readonly place: RecordedPlace } | undefined;
+  #lastStep: Step | undefined;
+  /** The step that requested each pending save. */
+  readonly #causes = new WeakMap<object, Step>();
   // The recording contains all inputs, so the executor only determines at which step a message leaves the node.
   readonly #executor: EffectExecutor<Message> = new EffectExecutor({
     send: (messages) => {
@@ -56,32 +59,31 @@ export class RunTracer {
   ): void {
     const place = { node: engine.id, step: record.step, atUs: record.atUs };
     this.#last = { engine, place };
+    if (this.#lastStep === undefined) this.#finishStep();
     if (record.type === 'state') this.#output.hashes.add(record.index, record.hash, place);
-    if (record.type === 'note') {
-      this.#builder.note(`logs: ${record.text}`, 'note');
-      this.#finishStep();
-    }
+    if (record.type === 'note') this.#insertStep(place, { notes: [`logs: ${record.text}`], mark: 'note' });
     if (record.type !== 'step') return;
-    if (record.input.type !== 'takeEffects') return this.#addInput(record.input);
+    if (record.input.type !== 'takeEffects') return this.#addInput(record.input, place);
     if (effects !== undefined) this.#addEffects(effects, place);
     this.#finishStep();
   }
 
-  /** Adds a last step that says why the run ends. */
-  finish({ difference, end }: ReplayedRun): void {
+  /** Adds a last step that says why the run ends. `restartsNext` is whether the node's next run is a new process. */
+  finish({ difference, end }: ReplayedRun, restartsNext: boolean): void {
     if (difference !== undefined)
-      this.#builder.note(`differs from its recording: ${difference.description}`, 'fault');
-    else if (end !== undefined)
-      this.#builder.note(`ends its recording: ${end.reason}`, end.failed ? 'fault' : 'note');
-    else
-      this.#builder.note(
-        'is not recorded after this step: it was killed, or the recording was copied here',
-        'note',
-      );
-    this.#finishStep(end?.failed === true ? 'failed' : 'unknown');
+      this.#end(`differs from its recording: ${difference.description}`, 'fault', 'unknown');
+    else if (end?.failed === true) this.#end(`fails: ${end.reason}`, 'fault', 'failed');
+    else if (restartsNext)
+      this.#end(`stops: ${end?.reason ?? 'its process ended abruptly'}`, 'fault', 'down');
+    else this.#end(`is not recorded after this step${end ? `: ${end.reason}` : ''}`, 'note', 'unknown');
   }
 
-  #addInput(input: EngineInput<Message>): void {
+  #end(text: string, mark: Mark, role: DisplayedState): void {
+    this.#builder.note(text, mark);
+    this.#finishStep(role);
+  }
+
+  #addInput(input: EngineInput<Message>, place: RecordedPlace): void {
     this.#builder.input(input);
     if (input.type === 'receive')
       this.#builder.received.push({ message: input.message, sent: undefined, received: undefined });
@@ -89,7 +91,11 @@ export class RunTracer {
     const save = this.#executor.pending.find(
       ({ write }) => write?.receipt.sequence === input.receipt.sequence,
     );
-    if (save !== undefined) this.#executor.saved(save);
+    if (save === undefined) return;
+    this.#executor.saved(save);
+    // These messages leave now, and can arrive before this node takes its next effects.
+    const sent = this.#builder.sent.splice(0);
+    if (sent.length > 0) this.#insertStep(place, { inputs: ['saved'], sent, cause: this.#causes.get(save) });
   }
 
   #addEffects(effects: Effects<Message>, place: RecordedPlace): void {
@@ -107,10 +113,19 @@ export class RunTracer {
     this.#builder.sent.push({ message, sent: undefined, received: undefined });
   }
 
+  #insertStep({ atUs, step }: RecordedPlace, content: Partial<Step>): void {
+    if (this.#lastStep !== undefined)
+      this.#output.addStep(stepAfter(this.#lastStep, { atUs, recordedStep: step, ...content }));
+  }
+
   #finishStep(role?: DisplayedState): void {
     if (this.#last === undefined) return;
     const { engine, place } = this.#last;
     const step = this.#builder.finish(engine.status(), { atUs: place.atUs, recordedStep: place.step, role });
-    if (step !== undefined) this.#output.addStep(step);
+    if (step === undefined) return;
+    this.#lastStep = step;
+    const save = this.#executor.pending.at(-1);
+    if (save !== undefined && !this.#causes.has(save)) this.#causes.set(save, step);
+    this.#output.addStep(step);
   }
 }

@@ -28,8 +28,8 @@ const transfer = { raft: 'Raft dissertation §3.10' };
 const sources: Readonly<Record<EngineEventType, Sources>> = {
   dataLossFound: { paxos: 'Paxos Made Live §5.1' },
   campaignStarted: election,
-  roleChanged: election,
   voteAnswered: { ...election, raft: 'Raft §5.2, §5.4.1' },
+  roleChanged: election,
   logTruncated: replication,
   snapshotInstalled: snapshots,
   membershipChanged: { raft: 'Raft §6', paxos: 'Paxos Made Simple §3' },

@@ -75,9 +75,7 @@ function Values({ trace, step, go, node, state }: RowProperties) {
           </button>
         );
       })}
-      <p class="panel-note">
-        {isRunning ? formatBallots(state.explanation) : 'These are its last known values.'}
-      </p>
+      <p class="panel-note">{isRunning ? formatBallots(state.explanation) : 'last known values'}</p>
     </div>
   );
 }

@@ -87,6 +87,28 @@ export class StepBuilder {
   }
 }
 
+/** Returns a step that leaves the state as it was after `previous`, for something that happens during a batch. */
+export function stepAfter(
+  { node, state }: Step,
+  content: Pick<Step, 'atUs' | 'recordedStep'> & Partial<Step>,
+): Step {
+  const step = {
+    node,
+    state,
+    position: -1,
+    inputs: none,
+    received: none,
+    sent: none,
+    events: none,
+    saved: none,
+    notes: none,
+    mark: undefined,
+    ...content,
+  };
+  for (const flight of step.sent) flight.sent = step;
+  return step;
+}
+
 function markOf(event: EngineEvent): Mark | undefined {
   if (event.type === 'roleChanged' && event.to === 'leader') return 'leader';
   if (event.type === 'roleChanged' && event.from === 'leader') return 'election';

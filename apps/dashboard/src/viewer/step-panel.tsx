@@ -9,7 +9,7 @@ const linesMax = 12;
 
 /** The panel. */
 export function StepPanel(view: View) {
-  const { trace, step } = view;
+  const { trace, step, go } = view;
   const sentences = describeStep(step, trace.engine);
   const flights = [...step.received, ...step.sent];
   const omitted = Math.max(0, sentences.length - linesMax) + Math.max(0, flights.length - linesMax);
@@ -28,6 +28,16 @@ export function StepPanel(view: View) {
         ))}
       </ul>
       <ul class="messages">
+        {step.cause !== undefined && step.cause.position >= 0 && (
+          <li>
+            <span>
+              <b>from its disk</b> the save is durable
+            </span>
+            <button type="button" onClick={() => go(step.cause)}>
+              Cause
+            </button>
+          </li>
+        )}
         {flights.slice(0, linesMax).map((flight, line) => (
           <MessageLine key={line} {...view} flight={flight} />
         ))}

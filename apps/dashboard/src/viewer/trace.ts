@@ -62,6 +62,8 @@ export interface Step {
   /** What happened outside the engine, as sentences without the node's name. */
   readonly notes: readonly string[];
   readonly mark: Mark | undefined;
+  /** If this step sends messages that waited for a save, the step that requested the save. */
+  readonly cause?: Step | undefined;
 }
 
 /** The steps of all nodes. No message is received before it is sent. */
