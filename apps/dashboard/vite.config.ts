@@ -1,10 +1,12 @@
 // A page that needs nothing but its own files: relative URLs, no inlined scripts, styles or images, so that the
 // gateway can serve it under the strictest content security policy. `vite` alone serves the page for work on it and
 // passes the API on to a running gateway.
-import { defineConfig } from 'vite';
+import { defaultClientConditions, defineConfig } from 'vite';
 
 export default defineConfig({
   base: './',
+  // A built package is one module, so its engine could not be loaded separately from its small functions.
+  resolve: { conditions: ['@synod/source', ...defaultClientConditions] },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
     target: 'es2022',
