@@ -46,7 +46,8 @@ export class Program {
       stdio: ['pipe', 'pipe', 'pipe'],
       // Its own process group, as in a terminal, where Ctrl-C sends the signal to the whole group.
       detached: true,
-      env: { ...process.env, NO_COLOR: '1', ...env },
+      // pnpm sets NODE_PATH for the tests, which would hide imports that fail for users.
+      env: { ...process.env, NODE_PATH: '', NO_COLOR: '1', ...env },
     });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));

@@ -108,7 +108,9 @@ function isPipeClosed(error: unknown): boolean {
 
 function goesToFile(): boolean {
   try {
-    return fs.fstatSync(process.stdout.fd).isFile();
+    // Without `bigint`, Node.js keeps the result in a buffer that `realpathSync` also reads. If the output is a pipe, the
+    // next import would then not resolve symbolic links, and a package installed by pnpm would not find its dependencies.
+    return fs.fstatSync(process.stdout.fd, { bigint: true }).isFile();
   } catch {
     return false;
   }
