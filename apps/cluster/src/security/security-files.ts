@@ -139,8 +139,9 @@ export class FileRenewal<Content> {
 
 function stateOf(file: string): string {
   try {
-    const { mtimeMs, size, ino } = fs.statSync(file);
-    return `${mtimeMs}/${size}/${ino}`;
+    // The file may be a pipe: see `goesToFile` in console-output.ts for why this needs `bigint`.
+    const { mtimeNs, size, ino } = fs.statSync(file, { bigint: true });
+    return `${mtimeNs}/${size}/${ino}`;
   } catch {
     return 'missing';
   }
