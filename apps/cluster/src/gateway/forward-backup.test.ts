@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { BackupReader } from '../backup/backup-reader.js';
 import { download } from '../client/download.js';
 import { NodeClient } from '../client/node-client.js';
+import type { DownloadLimits } from '../http/downloads.js';
 import { HttpServer } from '../http/http-server.js';
 import { LiveBackups } from '../node/live-backup.js';
 import { ReplicatedStore } from '../node/replicated-store.js';
@@ -40,7 +41,7 @@ function bigStore(): { readonly machine: KvStateMachine; readonly store: Replica
 
 async function serve(
   store: ReplicatedStore,
-  limits?: { readonly backupsMax: number; readonly stallMs: number },
+  limits?: DownloadLimits,
 ): Promise<{ readonly port: number; readonly url: string }> {
   const backups = new LiveBackups({ node: 'n1', cluster: 'test', engine: 'raft' }, limits);
   const server = new HttpServer([
@@ -84,9 +85,9 @@ describe('a live backup', () => {
     expect(machine.hash()).not.toBe(hash);
   });
 
-  it('disconnects a client that reads nothing, and is refused above backupsMax', async () => {
+  it('disconnects a client that reads nothing, and is refused above concurrentMax', async () => {
     const { store } = bigStore();
-    const { port, url } = await serve(store, { backupsMax: 1, stallMs: 300 });
+    const { port, url } = await serve(store, { concurrentMax: 1, stallMs: 300 });
     const stalled = stall(port);
     const closed = new Promise<void>((resolve) => {
       stalled.once('readable', () => resolve());

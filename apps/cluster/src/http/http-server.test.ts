@@ -178,6 +178,15 @@ describe('a stream of events', () => {
     socket.destroy();
   });
 
+  it('ends with its connection, even if its request was pipelined', async () => {
+    const feed = new EventFeed(1);
+    const socket = net.connect(await serve([streamRoute(feed)]), '127.0.0.1');
+    socket.write('GET /events HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(3));
+    await expect.poll(() => feed.readers, pollTimeout).toBe(3);
+    socket.destroy();
+    await expect.poll(() => feed.readers, pollTimeout).toBe(0);
+  });
+
   it('is refused above readersMax', async () => {
     const feed = new EventFeed(1);
     const port = await serve([streamRoute(feed, 1)]);

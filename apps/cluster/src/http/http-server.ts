@@ -20,6 +20,7 @@ import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
+import { closeWithConnection } from './pipelined-responses.js';
 import { RecentTraffic } from './recent-traffic.js';
 import { BodyBudget } from './request-body.js';
 
@@ -286,6 +287,7 @@ export class HttpServer {
     let request: HttpRequest | undefined;
     let reply: HttpReply | undefined;
     this.traffic.request(incoming.socket.remoteAddress);
+    closeWithConnection(outgoing);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
       const found = this.#find(incoming);
