@@ -281,6 +281,8 @@ export interface ConsensusEngine<Message extends EngineMessage> {
    * method can be recorded. The encoding can change between versions.
    */
   checkpoint?(): Uint8Array;
+  /** Returns the size of the in-memory log in bytes. The cost of checkpoints and fingerprints is proportional to it. */
+  logBytes?(): number;
   /**
    * Returns a digest of everything that can influence the engine's future behaviour, including effects that were not
    * taken. Engines with equal digests behave the same for the same inputs.

@@ -77,6 +77,11 @@ export class RaftLog {
     return copy;
   }
 
+  /** Returns the total size of the entries. */
+  logBytes(): number {
+    return this.#entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+  }
+
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#discarded = visit(this.#discarded);

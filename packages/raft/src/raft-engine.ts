@@ -219,6 +219,10 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined });
   }
 
+  logBytes(): number {
+    return this.#state.log.logBytes();
+  }
+
   fingerprint(view: FingerprintView = {}): Fingerprint {
     return fingerprintOf(this.#state, view);
   }

@@ -72,12 +72,13 @@ describe.each(['raft', 'paxos'] as const)('a recording of %s', (engine) => {
   });
 });
 
-it('names files that are not recordings, and refuses a mix of engines', () => {
+it('names files that are not recordings, and shows only one of several clusters', () => {
   const other = { name: 'notes.txt', bytes: Buffer.from('This is not a recording.') };
   expect(() => load([other])).toThrow('notes.txt is damaged or is not a recording');
   expect(() => load([{ name: 'empty', bytes: new Uint8Array() }])).toThrow('empty or incomplete');
   expect(load([other, ...sampleRecording('raft')]).warnings).toEqual([expect.stringContaining('notes.txt')]);
-  expect(() => load([...sampleRecording('raft').slice(1), ...sampleRecording('paxos').slice(0, 1)])).toThrow(
-    'both Raft and Multi-Paxos',
-  );
+  expect(load([...sampleRecording('raft').slice(1), ...sampleRecording('paxos').slice(0, 1)])).toMatchObject({
+    differences: [],
+    warnings: [expect.stringContaining('several clusters')],
+  });
 });

@@ -1,6 +1,6 @@
 /** Replays the files of a recording into a trace, and finds where replicas or builds differ. */
 import { DecodeError, type EngineKind, InvalidArgumentError } from '@synod/core';
-import { type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
+import { groupByCluster, type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
 import { formatCount, formatLatency } from '../formatting.js';
 import { protocols } from '../viewer/protocols.js';
 import { createTrace, type Step, type Trace } from '../viewer/trace.js';
@@ -40,7 +40,7 @@ const progressInterval = 500;
 /**
  * Loads a recording. Yields a description of the progress every few milliseconds.
  *
- * @throws DecodeError or InvalidArgumentError if the files are not a recording of one cluster.
+ * @throws DecodeError or InvalidArgumentError if the files are not a valid recording.
  */
 export function* loadRecording(
   files: readonly RecordingFile[],
@@ -105,20 +105,17 @@ function readRuns(files: readonly RecordingFile[]): {
   warnings: string[];
 } {
   const problems = new Set<string>();
-  const runs = readRecording(
+  const recorded = readRecording(
     files.map(({ bytes }) => bytes),
     ({ file, reason }) => {
       if (reason === 'damaged') problems.add(`${files[file]?.name} is damaged or is not a recording.`);
     },
   );
+  const [runs = [], ...older] = groupByCluster(recorded).reverse();
   const engine = runs[0]?.engine;
   if (engine === undefined)
     throw new DecodeError(
       `${[...problems][0] ?? 'the files are empty or incomplete.'} Choose .synodrec files from a node's --record directory.`,
-    );
-  if (runs.some((run) => run.engine !== engine))
-    throw new InvalidArgumentError(
-      'the files are from both Raft and Multi-Paxos. Choose those of one cluster.',
     );
   const nodes = [...new Set(runs.map(({ node }) => node))];
   if (nodes.length > nodesMax)
@@ -127,7 +124,10 @@ function readRuns(files: readonly RecordingFile[]): {
     runs,
     engine,
     nodes,
-    warnings: [...problems].map((problem) => `${problem} Its invalid parts were skipped.`),
+    warnings: [
+      ...[...problems].map((problem) => `${problem} Its invalid parts were skipped.`),
+      ...(older.length === 0 ? [] : ['The files are from several clusters. Only the latest one is shown.']),
+    ],
   };
 }
 

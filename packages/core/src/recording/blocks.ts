@@ -10,6 +10,7 @@ import { readNodeId } from '../membership.js';
 
 /** Origin and position of a block. */
 export interface BlockHeader {
+  readonly cluster: string;
   readonly node: NodeId;
   readonly run: number;
   readonly engine: EngineKind;
@@ -44,7 +45,7 @@ export interface SkippedBytes {
 
 /** "SYRC" in little-endian order. */
 const magic = 0x43525953;
-const version = 3;
+const version = 4;
 const frameBytes = 12;
 /**
  * Limits the time spent on a damaged file, because each invalid block can require a checksum over the rest of the file.
@@ -58,6 +59,7 @@ export function beginBlock(writer: ByteWriter, header: BlockHeader): void {
   writer.u8(version);
   writer.string(header.node);
   writer.string(header.engine);
+  writer.string(header.cluster);
   for (const number of [header.run, header.startedUs, header.sequence, header.steps, header.atUs])
     writer.varint(number);
   writer.boolean(header.isCheckpoint);
@@ -82,17 +84,21 @@ export function readBlocks(
   const skipTo = (end: number): void => {
     const length = end - validEnd;
     if (length === 0) return;
+    // If the checksum is correct, the block is complete and its length field is damaged.
     const isCut =
       length < frameBytes
         ? bytes[validEnd] === (magic & 0xff)
-        : wordAt(validEnd) === magic && frameBytes + wordAt(validEnd + 4) > length;
+        : wordAt(validEnd) === magic &&
+          frameBytes + wordAt(validEnd + 4) > length &&
+          checksumOf(bytes.subarray(validEnd + frameBytes, end)) !== wordAt(validEnd + 8);
     onSkipped({ offset: validEnd, length, reason: isCut ? 'incomplete' : 'damaged' });
   };
   for (let at = 0, invalid = 0; at + frameBytes <= bytes.length && invalid < invalidBlocksMax; at++) {
     if (wordAt(at) !== magic) continue;
     const end = at + frameBytes + wordAt(at + 4);
+    if (end > bytes.length) continue;
     const content = bytes.subarray(at + frameBytes, end);
-    if (end > bytes.length || checksumOf(content) !== wordAt(at + 8)) {
+    if (checksumOf(content) !== wordAt(at + 8)) {
       invalid++;
       continue;
     }
@@ -116,6 +122,7 @@ function readBlock(reader: ByteReader): Block {
   return {
     node,
     engine,
+    cluster: reader.string(),
     run: reader.varint(),
     startedUs: reader.varint(),
     sequence: reader.varint(),

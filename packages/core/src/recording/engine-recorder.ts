@@ -10,6 +10,8 @@ import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 export interface RecorderOptions<Message extends EngineMessage> {
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
+  /** Name of the cluster, for `groupByCluster`. Default: empty. */
+  readonly cluster?: string;
   /** Run number, starting at 1. Use a higher number each time the node starts. Default 1. */
   readonly run?: number;
   /** Returns the time in microseconds. If it decreases, the recording keeps the latest time. */
@@ -23,9 +25,12 @@ export interface RecorderOptions<Message extends EngineMessage> {
   readonly stateHash?: () => string;
   /**
    * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if fingerprints would take
-   * more than 0.25 % of the time. With 0, every step gets a fingerprint regardless of the cost. Default 1 s.
+   * more than 0.25 % of the time, and there are none while the in-memory log exceeds 8 MiB. With 0, every step gets a
+   * fingerprint regardless of the cost. Default 1 s.
    */
   readonly checkEveryUs?: number;
+  /** Size of the in-memory log above which no checkpoint is written, not even the first one. Default: no limit. */
+  readonly logBytesMax?: number;
   /** Called if a step cannot be encoded or a callback throws. The recording ends, and the engine continues. */
   readonly onError?: (error: unknown) => void;
 }
@@ -34,6 +39,8 @@ export interface RecorderOptions<Message extends EngineMessage> {
 const blockBytes = 256 * 1024;
 /** Minimum interval between fingerprints, as a multiple of the time needed to compute one. */
 const checkPauseFactor = 400;
+/** A fingerprint of a larger log would block the event loop long enough to delay heartbeats. */
+const checkedLogBytesMax = 8 * 1024 * 1024;
 
 /**
  * Records one engine. The recording begins with a checkpoint, so the engine may already be running.
@@ -57,6 +64,7 @@ export class EngineRecorder<Message extends EngineMessage> {
   readonly #options: RecorderOptions<Message>;
   readonly #run: number;
   readonly #checkEveryUs: number;
+  readonly #logBytesMax: number;
   readonly #startedUs: number;
   readonly #writer = new ByteWriter();
   /** Writes to the current block; `undefined` while there is none. */
@@ -87,6 +95,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.#options = options;
     this.#run = parseInteger(options.run ?? 1, 'run', 1);
     this.#checkEveryUs = parseInteger(options.checkEveryUs ?? 1_000_000, 'checkEveryUs', 0);
+    this.#logBytesMax = parseInteger(options.logBytesMax ?? Number.MAX_SAFE_INTEGER, 'logBytesMax', 0);
     this.#startedUs = parseInteger(this.#nowUs(), 'the result of nowUs', 0);
     this.#lastUs = this.#startedUs;
     this.engine = {
@@ -102,8 +111,13 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.checkpoint();
   }
 
-  /** Writes the engine's complete state. Time and size are proportional to the engine's in-memory log. */
-  checkpoint(): void {
+  /**
+   * Writes the engine's complete state. Time and size are proportional to the engine's in-memory log.
+   *
+   * @returns `false` if nothing was written because of the option `logBytesMax`.
+   */
+  checkpoint(): boolean {
+    if (this.#logExceeds(this.#logBytesMax)) return false;
     this.#guarded(() => {
       this.#flush();
       const writer = new ByteWriter();
@@ -113,6 +127,7 @@ export class EngineRecorder<Message extends EngineMessage> {
       this.#options.write(writer.take(), true);
       this.#check();
     });
+    return true;
   }
 
   /** Adds a note that describes an event outside the engine. */
@@ -182,9 +197,14 @@ export class EngineRecorder<Message extends EngineMessage> {
 
   #check(): void {
     const beganUs = this.#nowUs();
-    this.#add({ type: 'check', fingerprint: this.#inner.fingerprint() });
+    if (this.#checkEveryUs === 0 || !this.#logExceeds(checkedLogBytesMax))
+      this.#add({ type: 'check', fingerprint: this.#inner.fingerprint() });
     if (this.#checkEveryUs === 0) return;
-    this.#nextCheckUs = beganUs + Math.max(this.#checkEveryUs, checkPauseFactor * (this.#lastUs - beganUs));
+    this.#nextCheckUs = beganUs + Math.max(this.#checkEveryUs, checkPauseFactor * (this.#nowUs() - beganUs));
+  }
+
+  #logExceeds(bytes: number): boolean {
+    return (this.#inner.logBytes?.() ?? 0) > bytes;
   }
 
   #add(record: RecordContent<Message>): void {
@@ -201,6 +221,7 @@ export class EngineRecorder<Message extends EngineMessage> {
 
   #begin(writer: ByteWriter, isCheckpoint: boolean): void {
     beginBlock(writer, {
+      cluster: this.#options.cluster ?? '',
       node: this.#inner.id,
       engine: this.#inner.kind,
       run: this.#run,

@@ -8,7 +8,7 @@
 export type { SkippedBytes } from './blocks.js';
 export { type Divergence, findDivergence, type ReplicaHash } from './divergence.js';
 export { EngineRecorder, type RecorderOptions } from './engine-recorder.js';
-export { type RecordedRun, readRecording } from './recorded-run.js';
+export { groupByCluster, type RecordedRun, readRecording } from './recorded-run.js';
 export {
   type ReplayDifference,
   type ReplayedRun,

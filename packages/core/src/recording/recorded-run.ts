@@ -8,6 +8,10 @@ import { type RunRecord, readRecords } from './records.js';
 
 /** Consecutive steps of one engine. A restart of the node, or a gap in the recording, begins a new run. */
 export interface RecordedRun {
+  /** Name of the cluster, or empty if none was recorded. */
+  readonly cluster: string;
+  /** Time of the checkpoint by the recorder's clock, in microseconds. */
+  readonly atUs: number;
   /** The engine's node. */
   readonly node: NodeId;
   /**
@@ -63,8 +67,33 @@ export function readRecording(
   return runs;
 }
 
-function runOf({ node, run, engine, steps, body }: Block, blocks: readonly Block[]): RecordedRun {
+/**
+ * Groups runs by cluster name and engine, because only the runs of one cluster can be compared. A recording contains
+ * several clusters if its directory was reused, for example after restoring a backup.
+ *
+ * @returns The groups. The one with the latest run comes last.
+ */
+export function groupByCluster(runs: readonly RecordedRun[]): RecordedRun[][] {
+  const groups = new Map<string, { readonly runs: RecordedRun[]; latestUs: number }>();
+  for (const run of runs) {
+    const key = `${run.engine} ${run.cluster}`;
+    const group = groups.get(key) ?? { runs: [], latestUs: 0 };
+    group.runs.push(run);
+    group.latestUs = Math.max(group.latestUs, run.atUs);
+    groups.set(key, group);
+  }
+  return [...groups.values()]
+    .sort((left, right) => left.latestUs - right.latestUs)
+    .map((group) => group.runs);
+}
+
+function runOf(
+  { cluster, atUs, node, run, engine, steps, body }: Block,
+  blocks: readonly Block[],
+): RecordedRun {
   return {
+    cluster,
+    atUs,
     node,
     run,
     engine,

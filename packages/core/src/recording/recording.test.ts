@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ByteReader, ByteWriter } from '../bytes.js';
 import type { ConsensusEngine, EngineMessage, MessageCodec } from '../engine.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
@@ -174,6 +174,24 @@ describe('a recording', () => {
     }
   });
 
+  it('continues after a cut block whose content repeats the magic number', () => {
+    const { blocks, drive } = record({}, 'n2');
+    drive([receive('SYRC'.repeat(200))]);
+    expect(replay([joined([joined(blocks).subarray(0, -1), ...threeParts()])])[0]).toMatchObject(
+      matching(1, 60),
+    );
+  });
+
+  it('computes no checkpoint or fingerprint of a large log', () => {
+    const [checkpoint, fingerprint] = [vi.fn(), vi.fn()];
+    const engine = { ...listener(), logBytes: () => 1e9, checkpoint, fingerprint };
+    const recorder = new EngineRecorder(engine, { codec, nowUs: () => 0, write: () => {}, logBytesMax: 1e8 });
+    recorder.engine.step({ type: 'tick' });
+    expect(recorder.checkpoint()).toBe(false);
+    recorder.end('done');
+    for (const method of [checkpoint, fingerprint]) expect(method).not.toHaveBeenCalled();
+  });
+
   it('reports every changed byte', () => {
     const file = joined(threeParts().slice(0, 2));
     for (let changed = 0; changed < file.length; changed++) {
@@ -183,7 +201,7 @@ describe('a recording', () => {
       );
       expect(
         skipped.filter(({ offset, length }) => changed >= offset && changed < offset + length),
-      ).toHaveLength(1);
+      ).toMatchObject([{ reason: 'damaged' }]);
     }
     expect(() => readRecording([encodeUtf8('{"this is":"not a recording"}')])).toThrow(DecodeError);
   });

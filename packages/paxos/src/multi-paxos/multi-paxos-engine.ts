@@ -220,6 +220,10 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined });
   }
 
+  logBytes(): number {
+    return this.#state.slots.logBytes();
+  }
+
   fingerprint(view: FingerprintView = {}): Fingerprint {
     return fingerprintOf(this.#state, view);
   }

@@ -111,6 +111,11 @@ export class Slots {
     return copy;
   }
 
+  /** Returns the total size of the entries. */
+  logBytes(): number {
+    return this.#slots.reduce((sum, slot) => sum + (slot === undefined ? 0 : entryBytes(slot.entry)), 0);
+  }
+
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#discarded = visit(this.#discarded);
