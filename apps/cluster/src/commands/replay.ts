@@ -1,8 +1,8 @@
 /** `synod recording` downloads the recordings of running nodes, and `synod replay` replays recordings. */
-import * as fs from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import type { Command } from 'commander';
+import { writeNewFile } from '../backup/backup-file.js';
 import { isNoteworthy } from '../node/noteworthy-events.js';
 import { recordingExtension } from '../node/recording-files.js';
 import {
@@ -77,7 +77,7 @@ async function saveRecording(file: string, flags: RecordingFlags): Promise<void>
   const nodes = new Set(readRecording([bytes], () => {}).map(({ node }) => node));
   if (nodes.size === 0)
     throw failure('NO_RECORDING', "the recording is empty: look for recordingPaused in the nodes' logs");
-  await fs.writeFile(file, bytes, { mode: 0o600 });
+  await writeNewFile(file, [bytes]);
   printLine(`${file}: ${bytes.length} bytes from ${[...nodes].join(', ')}`);
 }
 

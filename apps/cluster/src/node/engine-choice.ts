@@ -8,16 +8,18 @@ import {
   type EngineMessage,
   type EngineStart,
   InvalidArgumentError,
+  type LogIndex,
   type MessageCodec,
 } from '@synod/core';
 import type { SharedLimits } from '@synod/core/engine-parts';
 import {
   createMultiPaxosEngine,
   formatBallot,
+  type MultiPaxosMessage,
   multiPaxosMessageCodec,
   restoreMultiPaxosEngine,
 } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
+import { createRaftEngine, type RaftMessage, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
 
 /** An engine's factory and message codec. */
 export interface EngineChoice<Message extends EngineMessage> {
@@ -31,16 +33,25 @@ export interface EngineChoice<Message extends EngineMessage> {
   create(options: EngineStart & SharedLimits): ConsensusEngine<Message>;
   /** Creates an engine from a checkpoint of a recording. */
   readonly restore: (checkpoint: Uint8Array) => ConsensusEngine<Message>;
+  /** Returns the sender's commit index if a message can carry log entries, and otherwise 0. */
+  commitIndexOf(message: Message): LogIndex;
 }
 
 /** A function that works with any engine. */
 export type EngineUse<Result> = <Message extends EngineMessage>(choice: EngineChoice<Message>) => Result;
 
-const raft = { codec: raftMessageCodec, create: createRaftEngine, restore: restoreRaftEngine };
+const raft = {
+  codec: raftMessageCodec,
+  create: createRaftEngine,
+  restore: restoreRaftEngine,
+  commitIndexOf: (message: RaftMessage) => ('entries' in message ? message.commitIndex : 0),
+};
 const paxos = {
   codec: multiPaxosMessageCodec,
   create: createMultiPaxosEngine,
   restore: restoreMultiPaxosEngine,
+  commitIndexOf: (message: MultiPaxosMessage) =>
+    'entries' in message || 'votes' in message ? message.decided : 0,
 };
 
 /**

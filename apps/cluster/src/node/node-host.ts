@@ -414,7 +414,9 @@ class Node<Message extends EngineMessage> implements RunningNode {
     checkPeers(founders, engine.status().membership, this.#options);
     return (
       this.#recording?.watch(engine, {
+        cluster: this.#options.cluster,
         codec: this.#engine.codec,
+        commitIndexOf: this.#engine.commitIndexOf,
         stateHash: () => this.#machine.digest(),
       }) ?? engine
     );

@@ -1,11 +1,17 @@
+import { promises } from 'node:fs';
 import * as fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import * as net from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { loadRecordings, replayRecordings } from '../offline/recording-reader.js';
+import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
+import type { ReplicaStatus } from '@synod/replica';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HttpServer } from '../http/http-server.js';
+import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
+import { recordingRoute } from './recording-route.js';
 
 const start: EngineStart = {
   id: 'n1',
@@ -26,14 +32,21 @@ beforeEach(async () => {
 
 afterEach(async () => {
   vi.useRealTimers();
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
   await fs.rm(directory, { recursive: true });
 });
 
-/** Records a cluster of one node that keeps no applied entries in memory. */
-async function record(bytesMax = 1_000_000) {
-  const recording = await NodeRecording.open('n1', { directory, bytesMax }, (event) => events.push(event));
-  const engine = recording.watch(createRaftEngine({ ...start, retainedEntries: 0 }), {
+/** Records a cluster of one node that by default keeps no applied entries in memory. */
+async function record(bytesMax = 1_000_000, { cluster = 'test', retainedEntries = 0 } = {}) {
+  const recording = await NodeRecording.open<RaftMessage>('n1', { directory, bytesMax }, (event) =>
+    events.push(event),
+  );
+  const engine = recording.watch(createRaftEngine({ ...start, retainedEntries }), {
+    cluster,
+    stateHash: () => cluster,
     codec: raftMessageCodec,
+    commitIndexOf: (message) => ('entries' in message ? message.commitIndex : 0),
   });
   engine.step({ type: 'campaign' });
   let proposal = 0;
@@ -60,7 +73,7 @@ async function record(bytesMax = 1_000_000) {
     expect(report.runs.at(-1)?.fingerprint).toBe(engine.fingerprint());
     return report;
   };
-  return { recording, write, wait, finish };
+  return { recording, engine, write, wait, finish };
 }
 
 const storedBytes = () =>
@@ -112,6 +125,39 @@ describe("a node's recording", () => {
     expect(events).toMatchObject(pausedOnce(reason));
   });
 
+  it('pauses while the log is too large for a checkpoint', async () => {
+    const { write, wait, finish } = await record(1_000_000, { retainedEntries: 1 });
+    write(200_000);
+    await wait(100);
+    write();
+    await wait(6_000);
+    await finish();
+    expect(events).toMatchObject(pausedOnce(/in-memory log/));
+  });
+
+  it('leaves the last free space to the write-ahead log', async () => {
+    const { wait, finish } = await record();
+    vi.spyOn(promises, 'statfs').mockResolvedValueOnce({ ...(await fs.statfs(directory)), bavail: 1 });
+    syncBuiltinESMExports();
+    for (const ms of [301_000, 6_000]) await wait(ms);
+    await finish();
+    expect(events).toMatchObject(pausedOnce(/almost full/));
+  });
+
+  it('is not compared with that of another cluster in the same directory', async () => {
+    for (const cluster of ['old', 'new']) {
+      const { write, finish } = await record(1_000_000, { cluster });
+      write();
+      expect((await finish()).divergence).toBeUndefined();
+    }
+  });
+
+  it('is described without control characters', async () => {
+    await (await record()).recording.close('a\u001bb');
+    const { runs } = await (await record()).finish();
+    expect(runs.map(describeRun)[0]).toMatch(/ended: a b$/);
+  });
+
   it('pauses while its directory is unusable, and reports this once', async () => {
     const { write, wait, finish } = await record();
     await fs.rm(directory, { recursive: true });
@@ -123,5 +169,40 @@ describe("a node's recording", () => {
     write();
     await finish();
     expect(events).toMatchObject(pausedOnce(/EEXIST/));
+  });
+});
+
+describe('a download of the recording', () => {
+  async function serve() {
+    const { recording, engine } = await record();
+    vi.useRealTimers();
+    const status = { appliedIndex: 0, engine: engine.status() };
+    const replica = () => status as ReplicaStatus;
+    const server = new HttpServer([
+      recordingRoute({ recording: () => recording, replica, authorize: async () => {} }),
+    ]);
+    onTestFinished(() => server.close(0).then(() => recording.close('done')));
+    const port = await server.listen('127.0.0.1', 0);
+    const request = async () =>
+      (await fetch(`http://127.0.0.1:${port}/v1/recording`, { headers: { 'synod-timeout-ms': '1' } })).status;
+    return { engine, status, server, port, request };
+  }
+
+  it('is refused until the node has caught up with a peer whose entries it rejected', async () => {
+    const { engine, status, request } = await serve();
+    const append = { term: 5, prevLogIndex: 9, prevLogTerm: 5, entries: [], commitIndex: 9 };
+    engine.step({ type: 'receive', message: { type: 'appendEntries', from: 'n2', to: 'n1', ...append } });
+    expect(await request()).toBe(503);
+    status.appliedIndex = 9;
+    expect(await request()).toBe(200);
+  });
+
+  it('is refused while two others run, and possible again after they were aborted', async () => {
+    const { server, port, request } = await serve();
+    const socket = net.connect(port, '127.0.0.1');
+    socket.write('GET /v1/recording HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(5));
+    await expect.poll(() => server.refusals.TOO_MANY_STREAMS, { timeout: 10_000 }).toBe(3);
+    socket.destroy();
+    await expect.poll(request, { timeout: 10_000 }).toBe(200);
   });
 });

@@ -2,9 +2,16 @@
  * Records a node's engine continuously, and decides when a new file begins. If the disk fails or is too slow, the
  * recording pauses and later resumes with a checkpoint. The node is not affected.
  */
-import { type ConsensusEngine, type EngineMessage, InvalidArgumentError, type NodeId } from '@synod/core';
+import {
+  type ConsensusEngine,
+  type EngineMessage,
+  InvalidArgumentError,
+  type LogIndex,
+  type NodeId,
+} from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeError } from '../exit-codes.js';
+import type { EngineChoice } from './engine-choice.js';
 import { type RecordingFile, RecordingFiles, type RecordingPolicy } from './recording-files.js';
 
 /** Events about a recording. */
@@ -20,6 +27,8 @@ const fileMsMax = 5 * 60_000;
  * number.
  */
 const filesPerRing = 16;
+/** Maximum size of the log in a checkpoint, as a share of the size limit. Encoding a checkpoint blocks the node. */
+const logShareMax = 1 / 8;
 /** Minimum time until a paused recording tries to resume. */
 const retryMsMin = 5_000;
 /** Maximum size of the records that wait for the disk. */
@@ -27,6 +36,8 @@ const queuedBytesMax = 32 * 1024 * 1024;
 
 /** The recording of one node from its start until it stops. */
 export class NodeRecording<Message extends EngineMessage> {
+  /** Highest commit index of a peer that sent entries. The recording has them even if the engine rejected them. */
+  peerCommitIndex: LogIndex = 0;
   readonly #files: RecordingFiles;
   readonly #policy: RecordingPolicy;
   readonly #onEvent: (event: RecordingEvent) => void;
@@ -73,18 +84,31 @@ export class NodeRecording<Message extends EngineMessage> {
   /** Starts recording an engine, and returns a wrapper to use in place of the engine. */
   watch(
     engine: ConsensusEngine<Message>,
-    options: Pick<RecorderOptions<Message>, 'codec' | 'stateHash'>,
+    {
+      commitIndexOf,
+      ...options
+    }: Pick<EngineChoice<Message>, 'commitIndexOf'> &
+      Pick<RecorderOptions<Message>, 'cluster' | 'codec' | 'stateHash'>,
   ): ConsensusEngine<Message> {
     const { timeOrigin } = performance;
     this.#recorder = new EngineRecorder(engine, {
       ...options,
       run: this.#files.run,
+      logBytesMax: Math.floor(this.#policy.bytesMax * logShareMax),
       nowUs: () => (timeOrigin + performance.now()) * 1_000,
       write: (block, isCheckpoint) => this.#write(block, isCheckpoint),
       onError: (error) => this.#report({ type: 'recordingStopped', reason: describeError(error) }),
     });
     this.#timer = setInterval(() => this.#flushAndRotate(), flushMs).unref();
-    return this.#recorder.engine;
+    const recorded = this.#recorder.engine;
+    return {
+      ...recorded,
+      step: (input) => {
+        if (input.type === 'receive')
+          this.peerCommitIndex = Math.max(this.peerCommitIndex, commitIndexOf(input.message));
+        recorded.step(input);
+      },
+    };
   }
 
   /** Adds one line of the node's log output to the recording. */
@@ -113,7 +137,14 @@ export class NodeRecording<Message extends EngineMessage> {
     // up more than half of the recording when files fill quickly.
     const isFull = this.#recordBytes >= Math.max(this.#policy.bytesMax / filesPerRing, this.#checkpointBytes);
     const isDue = performance.now() >= this.#nextCheckpointMs;
-    if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#recorder?.checkpoint();
+    if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#checkpoint();
+  }
+
+  #checkpoint(): void {
+    if (this.#recorder?.checkpoint() === false)
+      this.#pause(
+        'the in-memory log exceeds an eighth of --record-bytes-max: raise it, or lower --snapshot-entries and --retained-entries',
+      );
   }
 
   #write(block: Uint8Array, isCheckpoint: boolean): void {

@@ -29,6 +29,12 @@ export interface RecordingFile {
 /** File name extension of recordings. */
 export const recordingExtension = '.synodrec';
 
+/**
+ * Space that must stay free when a file begins. On a full disk, the write-ahead log releases its reserve, and the
+ * recording must not take that space.
+ */
+const freeBytesMin = 16 * 1024 * 1024;
+
 /** The files of one node. Calls of `append` and `close` must not overlap. */
 export class RecordingFiles {
   /** Number of the current run: one more than the highest run number in the directory. */
@@ -68,7 +74,7 @@ export class RecordingFiles {
 
   /** Appends a block. A checkpoint begins a new file. Other blocks are dropped while no file is open. */
   async append(block: Uint8Array, isCheckpoint: boolean): Promise<void> {
-    if (isCheckpoint) await this.#beginFile();
+    if (isCheckpoint) await this.#beginFile(block.length);
     if (this.#open === undefined) return;
     const { file, handle } = this.#open;
     try {
@@ -106,13 +112,15 @@ export class RecordingFiles {
     await open?.handle.close();
   }
 
-  async #beginFile(): Promise<void> {
+  async #beginFile(checkpointBytes: number): Promise<void> {
     await this.close();
     const { directory } = this.#policy;
     const part = ++this.#parts;
     const name = `${this.#node}.${this.run}.${part}${recordingExtension}`;
     const file = { path: path.join(directory, name), run: this.run, part, bytes: 0, writtenMs: Date.now() };
     await fs.mkdir(directory, { recursive: true });
+    const { bavail, bsize } = await fs.statfs(directory);
+    if (bavail * bsize < checkpointBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
     this.#open = { file, handle: await fs.open(file.path, 'wx', 0o600) };
     this.#files.push(file);

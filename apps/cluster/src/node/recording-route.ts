@@ -1,10 +1,10 @@
 /** `GET /v1/recording` of a node: streams the newest files of its recording. */
-import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type EngineMessage, parseInteger } from '@synod/core';
 import type { ReplicaStatus } from '@synod/replica';
+import { type DownloadLimits, Downloads } from '../http/downloads.js';
 import type { HttpRequest } from '../http/http-request.js';
-import type { HttpReply, HttpRoute } from '../http/http-server.js';
+import type { HttpRoute } from '../http/http-server.js';
 import { readTimeoutMs } from '../http/request-timeout.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeRecording } from './node-recording.js';
@@ -13,46 +13,56 @@ import { readFiles } from './recording-files.js';
 /** The components that the route uses. */
 export interface RecordingSource {
   /** Returns the recording, or `undefined` if the node does not record. */
-  recording(): Pick<NodeRecording<EngineMessage>, 'newest'> | undefined;
+  recording(): Pick<NodeRecording<EngineMessage>, 'newest' | 'peerCommitIndex'> | undefined;
   /** Returns the status of the replica, once it exists. */
   replica(): ReplicaStatus | undefined;
   /** Rejects unless the client may read all keys. */
   authorize(request: HttpRequest): Promise<void>;
 }
 
+/**
+ * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
+ * write-ahead log uses too. The timeout is long because a gateway reads from one node after the other.
+ */
+const limits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
+
 /** Returns the route. */
 export function recordingRoute(source: RecordingSource): HttpRoute {
+  const downloads = new Downloads('downloads of the recording', limits);
   return {
     method: 'GET',
     path: '/v1/recording',
-    handler: async (request, outgoing): Promise<HttpReply> => {
-      const minutes = parseInteger(Number(request.query.get('minutes') ?? 10), 'minutes', 1);
-      const bytes = parseInteger(Number(request.query.get('bytes') ?? 16 * 1024 * 1024), 'bytes', 1);
-      const files = await source.recording()?.newest(bytes, Date.now() - minutes * 60_000);
-      if (files === undefined)
-        throw new RestError({
-          status: 404,
-          code: 'NO_RECORDING',
-          message: 'recording is off: start the nodes with --record DIR',
-        });
-      // The files can contain a committed entry that enables authentication but is not applied yet.
-      await appliedCommitted(source, readTimeoutMs(request));
-      await source.authorize(request);
-      outgoing.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' });
-      await pipeline(readFiles(files), outgoing).catch(() => undefined);
-      return 'streamed';
-    },
+    handler: (request, outgoing) =>
+      downloads.send(outgoing, async () => {
+        const minutes = parseInteger(Number(request.query.get('minutes') ?? 10), 'minutes', 1);
+        const bytes = parseInteger(Number(request.query.get('bytes') ?? 16 * 1024 * 1024), 'bytes', 1);
+        const files = await source.recording()?.newest(bytes, Date.now() - minutes * 60_000);
+        if (files === undefined)
+          throw new RestError({
+            status: 404,
+            code: 'NO_RECORDING',
+            message: 'recording is off: start the nodes with --record DIR',
+          });
+        // The files can contain entries that were written after authentication was enabled. A node that is behind
+        // does not know yet that it is enabled.
+        await appliedCommitted(source, readTimeoutMs(request));
+        await source.authorize(request);
+        return { body: readFiles(files) };
+      }),
   };
 }
 
-/** Waits until the entries that are committed now are applied. Needs no leader. */
+/** Waits until the entries that are now known to be committed are applied. Needs no leader. */
 async function appliedCommitted(source: RecordingSource, timeoutMs: number): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
-  const committed = source.replica()?.engine.commitIndex ?? Number.POSITIVE_INFINITY;
+  const committed = Math.max(
+    source.replica()?.engine.commitIndex ?? Number.POSITIVE_INFINITY,
+    source.recording()?.peerCommitIndex ?? 0,
+  );
   while ((source.replica()?.appliedIndex ?? 0) < committed) {
     if (performance.now() > deadlineMs) {
       const message =
-        'this node has not applied its committed entries: try again, or copy the files from its --record directory';
+        'this node has not applied all committed entries: try again, or copy the files from its --record directory';
       throw new RestError({ code: 'NOT_READY', message, retryable: true });
     }
     await sleep(20);

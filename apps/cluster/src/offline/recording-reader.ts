@@ -1,10 +1,11 @@
 /** Loads recordings from files, replays them, and describes the results. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import { DecodeError, type EngineMessage } from '@synod/core';
+import type { EngineMessage } from '@synod/core';
 import {
   type Divergence,
   findDivergence,
+  groupByCluster,
   type RecordedRun,
   type ReplayedRun,
   readRecording,
@@ -60,22 +61,26 @@ export function loadRecordings(paths: readonly string[]): ReadonlyMap<string, Ui
 }
 
 /**
- * Replays the recordings of one cluster.
+ * Replays recordings, and compares the replicas within each cluster.
  *
- * @throws DecodeError when the recordings cannot be decoded or come from different engines.
+ * @throws DecodeError when the recordings cannot be decoded.
  */
 export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSelection): ReplayReport {
   const skipped: SkippedBytes[] = [];
-  const recorded = readRecording(files, (bytes) => skipped.push(bytes));
-  if (new Set(recorded.map(({ engine }) => engine)).size > 1)
-    throw new DecodeError('the files mix Raft and Paxos recordings: replay them separately');
-  return withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
-    const timed: TimedLine[] = [];
-    const runs = recorded.map((run) => ({ ...run, ...replayWithLines(run, engine, selection, timed) }));
-    timed.sort((left, right) => left.atUs - right.atUs);
-    const lines = timed.map(({ atUs, text }) => `${new Date(atUs / 1_000).toISOString().slice(11)} ${text}`);
-    return { runs, lines, skipped, divergence: findDivergence(recorded, engine.codec) };
-  });
+  const timed: TimedLine[] = [];
+  const clusters = groupByCluster(readRecording(files, (bytes) => skipped.push(bytes))).map((recorded) =>
+    withEngine(recorded[0]?.engine ?? 'raft', (engine) => ({
+      runs: recorded.map((run) => ({ ...run, ...replayWithLines(run, engine, selection, timed) })),
+      divergence: findDivergence(recorded, engine.codec),
+    })),
+  );
+  timed.sort((left, right) => left.atUs - right.atUs);
+  return {
+    runs: clusters.flatMap(({ runs }) => runs),
+    lines: timed.map(({ atUs, text }) => `${new Date(atUs / 1_000).toISOString().slice(11)} ${text}`),
+    skipped,
+    divergence: clusters.flatMap(({ divergence }) => divergence ?? []).at(-1),
+  };
 }
 
 function replayWithLines<Message extends EngineMessage>(
@@ -92,7 +97,7 @@ function replayWithLines<Message extends EngineMessage>(
       const add = (text: string) =>
         lines.push({
           atUs,
-          text: `${run.node}.${run.run} step ${step}  ${text.replaceAll(/\p{Cc}+/gu, ' ')}`,
+          text: `${run.node}.${run.run} step ${step}  ${printable(text)}`,
         });
       if (record.type === 'note' && includes('note')) add(`log: ${record.text}`);
       if (record.type === 'step' && step >= first && step <= last)
@@ -118,17 +123,24 @@ export function describeRun(run: RecordedRun & ReplayedRun): string {
   const { node, firstStep, lastStep, checks, end, fingerprint, difference } = run;
   const name = `${node} run ${run.run}`;
   if (difference !== undefined)
-    return `${name}: first difference at step ${difference.step}: ${difference.description}`;
+    return `${name}: first difference at step ${difference.step}: ${printable(difference.description)}`;
   const ended =
     end === undefined
       ? 'no end was recorded (the node was killed or still runs, or later steps are missing)'
-      : `${end.failed ? 'the engine failed' : 'ended'}: ${end.reason}`;
+      : `${end.failed ? 'the engine failed' : 'ended'}: ${printable(end.reason)}`;
   return `${name}: steps ${firstStep} to ${lastStep} match; fingerprints compared: ${checks}, last ${fingerprint ?? 'none'}; ${ended}`;
 }
 
 /** Describes where replicas first differ, with one line per replica. */
 export function describeDivergence({ index, equalIndex, replicas }: Divergence): string {
   const before = equalIndex === undefined ? '' : ` (they were equal at index ${equalIndex})`;
-  const hashes = replicas.map(({ node, run, step, hash }) => `  ${node} run ${run}, step ${step}: ${hash}`);
+  const hashes = replicas.map(
+    ({ node, run, step, hash }) => `  ${node} run ${run}, step ${step}: ${printable(hash)}`,
+  );
   return [`the stores first differ at log index ${index}${before}:`, ...hashes].join('\n');
+}
+
+/** Replaces control characters, so that a text from a file cannot control the terminal. */
+function printable(text: string): string {
+  return text.replaceAll(/\p{Cc}+/gu, ' ');
 }
