@@ -49,6 +49,8 @@ export class Simulation {
   readonly #actions: TimedAction[] = [];
   readonly #actionSteps: Step[] = [];
   readonly #flights = new Set<Flight & { dueUs: number }>();
+  /** No message can be delivered before this time. Avoids scanning the messages to paused nodes every millisecond. */
+  #idleUntilUs = 0;
   #writes = 0;
 
   constructor(setup: Setup) {
@@ -101,8 +103,14 @@ export class Simulation {
   }
 
   #deliverNext(): void {
+    const nowUs = this.nowMs * 1000;
+    if (nowUs < this.#idleUntilUs) return;
+    this.#idleUntilUs = Infinity;
     for (const flight of this.#flights) {
-      if (flight.dueUs > this.nowMs * 1000) continue;
+      if (flight.dueUs > nowUs) {
+        this.#idleUntilUs = Math.min(this.#idleUntilUs, flight.dueUs);
+        continue;
+      }
       const node = this.#node(flight.message.to);
       if (node.stopped === 'down') this.#lose(flight);
       if (node.stopped !== undefined) continue;
@@ -176,6 +184,7 @@ export class Simulation {
   }
 
   #finishStep({ builder, engine, stopped }: SimulatedNode): void {
+    this.#idleUntilUs = 0;
     const step = builder.finish(engine.status(), { atUs: this.nowMs * 1000, role: stopped });
     if (step !== undefined) this.steps.push(step);
   }
