@@ -16,7 +16,7 @@ export class Passwords {
   }
 
   hash(password: string, signal: AbortSignal): Promise<string> {
-    return this.#enqueue((bcrypt) => bcrypt.hash(password, { cost: this.#cost }), signal);
+    return this.#enqueue((bcrypt) => bcrypt.hash(password, this.#cost), signal);
   }
 
   matches(password: string, hash: string, signal: AbortSignal): Promise<boolean> {
