@@ -5,6 +5,7 @@ import * as net from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
+import { readRecording } from '@synod/core/recording';
 import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
 import type { ReplicaStatus } from '@synod/replica';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -195,6 +196,18 @@ describe('a download of the recording', () => {
     expect(await request()).toBe(503);
     status.appliedIndex = 9;
     expect(await request()).toBe(200);
+  });
+
+  it('omits earlier starts while the node cannot know whether it is behind', async () => {
+    await (await record()).finish();
+    const { status, port } = await serve();
+    const startsAs = async (role: 'follower' | 'leader') => {
+      status.engine = { ...status.engine, role };
+      const bytes = await (await fetch(`http://127.0.0.1:${port}/v1/recording`)).arrayBuffer();
+      return readRecording([new Uint8Array(bytes)]).map(({ run }) => run);
+    };
+    expect(await startsAs('follower')).toEqual([2]);
+    expect(await startsAs('leader')).toEqual([1, 2]);
   });
 
   it('is refused while two others run, and possible again after they were aborted', async () => {

@@ -81,6 +81,11 @@ export class NodeRecording<Message extends EngineMessage> {
     return new NodeRecording(files, policy, onEvent);
   }
 
+  /** Number of this start of the node. */
+  get run(): number {
+    return this.#files.run;
+  }
+
   /** Starts recording an engine, and returns a wrapper to use in place of the engine. */
   watch(
     engine: ConsensusEngine<Message>,

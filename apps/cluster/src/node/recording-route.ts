@@ -13,7 +13,7 @@ import { readFiles } from './recording-files.js';
 /** The components that the route uses. */
 export interface RecordingSource {
   /** Returns the recording, or `undefined` if the node does not record. */
-  recording(): Pick<NodeRecording<EngineMessage>, 'newest' | 'peerCommitIndex'> | undefined;
+  recording(): Pick<NodeRecording<EngineMessage>, 'newest' | 'run' | 'peerCommitIndex'> | undefined;
   /** Returns the status of the replica, once it exists. */
   replica(): ReplicaStatus | undefined;
   /** Rejects unless the client may read all keys. */
@@ -36,13 +36,17 @@ export function recordingRoute(source: RecordingSource): HttpRoute {
       downloads.send(outgoing, async () => {
         const minutes = parseInteger(Number(request.query.get('minutes') ?? 10), 'minutes', 1);
         const bytes = parseInteger(Number(request.query.get('bytes') ?? 16 * 1024 * 1024), 'bytes', 1);
-        const files = await source.recording()?.newest(bytes, Date.now() - minutes * 60_000);
-        if (files === undefined)
+        const recording = source.recording();
+        if (recording === undefined)
           throw new RestError({
             status: 404,
             code: 'NO_RECORDING',
             message: 'recording is off: start the nodes with --record DIR',
           });
+        const newest = await recording.newest(bytes, Date.now() - minutes * 60_000);
+        // After a restart, the node cannot tell whether it is behind until it leads or receives entries.
+        const knowsCommitIndex = recording.peerCommitIndex > 0 || source.replica()?.engine.role === 'leader';
+        const files = newest.filter(({ run }) => knowsCommitIndex || run === recording.run);
         // The files can contain entries that were written after authentication was enabled. A node that is behind
         // does not know yet that it is enabled.
         await appliedCommitted(source, readTimeoutMs(request));
