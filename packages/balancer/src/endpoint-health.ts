@@ -83,8 +83,8 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Marks an endpoint as healthy or unhealthy, for active checks or an operator. Its requests in flight are not
-   * affected.
+   * Marks an endpoint as healthy or unhealthy. Call this to apply the result of an active health check or an
+   * operator's decision. Requests in flight are not affected.
    *
    * @param id - Id of the endpoint.
    * @param healthy - `false` to stop picking it, `true` to allow it again.

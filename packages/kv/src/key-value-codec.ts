@@ -1,4 +1,4 @@
-/** Encodes versions of keys and 64-bit ids, for commands, the version log and snapshots. */
+/** Encodes 64-bit ids and versioned key-value pairs. Commands, the version log and snapshots use these encodings. */
 import { type ByteReader, type ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
 import type { KeyValue } from './key-value.js';
 

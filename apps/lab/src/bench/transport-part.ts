@@ -21,7 +21,7 @@ export async function transportPart(
   print('## Transports over loopback: client and server of each in separate processes\n');
   const results = await measureTransports(durationMs);
   print(
-    '100-byte messages in one direction, in bursts of 512 per turn of the event loop, and one per turn:\n',
+    '100-byte messages in one direction. Each turn of the event loop sends either 512 messages or one:\n',
   );
   print(`${alignedTable(results.small.map(floodRow))}\n`);
   print(`${relativeTo('with the same frames and checksums', results.ofSameFrames)}`);

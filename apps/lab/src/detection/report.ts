@@ -100,7 +100,7 @@ function detectionTable(effort: Effort, seed: number, progress: (what: string) =
   rows.push(['theory, for large groups', (1 / first).toFixed(2), ...inPaper, '', '', '', '']);
   const head = [
     'members',
-    'first failed ping, mean period',
+    'periods until first failed ping (mean)',
     'in the 1st period',
     'in the 2nd',
     'in the 3rd',

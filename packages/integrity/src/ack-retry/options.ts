@@ -12,7 +12,7 @@ export interface SenderCheckpoint {
   readonly epoch: number;
   /** The receiver's epoch; 0 when no receiver has answered yet. */
   readonly receiverEpoch: number;
-  /** Sequence number of the first unacknowledged block: the next one to offer. */
+  /** Sequence number of the first unacknowledged block. After a restart, resume sending from this block. */
   readonly acknowledged: number;
   /** Number of the latest connection. An outdated number costs one extra round trip. */
   readonly connection: number;

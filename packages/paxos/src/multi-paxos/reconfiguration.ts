@@ -1,9 +1,9 @@
 /**
  * Membership changes use a stop-sign, as in OmniPaxos: the new membership is an entry in a slot of its own, and the
  * leader proposes nothing more until the old members have decided that slot. Only the new members decide the following
- * slots, and the leader needs promises from a phase-1 quorum of the new members. There are no joint quorums, and a
- * change takes effect in the very next slot (in Lampson's terms, alpha is 1): a change interrupts the pipeline for one
- * round trip, and exactly one membership decides each slot.
+ * slots, and the leader needs promises from a phase-1 quorum of the new members. There are no joint quorums: exactly
+ * one membership decides each slot. A change takes effect in the very next slot (in Lampson's terms, alpha is 1), so it
+ * interrupts the pipeline for one round trip.
  */
 import { entryBytes, type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
 import {
@@ -86,9 +86,9 @@ function reasonLagging(state: PaxosState, target: Membership): Reason | undefine
 }
 
 /**
- * Steps down if this leader is not a voter of the decided membership. The leader first waits until a quorum of the new
- * members has learned the decision, because only the old members voted on it. By then the leader has answered the
- * caller that requested the change.
+ * Steps down if this leader is not a voter of the decided membership. Only the old members voted on the change, so the
+ * new members may not know of it yet. The leader therefore stays until a quorum of them has learned the decision. By
+ * then the leader has answered the caller that requested the change.
  */
 export function stepDownWhenRemoved(state: PaxosState): void {
   const { quorums, memberships, emittedIndex } = state;

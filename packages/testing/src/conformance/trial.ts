@@ -1,4 +1,4 @@
-/** Helpers of the engine cases: clusters of the engine under test, and assertions. */
+/** Helpers for the engine conformance tests. They create clusters and make assertions about them. */
 import {
   type EngineInput,
   type EngineMessage,
