@@ -11,7 +11,6 @@ import {
   type LogIndex,
   membersMax,
   type NodeId,
-  type PeerHello,
   readNodeId,
   type Term,
   unreachable,
@@ -56,13 +55,8 @@ export type StateMessage =
   /** Digest of a member's state at an index. */
   | { readonly type: 'digest'; readonly index: LogIndex; readonly digest: string };
 
-/** Asks whether the receiver has recorded this incarnation of a third node, or confirms that the sender has. */
-export type IncarnationMessage = PeerHello &
-  ({ readonly type: 'incarnationQuestion' } | { readonly type: 'incarnationConfirmed' });
-
 /** A message from one host to another. */
 export type HostMessage =
-  | IncarnationMessage
   /** Identity of the node. */
   | {
       readonly type: 'node';
@@ -124,8 +118,6 @@ const tags = {
   ask: 8,
   state: 9,
   copied: 10,
-  incarnationQuestion: 11,
-  incarnationConfirmed: 12,
 } as const;
 
 /** Maximum number of settings of one group. */
@@ -165,10 +157,6 @@ export function writeHostMessage(writer: ByteWriter, message: HostMessage): void
     case 'ask':
     case 'copied':
       return;
-    case 'incarnationQuestion':
-    case 'incarnationConfirmed':
-      writer.string(message.id);
-      return writer.string(message.incarnation);
     case 'state':
       writer.varint(message.group);
       writer.varint(message.content.index);
@@ -242,10 +230,6 @@ function readHostMessage(reader: ByteReader): HostMessage {
       return { type: 'ask' };
     case tags.copied:
       return { type: 'copied' };
-    case tags.incarnationQuestion:
-      return { type: 'incarnationQuestion', id: readNodeId(reader), incarnation: reader.string() };
-    case tags.incarnationConfirmed:
-      return { type: 'incarnationConfirmed', id: readNodeId(reader), incarnation: reader.string() };
     case tags.state:
       return { type: 'state', group: reader.varint(), content: readStateMessage(reader) };
     default:

@@ -62,7 +62,6 @@ import {
 } from './host-payload.js';
 import { checkSettingsFit } from './identity-sizes.js';
 import type { PausableReplica } from './idle-position.js';
-import { IncarnationDisputes } from './incarnation-disputes.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from './limits.js';
 import { checkGroupOptions, checkHostOptions } from './option-types.js';
 import { PeerIdentities } from './peer-identities.js';
@@ -128,7 +127,6 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #seed: number | string;
   readonly #events: EventStream;
   readonly #admission: Admission;
-  readonly #disputes: IncarnationDisputes;
   readonly #ticker: Ticker;
   readonly #groups = new Map<GroupId, HostedReplica>();
   /** Groups that get ticks. */
@@ -185,12 +183,6 @@ class Host implements ReplicaHost, TransportHandler {
     this.#events = new EventStream(this.id, this.#clock);
     if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
     this.#admission = new Admission(this.id, founders, storage.incarnations.admitted);
-    this.#disputes = new IncarnationDisputes({
-      id: this.id,
-      incarnations: storage.incarnations,
-      outbox: this.#outbox,
-      voters: () => this.#voters().ids,
-    });
     this.#identities = new PeerIdentities({
       id: this.id,
       process: processNumber(`${this.#seed}/${this.#clock.now()}`),
@@ -339,15 +331,13 @@ class Host implements ReplicaHost, TransportHandler {
     // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
     // could both find that no incarnation is recorded.
     const { incarnations } = this.#storage;
-    const known = incarnations.known(hello.id);
-    const answer = answerHello(hello, known);
+    const answer = answerHello(hello, incarnations.known(hello.id));
     if (answer === 'accept') return undefined;
-    if (answer !== 'record' && !this.#disputes.isConfirmed(hello)) {
-      this.#disputes.ask(hello);
+    if (answer !== 'record') {
       this.#emit({ type: 'peerRefused', peer: hello.id, refusal: answer });
       return answer;
     }
-    const recorded = incarnations.record(hello.id, hello.incarnation, known);
+    const recorded = incarnations.record(hello.id, hello.incarnation);
     this.#recording.set(
       hello.id,
       recorded.catch(() => undefined),
@@ -431,8 +421,6 @@ class Host implements ReplicaHost, TransportHandler {
       message.type === 'copied'
     )
       this.#identities.receive(from, message);
-    else if (message.type === 'incarnationQuestion' || message.type === 'incarnationConfirmed')
-      this.#disputes.receive(from, message);
     else if (message.type === 'state') {
       if (this.#identities.accepts(from, message.group))
         this.#groups.get(message.group)?.receiveState(from, message.content);

@@ -1,7 +1,6 @@
-import { ByteWriter, type HelloRefusal, StorageFullError } from '@synod/core';
+import { type HelloRefusal, StorageFullError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import { hostGroup, writeHostMessage } from '../src/host-payload.js';
 import { IncarnationLostError } from '../src/index.js';
 import { settled } from './scripted-engine.js';
 import { incarnation, openSolo } from './single-node.js';
@@ -159,26 +158,4 @@ describe('a hello of a peer', () => {
     expect(refusal).toMatchObject({ reason: expect.stringContaining('storage failed') });
     await expect(host.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
   });
-});
-
-it('replaces the record of a peer only after a majority of the voters has confirmed another incarnation', async () => {
-  const { transport, storage } = await openSolo({ membershipIds: [...voters, 'n4', 'n5'], actsAlone: false });
-  const [wiped, original] = [
-    { id: 'n2', incarnation: 'e'.repeat(32) },
-    { id: 'n2', incarnation: other },
-  ];
-  const confirm = (from: string, hello = original) => {
-    const writer = new ByteWriter();
-    writeHostMessage(writer, { type: 'incarnationConfirmed', ...hello });
-    transport.handler.onPayload(from, hostGroup, writer.take());
-  };
-  expect(await transport.handler.admit(wiped)).toBeUndefined();
-  expect(await transport.handler.admit(original)).toMatchObject({ code: lost.code });
-  for (const from of ['n2', 'n3', 'n3', 'n4', 'learner']) confirm(from);
-  confirm('n5', wiped);
-  expect(await transport.handler.admit(original)).toMatchObject({ code: lost.code });
-  confirm('n5');
-  expect(await transport.handler.admit(original)).toBeUndefined();
-  expect(await transport.handler.admit(wiped)).toMatchObject({ code: lost.code });
-  expect(storage.reopen().incarnations.known('n2')).toBe(other);
 });

@@ -78,12 +78,9 @@ describe('the real runtime in virtual time', () => {
     expect(lines.some((line) => line.includes('cover the command at index'))).toBe(true);
   });
 
-  it.each([
-    ['a snapshot transfer loses many chunks', 'paxos', 102_424],
-    ['a new member first meets a node that runs on an empty disk', 'raft', 104_308],
-  ] as const)('recovers if %s', async (_, engine, seed) => {
-    const script = drawRuntimeScript(seed, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
-    expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
+  it('recovers if a snapshot transfer loses many chunks', async () => {
+    const script = drawRuntimeScript(102_424, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
   });
 
   it('gives the same run for the same seed, whatever ran before it', async () => {
