@@ -78,7 +78,7 @@ describe('the real runtime in virtual time', () => {
     expect(lines.some((line) => line.includes('cover the command at index'))).toBe(true);
   });
 
-  it('recovers if a snapshot transfer loses many chunks', async () => {
+  it('completes a snapshot transfer that has lost many chunks, once the loss ends', async () => {
     const script = drawRuntimeScript(102_424, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
     expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
   });
