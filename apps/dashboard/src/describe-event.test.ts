@@ -22,6 +22,12 @@ describe('describeEvent', () => {
     expect(textOf('leaderChanged', { term: 5 })).toBe('has no leader in term 5');
   });
 
+  it('names the diverged node, which may not be the one that reports it', () => {
+    expect(textOf('stateDiverged', { index: 47, differing: ['n2'] })).toBe(
+      'reports a diverged state on n2 at index 47',
+    );
+  });
+
   it('distinguishes votes from pre-votes, and gives the reason of a refusal', () => {
     expect(
       textOf('voteAnswered', {

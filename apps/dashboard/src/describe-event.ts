@@ -135,6 +135,15 @@ const runtimeEvents: Readonly<Record<string, Describe>> = {
   refusedByPeer: (details) =>
     warning('nodes', `is refused by ${name(details, 'peer')}${becauseOfRefusal(details)}`),
   peerRefused: (details) => warning('nodes', `refuses ${name(details, 'peer')}${becauseOfRefusal(details)}`),
+  stateDiverged: (details) => {
+    const differing = Array.isArray(details.differing)
+      ? details.differing.filter((id) => typeof id === 'string')
+      : [];
+    return warning(
+      'nodes',
+      `reports a diverged state on ${differing.join(', ') || 'a node'} at index ${number(details, 'index')}`,
+    );
+  },
   storageFull: () => warning('nodes', 'refuses writes because its disk is full'),
   storageHasSpace: () => notice('nodes', 'accepts writes again because its disk has free space'),
   failed: (details) => warning('nodes', `stops for safety${because(details)}`),
