@@ -140,7 +140,15 @@ describe('the demo', () => {
   it('keeps its data in the directory given with --data, and can be started again', async () => {
     const data = path.join(await temporaryDirectory('demo'), 'kept');
     expect((await runSynod(['demo', '--smoke', '--port', '0', '--nodes', '5', '--data', data])).code).toBe(0);
-    expect((await fs.readdir(data)).sort()).toEqual(['cluster.json', 'n1', 'n2', 'n3', 'n4', 'n5']);
+    expect((await fs.readdir(data)).sort()).toEqual([
+      '.recordings',
+      'cluster.json',
+      'n1',
+      'n2',
+      'n3',
+      'n4',
+      'n5',
+    ]);
     const again = await runSynod(['demo', '--smoke', '--port', '0', '--data', data]);
     expect(again.stdout).toMatch(/starting 5 nodes[\s\S]*revision 3/);
     await fs.rm(path.dirname(data), { recursive: true });
