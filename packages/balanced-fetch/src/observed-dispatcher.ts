@@ -1,6 +1,6 @@
 /**
- * Observes a `fetch` through undici's dispatcher, with which Node's `fetch` sends every request. A `fetch` sends one
- * request, and another one for each redirect.
+ * Observes a `fetch` call by wrapping undici's dispatcher, which sends all requests for Node's `fetch`. A `fetch` sends
+ * one request, and another one for each redirect.
  */
 import type { Exchange, ExchangeEnd } from './exchange.js';
 import { observeHandler } from './observed-handler.js';

@@ -211,7 +211,7 @@ function* checkedPieces(
     }
   } catch (cause) {
     if (cause instanceof StateMachineError) throw cause;
-    throw failure(`piece ${position} of snapshot() threw ${describeThrown(cause)}`, cause);
+    throw failure(`reading piece ${position} of snapshot() threw ${describeThrown(cause)}`, cause);
   }
 }
 

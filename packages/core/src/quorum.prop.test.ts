@@ -29,7 +29,7 @@ describe('majority', () => {
 });
 
 describe('MajorityQuorum', () => {
-  it('returns the greatest value that some quorum has reached, like a search over all values', () => {
+  it('returns the greatest value that some quorum has reached, as found by exhaustive search', () => {
     const anyProgress = fc.array(fc.nat({ max: 9 }), { minLength: ids.length, maxLength: ids.length });
     fc.assert(
       fc.property(anyMembership, anyProgress, (membership, progress) => {

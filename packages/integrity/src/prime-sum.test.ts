@@ -39,7 +39,7 @@ describe('checksum', () => {
 
   it('checks every modulus, also after a valid one was used', () => {
     expect(checksum(Uint8Array.of(9), 7)).toBe(2);
-    expect(() => checksum(Uint8Array.of(9), 8)).toThrow(/2 divides/);
+    expect(() => checksum(Uint8Array.of(9), 8)).toThrow(/divisible by 2/);
     expect(checksum(Uint8Array.of(9), 7)).toBe(2);
   });
 

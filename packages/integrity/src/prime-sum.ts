@@ -64,7 +64,7 @@ function checkModulus(p: number): void {
   }
   const divisor = smallestDivisor(p);
   if (divisor !== p)
-    throw new InvalidArgumentError(`p is ${p}, which ${divisor} divides: it must be a prime`);
+    throw new InvalidArgumentError(`p is ${p}, which is divisible by ${divisor}: it must be a prime`);
   checkedPrime = p;
 }
 

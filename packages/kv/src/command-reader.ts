@@ -40,7 +40,7 @@ import type {
 /** A command as returned by {@link decodeCommand}. */
 export type Command = OpenSessionCommand | CloseSessionCommand | TransactionCommand | ControlCommand;
 
-/** A command can be decoded, but violates a limit or a rule that does not depend on the state. */
+/** Thrown when a well-formed command exceeds a limit or breaks a rule, regardless of the store's state. */
 export class CommandRefusal extends DecodeError {
   /** The violated rule. */
   readonly refusal: RefusalCode;
@@ -142,7 +142,8 @@ class CommandReader extends ByteReader {
     const result = this.#name(compareResults, bits & (compareResults.length - 1), 'compare result');
     const range = this.#range((bits & compareFlags.rangeEnd) !== 0);
     if (target === 'value') {
-      if ((bits & compareFlags.negative) !== 0) throw new DecodeError('a compared value is negative');
+      if ((bits & compareFlags.negative) !== 0)
+        throw new DecodeError('a value comparison has the negative flag');
       return { target, result, ...range, value: this.bytes() };
     }
     if (target === 'lease') {

@@ -141,7 +141,7 @@ describe('commands', () => {
       [Uint8Array.of(1, 3, 0, 1, 0, 2, 16, 1, 107, 1, 118), /unknown bits/],
       [Uint8Array.of(1, 3, 0, 1, 0, 9), /operation type 9/],
       [Uint8Array.of(1, 3, 1, 0, 0, 5, 0, 1, 107, 0), /compare target 5/],
-      [Uint8Array.of(1, 3, 1, 0, 0, 3, 8, 1, 107, 0), /compared value is negative/],
+      [Uint8Array.of(1, 3, 1, 0, 0, 3, 8, 1, 107, 0), /value comparison has the negative flag/],
       [Uint8Array.of(1, 3, 0, 1, 0, 3, 1, 1, 107, 0), /range end is empty/],
       [Uint8Array.of(1, 3, 0, 1, 0, 2, 12, 1, 107, 1, 118, 3), /both a lease and ignoreLease/],
       [Uint8Array.of(1, 3, 0, 1, 0, 1, 16, 1, 107, 5), /sort target 5/],

@@ -131,7 +131,7 @@ describe('a quorum system', () => {
     );
   });
 
-  it('returns the greatest value that a phase-2 quorum has reached, like a search over all values', () => {
+  it('returns the greatest value that a phase-2 quorum has reached, as found by exhaustive search', () => {
     fc.assert(
       fc.property(safeGroup, values(fc.nat(9)), ([voters, rule], progress) => {
         const progressOf = (id: NodeId) => progress[voters.indexOf(id)] ?? 0;

@@ -65,7 +65,7 @@ describe('fault injection runs', () => {
   const fewer = [...seedsTo(24), 234, 246, 382];
 
   // Each test also checks that enough events happened in its runs.
-  it('preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge without faults', () => {
+  it('preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge once the faults stop', () => {
     const results = runAll(seeds);
     expect(total(results, 'commits')).toBeGreaterThan(seeds.length * 20);
     expect(total(results, 'leaderTerms')).toBeGreaterThan(seeds.length * 2);
@@ -73,7 +73,7 @@ describe('fault injection runs', () => {
     expect(totalReads(results, 'quorum')).toBeGreaterThan(seeds.length);
   });
 
-  it('preserve them with membership changes and leadership transfers', () => {
+  it('preserve safety during membership changes and leadership transfers', () => {
     const results = runAll(fewer, { operator: { changes: true, transfers: true } });
     expect(total(results, 'memberships')).toBeGreaterThan(fewer.length * 2);
     expect(total(results, 'transfers')).toBeGreaterThan(fewer.length / 2);
@@ -84,13 +84,13 @@ describe('fault injection runs', () => {
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length * 2);
   });
 
-  it('preserve them with all of these at once', () => {
+  it('preserve safety with all of these at once', () => {
     const results = runAll(fewer, { operator: { changes: true, transfers: true }, leases: true });
     expect(total(results, 'memberships')).toBeGreaterThan(fewer.length);
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length);
   });
 
-  it('preserve them with small phase-2 and large phase-1 quorums', () => {
+  it('preserve safety with small phase-2 and large phase-1 quorums', () => {
     const results = runAll(fewer, { operator: {}, smallPhase2: true });
     expect(total(results, 'commits')).toBeGreaterThan(fewer.length * 5);
     expect(total(results, 'leaderTerms')).toBeGreaterThan(fewer.length);

@@ -351,7 +351,8 @@ function isFromOtherSession(message: RaftMessage, progress: Progress): boolean {
 
 /**
  * Whether a message is accepted from its sender. A lagging node does not know the latest members yet, so it accepts
- * requests from every node that the transport has authenticated (§6). Answers count only from nodes that were asked.
+ * requests from every node that the transport has authenticated (§6). Votes and answers to appends or heartbeats are
+ * accepted only from known peers.
  */
 function isAccepted(state: RaftState, message: RaftMessage): boolean {
   switch (message.type) {

@@ -362,7 +362,7 @@ describe('rejected changes', () => {
     expect(cluster.node('n1').members).toBe(ids);
   });
 
-  it('an ordinal of another member, and a different ordinal for a member', () => {
+  it('a change that reuses or alters the ordinal of a member', () => {
     const cluster = new TestCluster({ spare: ['n4'] });
     cluster.elect('n1');
     const { members } = membersOf('n1 n2 n3');

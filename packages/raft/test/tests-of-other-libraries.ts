@@ -158,19 +158,19 @@ const etcdSmallSuites: Suite = {
     ['confchange/simple_safety', 'membership-invalid', 'membership-lagging-refused'],
     [
       'confchange/update',
-      'raft/test/membership.test.ts: an ordinal of another member, and a different ordinal for a member',
+      'raft/test/membership.test.ts: a change that reuses or alters the ordinal of a member',
     ],
     [
       'confchange/zero',
-      'core/src/membership.test.ts: is rejected if it is empty, or has duplicate, malformed or wrongly numbered members',
+      'core/src/membership.test.ts: an empty member list is rejected, as are duplicate, malformed or wrongly numbered members',
     ],
     [
       'confchange/quick_test',
-      'raft/test/fault-injection.test.ts: preserve them with membership changes and leadership transfers',
+      'raft/test/fault-injection.test.ts: preserve safety during membership changes and leadership transfers',
     ],
     [
       'quorum/joint_commit',
-      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, like a search over all values',
+      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, as found by exhaustive search',
     ],
     [
       'quorum/joint_vote',
@@ -178,7 +178,7 @@ const etcdSmallSuites: Suite = {
     ],
     [
       'quorum/majority_commit',
-      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, like a search over all values',
+      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, as found by exhaustive search',
     ],
     [
       'quorum/majority_vote',
@@ -193,7 +193,7 @@ const hashicorp: Suite = {
     [
       'LeaderPartitions',
       'checkquorum-two-leaders',
-      'raft/test/fault-injection.test.ts: preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge without faults',
+      'raft/test/fault-injection.test.ts: preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge once the faults stop',
     ],
     ['SlowSendVote', 'election-slow-votes'],
     ['SlowRecvVote', 'election-slow-votes'],
@@ -203,7 +203,7 @@ const hashicorp: Suite = {
     ['RemovePartitionedNode', 'membership-removed-while-away'],
     [
       'FuzzyLeadershipTransfer',
-      'raft/test/fault-injection.test.ts: preserve them with membership changes and leadership transfers',
+      'raft/test/fault-injection.test.ts: preserve safety during membership changes and leadership transfers',
     ],
     ['VerifyLeader_PartialConnect', 'read-partly-connected'],
     ['PreVoteAvoidElectionWithPartition', 'prevote-rejoining-node'],

@@ -1,7 +1,7 @@
 /**
- * Group commit: writes that arrive during a sync are combined into the next batch, with one write and one sync for all
- * of them, across groups. All writes of a batch share one promise. Batches are written one after another, never in
- * parallel: recovery relies on this to distinguish torn writes from corruption.
+ * Group commit: writes that arrive during a sync are combined into the next batch, even if they belong to different
+ * consensus groups. Each batch needs one disk write and one sync. All writes of a batch share one promise. Batches are
+ * written one after another, never in parallel: recovery relies on this to distinguish torn writes from corruption.
  *
  * When the disk is full, the batch is removed from the file, the reserved space is released, and the batch is written
  * again. If there is still no space, this batch and all later ones wait, because an engine cannot withdraw a save that

@@ -59,7 +59,7 @@ function lostData({ id, links, process }: Member, view: ClusterView): Cause | un
   if (!isRefused && process?.exit?.code !== exitCodes.INCARNATION_LOST) return undefined;
   return {
     code: 'DATA_LOST',
-    cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it has lost its votes.`,
+    cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it no longer knows how it voted.`,
     next: `Start ${id} with its old directory. If that is gone, ${adviceFor(view).replace(id)}`,
   };
 }
@@ -74,7 +74,7 @@ function stopped({ id, status, incoming, process, reason }: Member, view: Cluste
   return {
     code: 'NODE_DOWN',
     cause: `${id} is not running: no process listens at its address.`,
-    next: `Read the end of the log of ${id} and start it again. If it is running, check its address and the firewall.`,
+    next: `Read the last log messages of ${id}, then restart the node. If it is running, check its address and the firewall.`,
   };
 }
 
@@ -128,7 +128,7 @@ function silent({ id, status, incoming, process }: Member): Cause | undefined {
   if (!results.has('unreachable')) return undefined;
   return {
     code: 'NODE_UNREACHABLE',
-    cause: `${id} cannot be reached from ${incoming.map(({ from }) => from).join(' and ')}: its machine is down, or the network between them is.`,
+    cause: `${id} cannot be reached from ${incoming.map(({ from }) => from).join(' and ')}: either its machine or the network is down.`,
     next: `Check that the machine of ${id} is up, and run synod explain there.`,
   };
 }

@@ -62,7 +62,7 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
   const id = parseNodeId(flags.id, '--id');
   if (flags.listen === undefined)
     throw new InvalidArgumentError(
-      '--listen is missing: with --join, it sets the address to listen on for peers',
+      '--listen is missing: --join needs the address on which this node accepts peer connections',
     );
   const peer = parseHostPort(flags.listen, '--listen');
   const client = parseHostPort(flags.clientListen, '--client-listen');

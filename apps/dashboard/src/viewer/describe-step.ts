@@ -7,7 +7,7 @@ import { formatCount } from '../formatting.js';
 import { inWords, isHeartbeat, messageName } from './protocols.js';
 import type { Step } from './trace.js';
 
-/** A sentence without its subject, which is the node of the step. */
+/** What a node did in a step, as a sentence that omits the node's name: "becomes a follower". */
 export interface Explanation {
   readonly text: string;
   readonly source?: string | undefined;

@@ -19,10 +19,10 @@ export const colours = ['#000000', '#e69f00', '#56b4e9', '#009e73', '#d55e00', '
 /**
  * Returns a linear scale.
  *
- * @param from - The value at the first coordinate.
- * @param to - The value at the second one.
- * @param start - The first coordinate.
- * @param end - The second one.
+ * @param from - The value that maps to `start`.
+ * @param to - The value that maps to `end`.
+ * @param start - Start of the axis, in pixels.
+ * @param end - End of the axis, in pixels.
  */
 export function linear(from: number, to: number, start: number, end: number): Scale {
   return (value) => tenths(start + ((value - from) / (to - from)) * (end - start));
@@ -31,10 +31,10 @@ export function linear(from: number, to: number, start: number, end: number): Sc
 /**
  * Returns a logarithmic scale. Values below `from` are shown at `from`.
  *
- * @param from - The value at the first coordinate, above 0.
- * @param to - The value at the second one.
- * @param start - The first coordinate.
- * @param end - The second one.
+ * @param from - The value that maps to `start`, above 0.
+ * @param to - The value that maps to `end`.
+ * @param start - Start of the axis, in pixels.
+ * @param end - End of the axis, in pixels.
  */
 export function logarithmic(from: number, to: number, start: number, end: number): Scale {
   return (value) =>

@@ -59,7 +59,7 @@ export async function readRestoredEtcdDirectory(
   if (members.length === 0)
     throw new EtcdSnapshotError(
       directory,
-      'etcd has run in it, or its write-ahead log is elsewhere, so its database may lack the latest writes. Start etcd on it, ' +
+      'etcd has run in it, or the write-ahead log is stored elsewhere. The database may therefore lack the latest writes. Start etcd on this directory, ' +
         'run etcdctl snapshot save, and create a new directory with etcdctl snapshot restore',
     );
   return { machine: await withFile(path.join(member, 'snap', 'db'), loadDatabase), members };
@@ -72,7 +72,7 @@ function namesIn(directory: string): Promise<string[]> {
   });
 }
 
-/** Returns the members that a log adds, or no members if the log contains anything but these additions. */
+/** Returns the members added by the log's entries. Returns an empty array if the log shows that etcd has run. */
 function membersOfUnusedLog(log: ByteFile): RestoredMember[] {
   const members: RestoredMember[] = [];
   let term = 0;

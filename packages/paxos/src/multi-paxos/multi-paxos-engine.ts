@@ -279,8 +279,8 @@ function applied(state: PaxosState, through: number): void {
 
 /**
  * Returns the next durable write, or `undefined` when nothing changed. It holds at most `saveBytesMax` bytes of
- * entries, but at least one entry. The saved decided index never exceeds the last slot whose value is saved, because a
- * restart relies on all values up to the decided index.
+ * entries, but at least one entry. The decided index in the hard state is capped at the last saved slot, because a
+ * restarted node needs the values of all slots up to that index.
  */
 function takeSave(state: PaxosState): DurableWrite | undefined {
   const { slots } = state;
@@ -356,7 +356,7 @@ function receive(state: PaxosState, message: MultiPaxosMessage): void {
   }
 }
 
-/** Handles votes and heartbeat answers. They count only if they are for the ballot that this node leads. */
+/** Handles votes and heartbeat answers. They count only if this node is the leader and they carry its ballot. */
 function receiveAnswer(state: PaxosState, message: Accepted | HeartbeatAnswer): void {
   const progress = state.progress.get(message.from);
   if (state.role !== 'leader' || message.ballot !== state.proposer.ballot || progress === undefined)

@@ -3,7 +3,7 @@ import type { Effect, Term } from '@synod/core';
 import type { RegisterChange } from './changes.js';
 import type { RegisterMessage } from './messages.js';
 
-/** Number that identifies a change to its caller. It must be unique among pending changes. */
+/** Number that the caller chooses to match a change with its answer. It must be unique among pending changes. */
 export type ChangeId = number;
 
 /** An input of a register node. */
@@ -77,7 +77,7 @@ export type RegisterAnswer =
       readonly reason: string;
     };
 
-/** The effects since they were last taken. Execute them in the order that {@link SynodEffects} describes. */
+/** The effects since the last `takeEffects` call. Execute them in the order that {@link SynodEffects} describes. */
 export interface RegisterEffects {
   /** The write to make durable. */
   readonly save: RegisterSave | undefined;

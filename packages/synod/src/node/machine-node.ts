@@ -1,4 +1,4 @@
-/** A node that runs one machine: connects the replicated state, the calls and the consensus engine. */
+/** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 
 import {
   type Defer,
@@ -81,7 +81,7 @@ interface Selected<Value> {
 const readAgainMs = 25;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferMs = 1500;
-/** Maximum time to wait for the answers of open calls before a node closes, in milliseconds. */
+/** Maximum time that a closing node waits for pending calls to finish, in milliseconds. */
 const drainMs = 1500;
 
 /** Implements {@link Node}. */
@@ -314,7 +314,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#calls.call({ name, input, key }, timeoutMs, signal);
   }
 
-  /** Waits for an asynchronous schema, subject to the call's timeout and abort signal. */
+  /** Submits a call after asynchronous input validation. The call's timeout and abort signal cover both steps. */
   async #callWhenValid(
     name: string,
     valid: Promise<unknown>,
@@ -327,7 +327,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const input = await new Promise((resolve, reject) => {
       valid.then(resolve, reject);
       stop = clock.after(timeoutMs, () =>
-        reject(new CallTimeoutError(`the schema of ${name} did not answer within ${timeoutMs} ms`, 'none')),
+        reject(new CallTimeoutError(`validation of ${name} did not finish within ${timeoutMs} ms`, 'none')),
       );
       abort = () => reject(new AbortedError(name, signal?.reason));
       signal?.addEventListener('abort', abort);
@@ -340,8 +340,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /**
-   * Runs a query. Returns a function that returns the query's value or throws its error, so that errors of the query
-   * are not mistaken for errors of the node.
+   * Runs a query. The outcome is wrapped in a function, so that query errors are not mistaken for node errors. Calling
+   * that function returns the query's value or throws its error.
    */
   async #read<Value>(
     query: () => Value,

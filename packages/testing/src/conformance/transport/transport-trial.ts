@@ -1,4 +1,4 @@
-/** Helpers of the transport cases: nodes that record their callbacks, and functions that wait for the network. */
+/** Helpers for transport conformance tests: nodes that record their callbacks, and functions that wait for events. */
 import type {
   GroupId,
   HelloRefusal,
@@ -198,7 +198,7 @@ export class TransportTrial {
     const arrived = (): ReceivedPayload | undefined =>
       to.payloads.slice(before).find((each) => each.group === group);
     for (let tries = 0; arrived() === undefined; tries++) {
-      assert(tries < 20, `a payload that ${from.id} sends repeatedly to ${to.id} arrives`);
+      assert(tries < 20, `${to.id} eventually receives a payload that ${from.id} keeps sending`);
       from.send(to.id, group, payload, lane);
       for (let pauses = 0; pauses < pausesMax / 20 && arrived() === undefined; pauses++) {
         this.#check();
