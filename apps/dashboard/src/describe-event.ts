@@ -132,6 +132,7 @@ const runtimeEvents: Readonly<Record<string, Describe>> = {
     ...info('nodes', 'is admitted to the cluster'),
     pluralText: 'are admitted to the cluster',
   }),
+  incarnationCorrected: (details) => info('nodes', `accepts the original disk of ${name(details, 'peer')}`),
   refusedByPeer: (details) =>
     warning('nodes', `is refused by ${name(details, 'peer')}${becauseOfRefusal(details)}`),
   peerRefused: (details) => warning('nodes', `refuses ${name(details, 'peer')}${becauseOfRefusal(details)}`),

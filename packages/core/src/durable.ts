@@ -186,10 +186,11 @@ export interface IncarnationRegister {
   /**
    * Records a peer's incarnation; resolves when the record is durable.
    *
-   * @param peer - The peer. It must not have a recorded incarnation yet.
+   * @param peer - The peer.
    * @param incarnation - The peer's incarnation.
+   * @param replaces - The recorded incarnation to overwrite. Without it, the peer must not have a record yet.
    */
-  record(peer: NodeId, incarnation: Incarnation): Promise<void>;
+  record(peer: NodeId, incarnation: Incarnation, replaces?: Incarnation): Promise<void>;
   /**
    * Records, in one atomic change, this node's identity and its admission as a voter. Resolves when the change is
    * durable.

@@ -11,7 +11,8 @@
  * N - 1 peers recorded it. Since 2 * min(m, N - 1) > N - 1, any two sets of this size intersect, so every set of peers
  * that could admit the new incarnation contains a peer that remembers the earlier one. That peer refuses the new
  * incarnation. Two incarnations of a node are therefore never both admitted, as long as the peers keep their records.
- * An incarnation that was never admitted gave no vote that could be forgotten.
+ * An incarnation that was never admitted gave no vote that could be forgotten, so its record may be replaced (see
+ * incarnation-corrections.ts).
  *
  * When members change, nodes that remember an incarnation may leave, and nodes that have never met the others may join.
  * Therefore, before the voters change, a majority of the new voters must record the incarnations of all new voters

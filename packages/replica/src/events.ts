@@ -99,6 +99,8 @@ export type RuntimeEvent =
     }
   /** This node has durably recorded its admission and takes part in consensus from now on. */
   | { readonly type: 'admitted' }
+  /** This node had recorded a peer's empty disk, and has now recorded the peer's original disk instead. */
+  | { readonly type: 'incarnationCorrected'; readonly peer: NodeId }
   /** A peer refused this node. */
   | { readonly type: 'refusedByPeer'; readonly peer: NodeId; readonly refusal: HelloRefusal }
   /** This node refused a peer. */

@@ -8,6 +8,7 @@ import {
   type ByteWriter,
   DecodeError,
   type GroupId,
+  type Incarnation,
   type LogIndex,
   membersMax,
   type NodeId,
@@ -55,8 +56,16 @@ export type StateMessage =
   /** Digest of a member's state at an index. */
   | { readonly type: 'digest'; readonly index: LogIndex; readonly digest: string };
 
+/** A message that helps to correct a wrong record of an incarnation (see incarnation-corrections.ts). */
+export type IncarnationMessage =
+  /** The sender is admitted, but the node `by` refuses the sender's incarnation. */
+  | { readonly type: 'incarnationRefused'; readonly by: NodeId }
+  /** The node `id` is admitted, and is connected to the sender with this incarnation. */
+  | { readonly type: 'incarnationConfirmed'; readonly id: NodeId; readonly incarnation: Incarnation };
+
 /** A message from one host to another. */
 export type HostMessage =
+  | IncarnationMessage
   /** Identity of the node. */
   | {
       readonly type: 'node';
@@ -118,6 +127,8 @@ const tags = {
   ask: 8,
   state: 9,
   copied: 10,
+  incarnationRefused: 11,
+  incarnationConfirmed: 12,
 } as const;
 
 /** Maximum number of settings of one group. */
@@ -157,6 +168,11 @@ export function writeHostMessage(writer: ByteWriter, message: HostMessage): void
     case 'ask':
     case 'copied':
       return;
+    case 'incarnationRefused':
+      return writer.string(message.by);
+    case 'incarnationConfirmed':
+      writer.string(message.id);
+      return writer.string(message.incarnation);
     case 'state':
       writer.varint(message.group);
       writer.varint(message.content.index);
@@ -230,6 +246,10 @@ function readHostMessage(reader: ByteReader): HostMessage {
       return { type: 'ask' };
     case tags.copied:
       return { type: 'copied' };
+    case tags.incarnationRefused:
+      return { type: 'incarnationRefused', by: readNodeId(reader) };
+    case tags.incarnationConfirmed:
+      return { type: 'incarnationConfirmed', id: readNodeId(reader), incarnation: reader.string() };
     case tags.state:
       return { type: 'state', group: reader.varint(), content: readStateMessage(reader) };
     default:

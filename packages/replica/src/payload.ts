@@ -26,8 +26,8 @@ export const payloadKinds = {
   /** Asks whether a command is skipped. Contains index, term, and whether a majority has already agreed. */
   skipQuestion: 8,
   /**
-   * Answers a `skipQuestion`. Contains the index, and the sender's answer: either it skips the command too, or it has
-   * already applied the command.
+   * Answers a `skipQuestion`. Contains the index, and the sender's answer: it skips the command too, it has
+   * applied the command, or its snapshot covers the command.
    */
   skipAnswer: 9,
 } as const;

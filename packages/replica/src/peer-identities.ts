@@ -114,6 +114,12 @@ export class PeerIdentities {
     return [...this.#mismatches.values()];
   }
 
+  /** Returns whether a peer has introduced itself as a node of the same cluster. */
+  matches(id: NodeId): boolean {
+    const peer = this.#peers.get(id);
+    return peer?.founders !== undefined && peer.problem === undefined;
+  }
+
   /** Returns whether payloads of a group may be accepted from a peer. */
   accepts(from: NodeId, group: GroupId): boolean {
     const peer = this.#peers.get(from);

@@ -62,6 +62,7 @@ import {
 } from './host-payload.js';
 import { checkSettingsFit } from './identity-sizes.js';
 import type { PausableReplica } from './idle-position.js';
+import { IncarnationCorrections } from './incarnation-corrections.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from './limits.js';
 import { checkGroupOptions, checkHostOptions } from './option-types.js';
 import { PeerIdentities } from './peer-identities.js';
@@ -114,6 +115,12 @@ interface HostedReplica extends PausableReplica, DiskSpaceUser {
   close(): Promise<void>;
 }
 
+/** Voters, and the index of the entry that contains them. */
+interface Voters {
+  readonly ids: readonly NodeId[];
+  readonly index: LogIndex;
+}
+
 class Host implements ReplicaHost, TransportHandler {
   readonly id: NodeId;
   readonly admitted: Promise<void>;
@@ -127,6 +134,7 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #seed: number | string;
   readonly #events: EventStream;
   readonly #admission: Admission;
+  readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
   readonly #groups = new Map<GroupId, HostedReplica>();
   /** Groups that get ticks. */
@@ -148,6 +156,8 @@ class Host implements ReplicaHost, TransportHandler {
    * different incarnations.
    */
   readonly #recording = new Map<NodeId, Promise<void>>();
+  /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
+  #reportedVoters: Voters = { ids: [], index: 0 };
   #state: HostStatus['state'] = 'running';
   #failure: SynodError | undefined;
   #isAdmitting = false;
@@ -183,6 +193,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#events = new EventStream(this.id, this.#clock);
     if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
     this.#admission = new Admission(this.id, founders, storage.incarnations.admitted);
+    this.#corrections = new IncarnationCorrections(storage.incarnations, transport);
     this.#identities = new PeerIdentities({
       id: this.id,
       process: processNumber(`${this.#seed}/${this.#clock.now()}`),
@@ -331,19 +342,21 @@ class Host implements ReplicaHost, TransportHandler {
     // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
     // could both find that no incarnation is recorded.
     const { incarnations } = this.#storage;
-    const answer = answerHello(hello, incarnations.known(hello.id));
+    const known = incarnations.known(hello.id);
+    const answer = answerHello(hello, known);
     if (answer === 'accept') return undefined;
-    if (answer !== 'record') {
+    if (answer !== 'record' && !this.#corrections.isConfirmed(hello, this.#latestVoters())) {
       this.#emit({ type: 'peerRefused', peer: hello.id, refusal: answer });
       return answer;
     }
-    const recorded = incarnations.record(hello.id, hello.incarnation);
+    const recorded = incarnations.record(hello.id, hello.incarnation, known);
     this.#recording.set(
       hello.id,
       recorded.catch(() => undefined),
     );
     try {
       await recorded;
+      if (known !== undefined) this.#emit({ type: 'incarnationCorrected', peer: hello.id });
       return undefined;
     } catch (cause) {
       const isFull = isStorageFull(cause);
@@ -378,6 +391,8 @@ class Host implements ReplicaHost, TransportHandler {
     if (this.#admission.refusedBy(peer, refusal) === 'lost') {
       this.#fail(new IncarnationLostError(this.id, peer, refusal.reason));
     }
+    if (refusal.code === 'INCARNATION_LOST' && this.#admission.admitted)
+      this.#corrections.reportRefusal(peer);
   }
 
   onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
@@ -421,7 +436,9 @@ class Host implements ReplicaHost, TransportHandler {
       message.type === 'copied'
     )
       this.#identities.receive(from, message);
-    else if (message.type === 'state') {
+    else if (message.type === 'incarnationRefused' || message.type === 'incarnationConfirmed') {
+      if (this.#identities.matches(from)) this.#corrections.receive(from, message);
+    } else if (message.type === 'state') {
       if (this.#identities.accepts(from, message.group))
         this.#groups.get(message.group)?.receiveState(from, message.content);
     }
@@ -457,17 +474,25 @@ class Host implements ReplicaHost, TransportHandler {
       this.#admission.votersAre(founders, 0);
       this.#identities.sendIdentityAgain();
     }
-    if (!this.#admission.admitted && voters.length > 0) this.#admission.votersAre(voters, index);
+    // A peer with other founding members belongs to another cluster.
+    if (voters.length === 0 || founders.join() !== this.#founding?.identity.founders.join()) return;
+    if (index > this.#reportedVoters.index) this.#reportedVoters = { ids: voters, index };
+    if (!this.#admission.admitted) this.#admission.votersAre(voters, index);
   }
 
   /** Returns the voters of the group with the latest membership change. */
-  #voters(): { readonly ids: readonly NodeId[]; readonly index: LogIndex } {
+  #voters(): Voters {
     let latest = { ids: this.#founding?.identity.founders ?? [], index: 0 };
     for (const group of this.#groups.values()) {
       const { membership, index } = group.currentMembership;
       if (index > latest.index) latest = { ids: votersOf(membership), index };
     }
     return latest;
+  }
+
+  #latestVoters(): readonly NodeId[] {
+    const own = this.#voters();
+    return own.index >= this.#reportedVoters.index ? own.ids : this.#reportedVoters.ids;
   }
 
   /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */

@@ -195,6 +195,8 @@ export class HeldTransport implements Transport {
   /** Whether payloads are accepted. */
   takes = true;
   isClosed = false;
+  /** Peers that `connected` returns. */
+  peers: readonly NodeId[] = [];
   #handler: TransportHandler | undefined;
 
   constructor(local: NodeId) {
@@ -217,7 +219,7 @@ export class HeldTransport implements Transport {
   }
 
   connected(): readonly NodeId[] {
-    return [];
+    return this.peers;
   }
 
   async close(): Promise<void> {

@@ -62,7 +62,7 @@ export class IncarnationFile implements IncarnationRegister {
   }
 
   /** See {@link IncarnationRegister.record}. */
-  async record(peer: NodeId, incarnation: Incarnation): Promise<void> {
+  async record(peer: NodeId, incarnation: Incarnation, replaces?: Incarnation): Promise<void> {
     parseNodeId(peer, 'peer');
     if (!isIncarnation(incarnation)) {
       throw new InvalidArgumentError(
@@ -72,7 +72,7 @@ export class IncarnationFile implements IncarnationRegister {
     await this.#change((identity) => {
       const known = identity.peers.get(peer);
       if (known === incarnation) return identity;
-      if (known !== undefined) {
+      if (known !== undefined && known !== replaces) {
         throw new InvalidArgumentError(
           `peer ${peer} already has incarnation ${known}: it cannot change to ${incarnation}`,
         );

@@ -15,6 +15,10 @@ export function storageRegisterCases(storage: StorageUnderTest): readonly Storag
       name: 'records its admission and the incarnations of peers durably',
       run: () => remembers(storage),
     },
+    {
+      name: 'replaces the incarnation of a peer durably',
+      run: () => replacesRecord(storage),
+    },
   ];
 }
 
@@ -70,5 +74,16 @@ async function remembers({ newDisk }: StorageUnderTest): Promise<void> {
       `the incarnation of ${peer} is still recorded after a crash`,
     );
   assert(storage.incarnations.known('n9') === undefined, 'it has no incarnation of an unrecorded peer');
+  await storage.close();
+}
+
+async function replacesRecord({ newDisk }: StorageUnderTest): Promise<void> {
+  const disk = await newDisk();
+  let storage = await disk.open();
+  const [first, second] = ['1'.repeat(32), '2'.repeat(32)];
+  await storage.incarnations.record('n2', first);
+  await storage.incarnations.record('n2', second, first);
+  storage = await reopen(disk, storage, 'crashed');
+  assert(storage.incarnations.known('n2') === second, 'the second incarnation is recorded after a crash');
   await storage.close();
 }

@@ -83,6 +83,11 @@ describe('the real runtime in virtual time', () => {
     expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
   });
 
+  it('recovers if a new member first meets a node that runs on an empty disk', async () => {
+    const script = drawRuntimeScript(104_308, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    expect((await runRuntimeOn(script, 'raft')).finding).toBeUndefined();
+  });
+
   it('gives the same run for the same seed, whatever ran before it', async () => {
     const script = drawRuntimeScript(7, { durationMs: 3000 });
     const first = await runRuntimeOn(script, 'raft');
