@@ -30,7 +30,7 @@ export class FetchObserver {
   #isSettled = false;
 
   /**
-   * @param exchange - The exchange to end when the server's last response has arrived completely.
+   * @param exchange - Tracks the request. The observer ends it once the server's last response has fully arrived.
    * @param origin - Origin of the server. After a redirect to another origin, responses are not attributed to this
    *   server.
    */

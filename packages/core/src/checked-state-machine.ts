@@ -1,6 +1,6 @@
 /**
- * Calls a state machine and checks its results. A bug in the state machine is thus detected before an invalid result
- * causes data to be stored or discarded. Used by every runtime, in production and in simulation.
+ * Calls a state machine and checks its results. This detects an invalid result before the runtime stores or discards
+ * any data because of it. Used by every runtime, in production and in simulation.
  */
 
 import { isBytes } from './arguments.js';

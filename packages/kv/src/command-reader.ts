@@ -106,8 +106,8 @@ class CommandReader extends ByteReader {
     return { type: 'transaction', sequence, transaction };
   }
 
-  // Decodes a transaction. For nested transactions, the maximum list length is reduced by the length of the outer
-  // transaction's longest list, as in etcd.
+  // Decodes a transaction. Each of its lists (compares, success, failure) may have `listMax` items. As in etcd, a
+  // nested transaction gets a lower limit: `listMax` minus the length of the longest of these lists.
   #transaction(listMax: number, depth: number): Required<Transaction<Uint8Array>> {
     if (depth > nestingDepthMax) throw new CommandRefusal('TOO_MANY_OPERATIONS', this.#limits);
     const compareCount = this.#items(listMax);

@@ -40,7 +40,7 @@ function pageOfScenarios(): string {
 
 Each row is a file in \`packages/paxos/test/scenarios\`. It contains the inputs of a small cluster and, after each input, the
 resulting messages, saves and decisions. Every test run repeats the inputs and compares the results. Sections refer to
-*Paxos Made Simple* unless another paper is named. A ballot is written as one number, its round times 1024 plus the ordinal
+*Paxos Made Simple* unless another paper is named. A ballot is written as one number, 1024 × round + the ordinal
 of its proposer: 1025 is round 1 of n1, 2050 is round 2 of n2.
 
 A test generates this page from the files. \`packages/paxos/test/scenarios/README.md\` explains their format.

@@ -373,9 +373,9 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 }
 
 /**
- * Answers a message of an earlier term, so that its sender learns the higher term and steps down. A stale leader might
- * not learn the term from vote requests, because nodes with an active leader refuse vote requests without adopting the
- * candidate's term.
+ * Answers a message of an earlier term, so that its sender learns the higher term and steps down. Without this answer,
+ * a stale leader might never learn the term: while it is active, it and its followers refuse vote requests without
+ * adopting the candidate's term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

@@ -162,7 +162,7 @@ export class GroupCommit {
       const bytes = checkWrite(write);
       if (bytes > this.#limits.recordBytesMax) {
         throw new InvalidArgumentError(
-          `a write of group ${group.group} takes up to ${bytes} bytes: at most ${this.#limits.recordBytesMax} are allowed, so split its entries`,
+          `a write of group ${group.group} may need ${bytes} bytes: at most ${this.#limits.recordBytesMax} are allowed, so split it into smaller writes`,
         );
       }
       if (this.#isWaitingForSpace && this.#waitingBytes(group) >= waitingBytesMax)
@@ -316,7 +316,7 @@ export class GroupCommit {
   }
 }
 
-/** Corruption errors are passed on unchanged, because they are more specific than "a write failed". */
+/** Whether an error already has a storage error code, such as `STORAGE_CORRUPT`, and so needs no wrapping. */
 function isStorageError(error: unknown): error is Error {
   return isSynodError(error) && error.code.startsWith('STORAGE_');
 }

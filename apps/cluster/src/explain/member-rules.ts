@@ -122,8 +122,8 @@ function silent({ id, status, incoming, process }: Member): Cause | undefined {
       code: 'PROCESS_PAUSED',
       cause: `The process of ${id} is paused or blocked: its machine accepts connections, but the process does not respond.`,
       next:
-        `On its machine, run: ps -o stat,wchan,%cpu -p ${process?.pid ?? 'PID'}. In state T, ` +
-        'resume the process with kill -CONT. In state D, it is waiting for disk or swap.',
+        `On its machine, run: ps -o stat,wchan,%cpu -p ${process?.pid ?? 'PID'}. If STAT shows T, ` +
+        'resume the process with kill -CONT. If STAT shows D, the process is waiting for disk or swap.',
     };
   if (!results.has('unreachable')) return undefined;
   return {

@@ -51,7 +51,7 @@ export interface GatewayConnections {
  *
  * @param peers - Number of other nodes.
  * @param limit - Maximum number of descriptors of the process.
- * @param clientsMax - Maximum number of client connections if there are enough descriptors.
+ * @param clientsMax - Upper limit for client connections, however many descriptors are available.
  * @throws {@link InvalidArgumentError} when the limit is too low for a node.
  */
 export function nodeConnections(

@@ -146,7 +146,7 @@ function voterWithoutDisk(flags: JoinFlags): InvalidArgumentError {
   const { id, data } = flags;
   return new InvalidArgumentError(
     `--id is ${id}, which is already a voter of the cluster, but ${data} has no join record. If this is the directory of ` +
-      `${id}, start it without --join. If its disk was lost, ${describeReplacement(flags)}`,
+      `${id}, start the node without --join. If its disk was lost, ${describeReplacement(flags)}`,
   );
 }
 

@@ -32,7 +32,7 @@ export interface Slowness {
 /** How often healthy members were declared dead. */
 export interface FalsePositives {
   /**
-   * Declarations by any member. As in the paper, this includes members that only received the declaration from others.
+   * False positives at all members. As in the paper, one is also counted when a member learns of a death by gossip.
    */
   readonly byAnyone: number;
   /** Declarations by healthy members. */

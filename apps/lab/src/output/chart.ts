@@ -13,7 +13,7 @@ export interface Frame {
 /** Maps a value to a coordinate in pixels, rounded to one decimal place. */
 export type Scale = (value: number) => number;
 
-/** Colours that can be told apart with any colour vision (Okabe and Ito, 2002). */
+/** Colours that colour-blind readers can tell apart (Okabe and Ito, 2002). */
 export const colours = ['#000000', '#e69f00', '#56b4e9', '#009e73', '#d55e00', '#cc79a7'] as const;
 
 /**

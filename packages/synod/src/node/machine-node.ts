@@ -59,7 +59,7 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly token: string;
   readonly tickMs?: number;
   /**
-   * Number of commands between two snapshots. After a snapshot, the log retains a tenth of this number of entries.
+   * Number of commands between two snapshots. After a snapshot, the log retains `snapshotEntries / 10` entries.
    * Default: the engine's default.
    */
   readonly snapshotEntries?: number;
@@ -510,8 +510,8 @@ function isPassing(error: unknown): boolean {
 
 function diverged(id: NodeId): SynodError {
   const message =
-    `the state of ${id} differs from that of the other nodes: its handlers or initial state ` +
-    'are not the same as theirs, or not deterministic. Fix the machine and restart the node. ' +
+    `the state of ${id} differs from that of the other nodes: either it has different handlers or a different ` +
+    'initial state, or the machine is not deterministic. Fix the machine and restart the node. ' +
     `If the state differs again, call node.members.replace('${id}', 'NEW ID')`;
   return new SynodError({ code: 'STATE_DIVERGED', message });
 }

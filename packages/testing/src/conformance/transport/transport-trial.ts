@@ -100,7 +100,7 @@ export class RecordingNode implements TransportHandler {
   onPeerDown(peer: NodeId, reason: string): void {
     this.#note(`down ${peer}`);
     this.#expect(this.#up.delete(peer), `onPeerDown() on ${this.id} is called only if ${peer} was up`);
-    this.#expect(reason.length > 0, `onPeerDown() on ${this.id} has a reason for ${peer}`);
+    this.#expect(reason.length > 0, `onPeerDown() on ${this.id} is told why ${peer} is down`);
     this.#throwIfRequested();
   }
 
@@ -180,7 +180,7 @@ export class TransportTrial {
     this.#check();
   }
 
-  /** Waits long enough to notice an event that must not happen. */
+  /** Waits for a while, so that the test can then check that an unwanted event did not happen. */
   async quiet(): Promise<void> {
     for (let pauses = 0; pauses < quietPauses; pauses++) await this.#underTest.pause();
     this.#check();
