@@ -99,7 +99,7 @@ function pageLines() {
     '# Simulator coverage',
     '',
     `This page lists the branches of the Raft engine that the simulator never reaches, each with the reason. In ${seeds} runs of`,
-    `${ticks} ticks under all faults it reaches ${reached} of ${branches} branches (${percent(reached, branches)}). Unit tests and scenarios cover most of the`,
+    `${ticks} ticks with all kinds of faults, the simulator reaches ${reached} of ${branches} branches (${percent(reached, branches)}). Unit tests and scenarios cover most of the`,
     `others. \`npm run tool -- simulation-coverage ${seeds} ${ticks}\` writes this page.`,
     '',
     '| file | branches | reached | |',

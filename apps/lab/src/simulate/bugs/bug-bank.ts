@@ -81,7 +81,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
   ),
   inRaft(
     'vote-before-save',
-    'sends its vote before it is durable (hashicorp/raft persistVote; camunda #5356)',
+    'sends its vote before the vote is durable (hashicorp/raft persistVote; camunda #5356)',
     {
       file: 'raft/election.ts',
       from: 'state.outbox.sendWhenSaved(vote);',
@@ -166,7 +166,7 @@ export const bugBank: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'late-receipt',
-    'treats new entries as durable when the write of the entries that they replaced completes (etcd raft, the ABA race)',
+    'treats new entries as durable on completion of an older write at the same indexes (etcd raft, the ABA race)',
     {
       file: 'raft/log.ts',
       from: 'if (this.#savesUnderWay.second(save) >= from) this.#savesUnderWay.replaceSecond(save, from - 1);',
@@ -183,11 +183,15 @@ export const bugBank: readonly PlantedRaftBug[] = [
     from: 'return Math.floor(voters / 2) + 1;',
     to: 'return Math.max(1, Math.floor(voters / 2));',
   }),
-  inRaft('leader-not-durable', 'counts the leader before the entry is on its disk (dissertation §10.2.1)', {
-    file: 'raft/commitment.ts',
-    from: 'id === state.id ? state.log.durableIndex',
-    to: 'id === state.id ? state.log.lastIndex',
-  }),
+  inRaft(
+    'leader-not-durable',
+    'counts the leader towards a majority before the entry is on its disk (dissertation §10.2.1)',
+    {
+      file: 'raft/commitment.ts',
+      from: 'id === state.id ? state.log.durableIndex',
+      to: 'id === state.id ? state.log.lastIndex',
+    },
+  ),
   inRaft('apply-before-save', 'applies entries that are not on its own disk yet', {
     file: 'raft/commitment.ts',
     from: 'Math.min(state.commitIndex, state.log.durableIndex)',

@@ -42,7 +42,7 @@ export const flowBugs: readonly PlantedRaftBug[] = [
       to: 'if (state.uncommittedBytes >= 0 && state.uncommittedBytes',
     },
   ),
-  inRaft('limit-below-entry', 'sends no entry if the next one is larger than the limit of an append', {
+  inRaft('limit-below-entry', 'sends no entry if the next one exceeds the size limit for an append', {
     file: 'raft/log.ts',
     from: 'if (bytes + more > bytesMax && end > start) break;',
     to: 'if (bytes + more > bytesMax) break;',

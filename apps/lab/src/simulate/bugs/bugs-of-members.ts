@@ -16,7 +16,7 @@ export const memberBugs: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'joint-by-all',
-    'needs one majority of all voters instead of one of the old and one of the new (Raft §6)',
+    'requires one majority of all voters instead of separate majorities of the old and the new voters (Raft §6)',
     {
       file: 'core/quorum.ts',
       from: '[incoming, membership.outgoingVoters];',
@@ -77,7 +77,7 @@ export const memberBugs: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'removed-leader-counts',
-    'includes a leader that is being removed in majorities (dissertation §4.2.2)',
+    'counts the leader towards the majority of a configuration that excludes it (dissertation §4.2.2)',
     {
       file: 'raft/state.ts',
       from: 'state.quorum = new MajorityQuorum(membership);',
@@ -108,7 +108,7 @@ export const memberBugs: readonly PlantedRaftBug[] = [
   }),
   inRaft(
     'snapshot-of-latest-members',
-    'stores the latest members in a snapshot instead of those at its index (openraft #1808)',
+    'stores the latest members in a snapshot instead of the members at the snapshot index (openraft #1808)',
     {
       file: 'raft/status.ts',
       from: 'state.memberships.at(state.appliedIndex) ?? state.membership',

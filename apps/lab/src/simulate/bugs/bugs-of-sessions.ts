@@ -27,7 +27,7 @@ export const sessionBugs: readonly PlantedRaftBug[] = [
   }),
   inMachine(
     'sessions-expire-early',
-    'expires sessions of clients that still repeat their commands (dissertation §6.3)',
+    'expires sessions of clients that are still retrying their commands (dissertation §6.3)',
     () => new ExpiringMachine(),
   ),
 ];

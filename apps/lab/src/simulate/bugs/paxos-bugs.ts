@@ -100,12 +100,12 @@ const votes: readonly PlantedBug[] = [
   ),
   inPaxos(
     'old-vote-acknowledged',
-    'acknowledges votes of an earlier ballot in a later one',
+    'acknowledges votes from an earlier ballot as if they belonged to the current ballot',
     change('roles.ts', 'state.acknowledgements.clear();\n  state.answerDue = false;', ''),
   ),
   inPaxos(
     'leader-not-durable',
-    'counts the vote of the leader before it is on its disk',
+    'as the leader, counts its own vote before the vote is durable',
     change('decisions.ts', 'Math.min(slots.durableIndex, last)', 'last'),
     change('decisions.ts', 'voter === id ? slots.isDurable(slot)', 'voter === id ? true'),
   ),
@@ -124,7 +124,7 @@ const phase1: readonly PlantedBug[] = [
   ),
   inPaxos(
     'age-of-value',
-    'compares the ballots in which values were first proposed, not those of the votes (P2c)',
+    'ranks values by the ballot in which they were first proposed, not by the ballot of the vote (P2c)',
     change('proposing.ts', 'vote.ballot > known.ballot', 'vote.entry.term > known.entry.term'),
     change(
       'proposing.ts',
@@ -266,7 +266,7 @@ const reads: readonly PlantedBug[] = [
   }),
   inPaxos(
     'lease-forgotten',
-    'after a restart, forgets that a leader may hold a lease based on its response',
+    'after a restart, forgets that it may have granted a lease to a leader',
     change('start.ts', 'hardState.startNumber === 0 ? settings.electionTicks : 0', 'settings.electionTicks'),
   ),
   inPaxos(

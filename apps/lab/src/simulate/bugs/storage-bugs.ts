@@ -104,7 +104,7 @@ export const storageBugs: readonly PlantedRaftBug[] = [
     from: 'else await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);',
     to: '',
   }),
-  inWal('held-write-overtaken', 'executes later writes before one that waits for free disk space', {
+  inWal('held-write-overtaken', 'lets later writes overtake a write that is waiting for disk space', {
     file: 'storage-wal/group-commit.ts',
     from: 'this.#waiting.unshift(batch);',
     to: 'this.#waiting.push(batch);',
