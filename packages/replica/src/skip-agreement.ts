@@ -2,7 +2,9 @@
  * Ensures that a command is skipped on all nodes or on none. An operator lists the commands that make the state machine
  * throw on every node. A node that reaches such a command asks the others before it skips it:
  *
- * - A node agrees if the command is on its own list.
+ * - A node agrees if the command is on its own list, even if its snapshot covers the command. Otherwise a node that was
+ *   down while the others skipped could never continue. A snapshot does not record which commands were skipped, so the
+ *   states diverge if the operator lists a command that the snapshot has applied.
  * - A node disagrees if it has applied the command. The state of the asking node would diverge, so the asking node
  *   stops instead of skipping.
  * - A node whose restored snapshot covers the command cannot tell whether it was applied. If so many nodes give this
@@ -124,7 +126,7 @@ export class SkipAgreement {
     if (!hasApplied) return;
     const message =
       `${from} and a majority skip the command at index ${at.index} (term ${at.term}), but this node has applied it: ` +
-      'start all nodes with the same skipCommands';
+      'restart this node with the same skipCommands only if its snapshot is older than this index. Otherwise replace the node';
     failed(new InvalidArgumentError(message));
   }
 
