@@ -5,12 +5,15 @@
  * When an admitted node is refused because of its incarnation, it reports this to its other peers. Each of them sends a
  * confirmation to the refusing node, which can then replace its record.
  *
- * This is safe because only an admitted node reports a refusal, and at most one incarnation of a node is ever admitted
- * (see admission.ts). The replaced incarnation has therefore never voted, and the record of an admitted incarnation is
- * never replaced. The argument holds even if the refusing node has an outdated list of voters.
+ * Two conditions protect a correct record:
  *
- * A second incarnation can be admitted if many disks are lost at once. To limit the damage in that case, the refused
- * node and the confirming peers must also form a majority of the voters.
+ * - Only an admitted node reports a refusal, and normally only one incarnation of a node is admitted (see admission.ts).
+ *   This condition does not depend on the refusing node's list of voters, which may be outdated.
+ * - A majority of the other voters must confirm the incarnation, so one of them would remember an earlier admission.
+ *   The refused node does not count, because outdated voters may have admitted it. For example, the only founding
+ *   member of a cluster admits itself on an empty disk, even if the cluster has grown since.
+ *
+ * With three voters or fewer, one voter therefore never corrects its record of another.
  */
 import {
   type Incarnation,
@@ -54,7 +57,7 @@ export class IncarnationCorrections {
       if (incarnation === undefined || !this.#transport.connected().includes(message.by)) return;
       this.#outbox.add(message.by, { type: 'incarnationConfirmed', id: from, incarnation });
       this.#outbox.flush();
-    } else if (message.id !== from && this.#incarnations.known(message.id) !== undefined) {
+    } else if (this.#incarnations.known(message.id) !== undefined) {
       const confirmations = this.#confirmations.get(message.id) ?? new Map<NodeId, Incarnation>();
       this.#confirmations.set(message.id, confirmations.set(from, message.incarnation));
     }
@@ -62,9 +65,10 @@ export class IncarnationCorrections {
 
   /** Returns whether the incarnation of a connecting peer may replace the recorded one. */
   isConfirmed({ id, incarnation }: PeerHello, voters: readonly NodeId[]): boolean {
-    const confirming = voters.filter(
+    const others = voters.filter((voter) => voter !== id);
+    const confirming = others.filter(
       (voter) => this.#confirmations.get(id)?.get(voter) === incarnation,
     ).length;
-    return confirming > 0 && confirming + (voters.includes(id) ? 1 : 0) >= majority(voters.length);
+    return confirming >= majority(others.length);
   }
 }

@@ -67,13 +67,13 @@ describe('a node that receives the report', () => {
 });
 
 describe('a node with a wrong record', () => {
-  it('replaces it once the peer and the confirming voters form a majority', async () => {
+  it('replaces it once a majority of the other voters confirms', async () => {
     const { handler, confirm, storage, events } = await open(['n2', 'n3', 'n4', 'n5', 'learner']);
     await handler.admit(wiped);
-    for (const from of ['n2', 'n3', 'n3', 'learner']) confirm(from);
+    for (const from of ['n2', 'n3', 'n3', 'n5', 'learner']) confirm(from);
     confirm('n4', wiped);
     expect(await handler.admit(original)).toMatchObject(lost);
-    confirm('n5');
+    confirm('n4');
     expect(await handler.admit(original)).toBeUndefined();
     expect(await handler.admit(wiped)).toMatchObject(lost);
     expect(storage.reopen().incarnations.known('n2')).toBe(original.incarnation);
@@ -81,14 +81,23 @@ describe('a node with a wrong record', () => {
   });
 
   it('counts the voters that its peers report, before its own log contains them', async () => {
-    const { handler, confirm, introduce } = await open(['n3', 'n4', 'n6']);
+    const { handler, confirm, introduce } = await open(['n3', 'n4', 'n5', 'n6', 'n7']);
     await handler.admit(wiped);
-    introduce('n6', founders, ['n2', 'n6', 'n7']);
-    for (const removed of ['n3', 'n4']) confirm(removed);
+    introduce('n6', founders, ['n1', 'n2', 'n6', 'n7']);
+    for (const removed of ['n3', 'n4', 'n5']) confirm(removed);
     expect(await handler.admit(original)).toMatchObject(lost);
-    confirm('n6');
+    for (const voter of ['n6', 'n7']) confirm(voter);
     expect(await handler.admit(original)).toBeUndefined();
   });
+});
+
+it('keeps a correct record if only one of three voters confirms a wiped disk', async () => {
+  const { handler, confirm, introduce } = await open(['n3']);
+  await handler.admit(original);
+  introduce('n3', founders, ['n1', 'n2', 'n3']);
+  confirm('n3', wiped);
+  expect(await handler.admit(wiped)).toMatchObject(lost);
+  expect(await handler.admit(original)).toBeUndefined();
 });
 
 it('does not admit a node by the voters of another cluster', async () => {
