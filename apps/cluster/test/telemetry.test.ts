@@ -120,6 +120,16 @@ it('exports protobuf by default, and only warns of an unsupported protocol', asy
   });
 });
 
+it.each([
+  ['127.0.0.1:4318', 'must be a URL'],
+  ['http://127.0.0.1:1', 'spans were not exported'],
+])('says why no spans arrive at %s', async (endpoint, reason) => {
+  expect(await put({ OTEL_EXPORTER_OTLP_ENDPOINT: endpoint })).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(reason),
+  });
+});
+
 it('measures the commit and apply time of each write', async () => {
   for (const name of [
     'synod_server_commit_duration_seconds_count',

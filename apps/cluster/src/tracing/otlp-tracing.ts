@@ -126,9 +126,13 @@ export class OtlpTracing {
 
   /** Exports the remaining spans. Never rejects. */
   async close(): Promise<void> {
-    const flushed = this.#provider
-      .shutdown()
-      .catch((error: unknown) => diag.error(`spans were not exported: ${error}`));
-    await Promise.race([flushed, sleep(flushMsMax)]);
+    const problem = await Promise.race([
+      this.#provider.shutdown().then(() => undefined, String),
+      sleep(
+        flushMsMax,
+        `the collector did not accept them within ${flushMsMax} ms. Check OTEL_EXPORTER_OTLP_ENDPOINT`,
+      ),
+    ]);
+    if (problem !== undefined) diag.error(`spans were not exported: ${problem}`);
   }
 }

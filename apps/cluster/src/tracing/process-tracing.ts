@@ -39,6 +39,12 @@ export async function startTracing(command = ''): Promise<void> {
     return process.emitWarning(
       `tracing is off: OTEL_EXPORTER_OTLP_PROTOCOL is ${protocol}, but must be http/protobuf or http/json`,
     );
+  const endpoint = setting('ENDPOINT');
+  // The value is not printed, because it may contain a password.
+  if (endpoint && !(/^\s*https?:/i.test(endpoint) && URL.canParse(endpoint)))
+    return process.emitWarning(
+      'tracing is off: OTEL_EXPORTER_OTLP_ENDPOINT must be a URL such as http://127.0.0.1:4318',
+    );
   const { OTLPTraceExporter } = await (protocol === 'http/json'
     ? import('@opentelemetry/exporter-trace-otlp-http')
     : import('@opentelemetry/exporter-trace-otlp-proto'));
