@@ -9,6 +9,8 @@ export default defineConfig({
   cleanUrls: true,
   // Tables and outputs that guides include.
   srcExclude: ['generated/**'],
+  // Hides the shortcut on the search button, because the button's accessible name lacks this text (WCAG 2.5.3).
+  head: [['style', {}, '#local-search .DocSearch-Button-Keys { display: none }']],
   vite: {
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },

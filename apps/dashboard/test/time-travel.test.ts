@@ -139,6 +139,9 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await button('Copied').waitFor();
     const link = await page.evaluate(() => navigator.clipboard.readText());
     await page.waitForURL(({ href }) => href === link);
+    // The link to the page itself keeps the run.
+    await page.getByRole('link', { name: 'Playground' }).click();
+    await expect.poll(() => page.evaluate(() => location.href), { timeout: 30_000 }).toBe(link);
     const shown = await page.locator('.viewer').textContent();
     await page.reload();
     expect(await page.locator('.viewer').textContent()).toBe(shown);

@@ -1,5 +1,5 @@
 /** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
-import { flightsAt, indexAt, stateAt } from '../viewer/trace.js';
+import { flightsAt, indexAt, stateAt, stepsAround } from '../viewer/trace.js';
 import type { Editor } from '../viewer/view.js';
 import { Viewer } from '../viewer/viewer.js';
 import { addAction, pastActions, removeAction } from './scene.js';
@@ -38,8 +38,7 @@ function Guide({ scene: { captions, position }, go }: SceneControl) {
     );
   }
   const steps = captions.map(({ step }) => step);
-  const previous = steps[indexAt(steps, position - 1)];
-  const next = steps[indexAt(steps, position) + 1];
+  const { previous, next } = stepsAround(steps, position);
   // For a step between two captions, show the later caption, because the step leads up to it.
   const index = Math.min(indexAt(steps, position - 1) + 1, steps.length - 1);
   return (

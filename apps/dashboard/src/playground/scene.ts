@@ -1,5 +1,6 @@
 /** The playground's state (a scene), the functions that change it, and its conversion to and from a URL. */
 import { type EngineKind, InvalidArgumentError, parseInteger } from '@synod/core';
+import { shorten } from '../formatting.js';
 import { indexAt } from '../viewer/trace.js';
 import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';
 import { type Action, formatAction, parseAction, type Script, type Setup, scriptLimits } from './script.js';
@@ -77,7 +78,7 @@ export function openLink(fragment: string): Scene {
   );
   const lesson = lessons.find(({ id }) => id === lessonId);
   const scene = lesson === undefined ? openScript(parseScript(query, engine)) : openLesson(lesson, engine);
-  const step = parseInteger(Number(query.get('step') ?? scene.position + 1), 'step', 1);
+  const step = parseInteger(numberOf(query.get('step') ?? `${scene.position + 1}`, 'step'), 'step', 1);
   return { ...scene, position: Math.min(step, scene.trace.steps.length) - 1 };
 }
 
@@ -85,17 +86,22 @@ function parseScript(query: URLSearchParams, engine: EngineKind): Script {
   const setup: Setup = {
     engine,
     nodeCount: Number(choice(query, 'nodes', ['3', '5']) ?? 3),
-    seed: parseInteger(Number(query.get('seed') ?? 1), 'seed', 0, scriptLimits.seed),
+    seed: parseInteger(numberOf(query.get('seed') ?? '1', 'seed'), 'seed', 0, scriptLimits.seed),
     hasTimeouts: choice(query, 'timeouts', ['on', 'off']) !== 'off',
   };
   const actions = (query.get('script') ?? '')
     .split(',')
     .filter(Boolean)
     .map((text) => {
-      const [time, action = text] = text.split(':');
-      return { atMs: Number(time), ...parseAction(action, setup) };
+      const [time = '', action = text] = text.split(':');
+      return { atMs: numberOf(time, 'the time of an action'), ...parseAction(action, setup) };
     });
   return checkLimits({ actions: actions.sort((a, b) => a.atMs - b.atMs), ...setup });
+}
+
+function numberOf(text: string, name: string): number {
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new InvalidArgumentError(`${name} is "${shorten(text, 40)}", but must consist of digits`);
 }
 
 function choice<const Value extends string>(

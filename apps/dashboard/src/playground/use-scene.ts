@@ -16,7 +16,7 @@ interface State {
 export interface SceneControl extends State {
   readonly go: (step: Step | undefined) => void;
   /** Replaces the scene. If `next` throws, the scene stays and `problem` is set. */
-  readonly change: (next: (scene: Scene) => Scene) => void;
+  readonly change: (next: () => Scene) => void;
   readonly undo: () => void;
 }
 
@@ -27,7 +27,9 @@ const addressDelayMs = 300;
 export function useScene(): SceneControl {
   const [state, setState] = useState(stateOfAddress);
   useLayoutEffect(() => {
-    const open = () => setState(stateOfAddress());
+    // A fragment without parameters, such as the anchor of a heading, must not discard the user's script.
+    const open = () =>
+      setState((current) => (location.hash.includes('?') ? stateOfAddress() : { ...current }));
     addEventListener('hashchange', open);
     return () => removeEventListener('hashchange', open);
   }, []);
@@ -41,10 +43,10 @@ export function useScene(): SceneControl {
   }, [state]);
   const { scene, earlier } = state;
   return {
-    go: (step) => setState({ earlier, scene: { ...scene, position: step?.position ?? scene.position } }),
+    go: (step) => step && setState({ earlier, scene: { ...scene, position: step.position } }),
     change: (next) => {
       try {
-        setState({ scene: next(scene), earlier: [...earlier, formatLink(scene)] });
+        setState({ scene: next(), earlier: [...earlier, formatLink(scene)] });
       } catch (error) {
         setState({ scene, earlier, problem: `This change is not possible: ${messageOf(error)}` });
       }

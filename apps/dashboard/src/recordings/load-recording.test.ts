@@ -72,6 +72,14 @@ describe.each(['raft', 'paxos'] as const)('a recording of %s', (engine) => {
   });
 });
 
+it('warns of truncated files', () => {
+  const files = sampleRecording('raft').map(({ name, bytes }) => ({
+    name,
+    bytes: Buffer.concat([bytes, bytes.subarray(0, 30)]),
+  }));
+  expect(load(files).warnings).toEqual(files.map(({ name }) => `The end of ${name} is missing.`));
+});
+
 it('names files that are not recordings, and shows only one of several clusters', () => {
   const other = { name: 'notes.txt', bytes: Buffer.from('This is not a recording.') };
   expect(() => load([other])).toThrow('notes.txt is damaged or is not a recording');

@@ -105,10 +105,12 @@ function readRuns(files: readonly RecordingFile[]): {
   warnings: string[];
 } {
   const problems = new Set<string>();
+  const truncated = new Set<string>();
   const recorded = readRecording(
     files.map(({ bytes }) => bytes),
     ({ file, reason }) => {
       if (reason === 'damaged') problems.add(`${files[file]?.name} is damaged or is not a recording.`);
+      else truncated.add(`The end of ${files[file]?.name} is missing.`);
     },
   );
   const [runs = [], ...older] = groupByCluster(recorded).reverse();
@@ -126,6 +128,7 @@ function readRuns(files: readonly RecordingFile[]): {
     nodes,
     warnings: [
       ...[...problems].map((problem) => `${problem} Its invalid parts were skipped.`),
+      ...truncated,
       ...(older.length === 0 ? [] : ['The files are from several clusters. Only the latest one is shown.']),
     ],
   };

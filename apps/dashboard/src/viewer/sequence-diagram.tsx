@@ -16,6 +16,7 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
   const later = shown.slice(next, next + rowCount);
   const earlier = shown.slice(Math.max(0, end - Math.max(rowsBefore, rowCount - 1 - later.length)), end);
   const rows = [...earlier, step, ...later].slice(0, rowCount);
+  const sentences = rows.map((row) => describeStep(row, trace.engine)[0]?.text);
   const nodes = [...trace.byNode.keys()];
   const laneWidth = Math.min(44, 150 / nodes.length);
   const x = (node: string) => (nodes.indexOf(node) + 0.5) * laneWidth;
@@ -58,15 +59,16 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
         ))}
       </svg>
       <ol>
-        {rows.map((row) => (
+        {rows.map((row, line) => (
           <li key={row.position}>
             <button
               type="button"
               class={row.position > step.position ? 'is-future' : ''}
+              title={sentences[line]}
               aria-current={row === step}
               onClick={() => go(row)}
             >
-              <b>{row.node}</b> {describeStep(row, trace.engine)[0]?.text}
+              <b>{row.node}</b> {sentences[line]}
             </button>
           </li>
         ))}

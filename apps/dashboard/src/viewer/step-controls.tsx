@@ -1,7 +1,7 @@
 /** Buttons, keys and the slider that move through a trace. */
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
-import { indexAt, type Mark, type Step, type Trace } from './trace.js';
+import { type Mark, type Step, stepsAround, type Trace } from './trace.js';
 import type { View } from './view.js';
 
 interface Move {
@@ -22,29 +22,20 @@ const markShapes: Readonly<Record<Mark, string>> = {
 
 /** The controls. `shown` contains the steps that are not filtered out. */
 export function StepControls({ trace, step, go, shown }: View & { readonly shown: readonly Step[] }) {
-  const before = (steps: readonly Step[]) => steps[indexAt(steps, step.position - 1)];
-  const after = (steps: readonly Step[]) => steps[indexAt(steps, step.position) + 1];
+  const events = stepsAround(trace.marked, step.position);
+  // After the last shown step, continue with the hidden ones, so that time can pass in an idle cluster.
+  const { previous, next = trace.steps[step.position + 1] } = stepsAround(shown, step.position);
   const moves: readonly Move[] = [
     { label: 'First step', keys: 'Home', icon: 'M4 3v10M12 3 7 8l5 5', target: trace.steps[0] },
     {
       label: 'Previous event',
       keys: 'Shift+ArrowLeft',
       icon: 'M8 3 3 8l5 5M13 3 8 8l5 5',
-      target: before(trace.marked),
+      target: events.previous,
     },
-    { label: 'Previous step', keys: 'ArrowLeft', icon: 'M10 3 5 8l5 5', target: before(shown) },
-    {
-      label: 'Next step',
-      keys: 'ArrowRight',
-      icon: 'm6 3 5 5-5 5',
-      target: after(shown) ?? after(trace.steps),
-    },
-    {
-      label: 'Next event',
-      keys: 'Shift+ArrowRight',
-      icon: 'm3 3 5 5-5 5M8 3l5 5-5 5',
-      target: after(trace.marked),
-    },
+    { label: 'Previous step', keys: 'ArrowLeft', icon: 'M10 3 5 8l5 5', target: previous },
+    { label: 'Next step', keys: 'ArrowRight', icon: 'm6 3 5 5-5 5', target: next },
+    { label: 'Next event', keys: 'Shift+ArrowRight', icon: 'm3 3 5 5-5 5M8 3l5 5-5 5', target: events.next },
     { label: 'Last step', keys: 'End', icon: 'M12 3v10M4 3l5 5-5 5', target: trace.steps.at(-1) },
   ];
   useKeys(moves, go);
@@ -52,7 +43,7 @@ export function StepControls({ trace, step, go, shown }: View & { readonly shown
   return (
     <section class="panel is-controls" aria-label="Time">
       <div class="toolbar">
-        <PlayButton next={after(shown) ?? after(trace.steps)} go={go} />
+        <PlayButton next={next} go={go} />
         {moves.map(({ label, keys, icon, target }) => (
           <button
             key={label}

@@ -47,12 +47,13 @@ export function StepPanel(view: View) {
   );
 }
 
-function MessageLine({ trace, step, go, flight }: View & { readonly flight: Flight }) {
+function MessageLine({ trace, step, go, editor, flight }: View & { readonly flight: Flight }) {
   const { message, sent, received } = flight;
+  // Only the playground knows that a message was lost. A recording may lack the steps of the receiver.
   const [peer, other, label, missing] =
     received === step
       ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded']
-      : [`to ${message.to}`, received, 'Effect', 'not received'];
+      : [`to ${message.to}`, received, 'Effect', editor ? 'not received' : 'receipt not recorded'];
   return (
     <li>
       <span>

@@ -100,6 +100,14 @@ export function indexAt(steps: readonly Step[], position: number): number {
   return low - 1;
 }
 
+/** Returns the last step before `position` and the first one after it. `steps` must be sorted. */
+export function stepsAround(
+  steps: readonly Step[],
+  position: number,
+): Record<'previous' | 'next', Step | undefined> {
+  return { previous: steps[indexAt(steps, position - 1)], next: steps[indexAt(steps, position) + 1] };
+}
+
 /** Returns the state of a node at a position, or `undefined` before its first step. */
 export function stateAt(trace: Trace, node: NodeId, position: number): NodeState | undefined {
   const steps = trace.byNode.get(node) ?? [];
