@@ -1,6 +1,6 @@
 /**
- * Panel with the charts of throughput, latency, disk syncs and lag. The gateway stores the samples, so the charts
- * survive a page reload.
+ * Panel with the charts of throughput, latency, disk syncs, lag and refusals. The gateway stores the samples, so the
+ * charts survive a page reload.
  */
 import { useState } from 'preact/hooks';
 import { formatCount, formatLatency, formatRate } from './formatting.js';
@@ -25,6 +25,7 @@ export function ChartsPanel({ samples, nodes }: ChartsPanelProperties) {
     reads: 'readsPerSecond',
   });
   const latency = ofCluster({ write: 'writeMs', p99: 'writeP99Ms', read: 'readMs' });
+  const refusals = [...ofNodes('refusalsPerSecond'), ...ofCluster({ gateway: 'refusalsPerSecond' })];
   return (
     <section class="panel is-charts" aria-labelledby="charts-title">
       <div class="panel-head">
@@ -50,6 +51,13 @@ export function ChartsPanel({ samples, nodes }: ChartsPanelProperties) {
         />
         <TimeChart {...axis} title="Disk sync" unit="ms" format={formatLatency} lines={ofNodes('syncMs')} />
         <TimeChart {...axis} title="Lag" unit="entries" format={formatCount} lines={ofNodes('lagEntries')} />
+        <TimeChart
+          {...axis}
+          title="Refused requests"
+          unit="per second"
+          format={formatRate}
+          lines={refusals}
+        />
       </div>
     </section>
   );

@@ -6,7 +6,7 @@ import { StatusMark } from './status-mark.js';
 import { SteadyTraffic, type TrafficReport } from './steady-traffic.js';
 
 const verdicts = {
-  none: { tone: 'unknown', label: 'Nothing checked yet' },
+  none: { tone: 'unknown', label: 'Consistency test' },
   linearizable: { tone: 'good', label: 'Linearizable' },
   unknown: { tone: 'warning', label: 'Undecided: a check took too long' },
   'not linearizable': { tone: 'bad', label: 'Not linearizable' },
@@ -27,7 +27,9 @@ export function ClientsPanel() {
         <StatusMark tone={tone} />
         <h2 aria-live="polite">{label}</h2>
         <p>
-          {report === undefined ? 'Start three clients and check their history.' : describeTraffic(report)}
+          {report === undefined
+            ? 'Select “steady traffic” to run it with three clients.'
+            : describeTraffic(report)}
         </p>
       </div>
       <div class="client-options">

@@ -40,7 +40,7 @@ export function FaultBar({ nodes, control }: FaultBarProperties) {
           <button
             key={id}
             type="button"
-            class="fault tone-warning"
+            class={`fault tone-${isGradual(id) ? 'warning' : 'bad'}`}
             aria-label={`Heal: ${description}`}
             title="Heals this fault."
             onClick={() => void heal(id)}
@@ -59,6 +59,11 @@ export function FaultBar({ nodes, control }: FaultBarProperties) {
       )}
     </section>
   );
+}
+
+/** Returns whether a fault has an amount. The other faults stop a link, disk or process completely. */
+function isGradual(id: string): boolean {
+  return kinds.some(({ type, amount }) => amount !== undefined && id.startsWith(type));
 }
 
 function FaultForm({ nodes, control }: FaultBarProperties) {

@@ -58,7 +58,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
             {partitioned.length > 0 ? 'Partitioned' : 'Drag a node here, or press it, to cut it off'}
           </p>
         )}
-        <Links places={places} leader={leaderOf(cluster)} />
+        <Links places={places} leader={leaderOf(cluster)} findings={findings} />
         {places.map((place) => (
           <MapNode
             key={place.node.id}
@@ -95,18 +95,21 @@ function arrange({ nodes, faultsEnabled }: ClusterView, partitioned: readonly st
 function Links({
   places,
   leader,
+  findings,
 }: {
   readonly places: readonly Place[];
   readonly leader: NodeView | undefined;
+  readonly findings: readonly Finding[];
 }) {
   const links = places.flatMap((a, at) =>
     places
       .slice(at + 1)
-      .map((b) => ({ a, b, name: `${a.node.id}–${b.node.id}`, ...linkBetween(a.node, b.node) })),
+      .map((b) => ({ a, b, name: `${a.node.id}–${b.node.id}`, ...linkBetween(a.node, b.node, findings) })),
   );
   // With many nodes the labels would overlap, so only the important ones are visible.
-  const hasLabel = ({ a, b, quality }: (typeof links)[number]): boolean =>
+  const hasLabel = ({ a, b, quality, isOneWay }: (typeof links)[number]): boolean =>
     places.length <= 3 ||
+    isOneWay ||
     quality === 'poor' ||
     (quality === 'good' && (a.node === leader || b.node === leader));
   return (

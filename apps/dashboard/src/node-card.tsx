@@ -64,7 +64,7 @@ export function NodeCard({
         {status !== undefined && <span class="term">{formatTerm(cluster.engine, status.term)}</span>}
       </div>
       <p class="why">
-        {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node)}
+        {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node, ownFindings)}
       </p>
       {status !== undefined && (
         <>
@@ -95,7 +95,9 @@ export function NodeCard({
   );
 }
 
-function explain(node: NodeView): string {
+function explain(node: NodeView, findings: readonly Finding[]): string {
+  const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
+  if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
   if (!node.reachable && node.process?.state === 'stopped') {
     return node.process.exit === undefined ? 'Its process has ended.' : sentence(node.process.exit);
   }

@@ -7,6 +7,7 @@ import { StatusMark } from './status-mark.js';
 const verdicts = {
   healthy: { tone: 'good', label: 'Healthy', note: 'Writes commit' },
   degraded: { tone: 'warning', label: 'Degraded', note: 'Writes still commit' },
+  critical: { tone: 'bad', label: 'Degraded', note: 'Critical fault, but writes still commit' },
   unavailable: { tone: 'bad', label: 'Unavailable', note: 'Writes cannot commit' },
   unknown: { tone: 'unknown', label: 'Unknown', note: 'No diagnosis' },
 } as const;
@@ -14,7 +15,8 @@ const verdicts = {
 /** The banner. Without a diagnosis, the verdict is unknown. */
 export function VerdictBanner({ diagnosis }: { readonly diagnosis: Diagnosis | undefined }) {
   const verdict = diagnosis?.verdict ?? 'unknown';
-  const { tone, label, note } = verdicts[verdict];
+  const isCritical = verdict === 'degraded' && diagnosis?.findings.some((finding) => finding.isCritical);
+  const { tone, label, note } = verdicts[isCritical ? 'critical' : verdict];
   return (
     <section class={`verdict tone-${tone}`} aria-label="Diagnosis" data-verdict={verdict}>
       <div class="status-line" aria-live="polite">
@@ -50,19 +52,21 @@ export function FindingBadge({ finding }: { readonly finding: Finding }) {
 function FindingDetails({ finding }: { readonly finding: Finding }) {
   const { code, cause, effect, ageMs, evidence, next } = finding;
   return (
-    <details data-finding={code}>
-      <summary>
-        <FindingBadge finding={finding} /> <b>{cause}</b>{' '}
-        {ageMs !== undefined && <span class="age">for {formatDuration(ageMs)}</span>}
-      </summary>
-      <Definitions
-        rows={[
-          ['Effect', [effect]],
-          ['Evidence', evidence],
-          ['Next step', [next]],
-        ]}
-      />
-    </details>
+    <div data-finding={code}>
+      <details>
+        <summary>
+          <FindingBadge finding={finding} /> <b>{cause}</b>{' '}
+          {ageMs !== undefined && <span class="age">for {formatDuration(ageMs)}</span>}
+        </summary>
+        <Definitions
+          rows={[
+            ['Effect', [effect]],
+            ['Evidence', evidence],
+          ]}
+        />
+      </details>
+      <p class="remedy">Next step: {next}</p>
+    </div>
   );
 }
 

@@ -94,6 +94,7 @@ describe('the page', () => {
       'write 2.50 ms',
       'n1 1.25 ms',
       'n1 7',
+      'n1 30',
     ]);
     expect(await page.locator('.shares li').allTextContents()).toEqual(['n175 %', 'n225 %', 'n30 %']);
   });
@@ -111,14 +112,26 @@ describe('the page', () => {
     gateway.diagnosis = { verdict: 'degraded', timeMs: 13_000, findings: [finding] };
     const page = await open({ viewport: { width: 360, height: 700 } });
     await card(page, 'n1').getByText('disk full').waitFor();
+    await page.locator('.verdict.tone-warning').getByText('Next step: df -h').waitFor();
     await page.getByText('It is full. for 12 s').press('Enter');
     expect(await page.locator('[data-finding] dd').allInnerTexts()).toEqual([
       'It stores nothing.',
       'n1: 0 B free',
-      'df -h',
     ]);
     expect((await page.getByRole('heading', { name: 'Events' }).boundingBox())?.y).toBeLessThan(500);
     expect(await accessibilityProblems(page)).toEqual([]);
+  });
+
+  it('shows critical findings in red, with the direction of a link and the remedy for a diverged node', async () => {
+    const findings = [
+      { code: 'ONE_WAY_PARTITION', severity: 'critical', nodes: ['n2', 'n1'] },
+      { code: 'STATE_DIVERGED', severity: 'critical', nodes: ['n3'], next: 'Run: synod resync' },
+    ];
+    gateway.diagnosis = { verdict: 'degraded', findings };
+    const page = await open();
+    await page.locator('.verdict.tone-bad').getByText('Critical fault').waitFor();
+    expect(await page.locator('[data-link="n1–n2"]').textContent()).toContain('n2 → n1');
+    expect(await card(page, 'n3').textContent()).toContain('synod resync');
   });
 
   it('transfers less than 100 kB, and less than 200 kB with the viewer and both engines', async () => {

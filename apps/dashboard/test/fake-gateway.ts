@@ -247,7 +247,7 @@ function samplesAfter(sinceMs: number): readonly unknown[] {
     commitsPerSecond: 42,
     writeMs: 2.5,
     nodes: [
-      { id: 'n1', reads: 3, syncMs: 1.25, lagEntries: 7 },
+      { id: 'n1', reads: 3, syncMs: 1.25, lagEntries: 7, refusalsPerSecond: 30 },
       { id: 'n2', reads: 1 },
     ],
   }));

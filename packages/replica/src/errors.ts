@@ -173,7 +173,7 @@ export class ReplicaFailedError extends SynodError {
 }
 
 const divergedRemedies: Readonly<Record<EngineKind, string>> = {
-  raft: "call requestSnapshot to replace its state with the leader's",
+  raft: 'request a snapshot from the leader to replace its state',
   paxos:
     'restart the node, which rebuilds its state; if the state differs again, ' +
     'replace the node with one that has a new id and an empty storage',

@@ -8,15 +8,20 @@ afterEach(() => void vi.useRealTimers());
 
 function start() {
   const engine = { role: 'leader', commitIndex: 10, peers: [{ id: 'n2', matchIndex: 10 }] };
-  const nodes = [{ id: 'n1', status: { engine } }, { id: 'n2' }] as unknown as KnownNode[];
+  const refusal = { code: 'OVERLOADED', count: 100, ageMs: 0 };
+  const traffic = { requests: 0, clients: [], refusals: [refusal] };
+  const nodes = [
+    { id: 'n1', status: { engine, signals: { disk: {}, traffic } } },
+    { id: 'n2' },
+  ] as unknown as KnownNode[];
   const publish = vi.fn();
-  const samples = new ClusterSamples({ nodes: () => nodes, leader: () => nodes[0] }, publish);
+  const samples = new ClusterSamples({ nodes: () => nodes, leader: () => nodes[0] }, publish, () => traffic);
   const request = (kind: 'read' | 'write', status: number, ms: number) =>
     void samples.measure(
       kind,
       new Promise((resolve) => setTimeout(() => resolve({ status, node: 'n2' } as ForwardedResponse), ms)),
     );
-  return { engine, nodes, publish, samples, request };
+  return { engine, nodes, publish, refusal, samples, request };
 }
 
 it('samples rates, latency, reads and lag each second, for five minutes', async () => {
@@ -40,6 +45,20 @@ it('samples rates, latency, reads and lag each second, for five minutes', async 
   ]);
   vi.advanceTimersByTime(400_000);
   expect(samples.since(0)).toHaveLength(300);
+});
+
+it('counts only new refusals, also after a counter was reset', () => {
+  const { refusal, samples } = start();
+  for (const count of [100, 130, 0, 2]) {
+    refusal.count = count;
+    vi.advanceTimersByTime(1_000);
+  }
+  expect(samples.since(0)).toMatchObject(
+    [0, 30, 0, 2].map((refusalsPerSecond) => ({
+      refusalsPerSecond,
+      nodes: [{ refusalsPerSecond }, { refusalsPerSecond: 0 }],
+    })),
+  );
 });
 
 it('reports a write that waited for a former leader', async () => {

@@ -1,6 +1,7 @@
 /** Measurements of the last five minutes, one sample per second, for the charts of the dashboard. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { NodeId } from '@synod/core';
+import type { TrafficSignals } from '../rest/explain-documents.js';
 import type { EventDocument, SampleDocument } from '../rest/rest-documents.js';
 import type { ForwardedResponse } from './forwarder.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
@@ -13,6 +14,9 @@ const slowWriteMs = 1_000;
 export class ClusterSamples {
   readonly #directory: Pick<NodeDirectory, 'nodes' | 'leader'>;
   readonly #publish: (event: EventDocument['event']) => void;
+  readonly #traffic: () => TrafficSignals;
+  /** Refusal counts at the previous sample, by node. The key of the gateway is `this`. */
+  readonly #refusals = new WeakMap<object, number>();
   readonly #samples: SampleDocument[] = [];
   readonly #timer = setInterval(() => this.#sample(), sampleMs).unref();
   readonly #microseconds = { read: createHistogram({ figures: 2 }), write: createHistogram({ figures: 2 }) };
@@ -26,13 +30,16 @@ export class ClusterSamples {
   /**
    * @param directory - The nodes.
    * @param publish - Called at most once per second, if a write was delayed by a leader change.
+   * @param traffic - Returns the recent traffic of the gateway's own port.
    */
   constructor(
     directory: Pick<NodeDirectory, 'nodes' | 'leader'>,
     publish: (event: EventDocument['event']) => void,
+    traffic: () => TrafficSignals,
   ) {
     this.#directory = directory;
     this.#publish = publish;
+    this.#traffic = traffic;
   }
 
   /**
@@ -80,12 +87,14 @@ export class ClusterSamples {
       commitsPerSecond: rate(this.#newCommits()),
       readsPerSecond: rate(read.count),
       failuresPerSecond: rate(this.#failed),
+      refusalsPerSecond: rate(this.#newRefusals(this, this.#traffic())),
       readMs: percentileMs(read, 50),
       writeMs: percentileMs(write, 50),
       writeP99Ms: percentileMs(write, 99),
       nodes: nodes.map((node) => ({
         id: node.id,
         reads: this.#reads.get(node.id) ?? 0,
+        refusalsPerSecond: rate(this.#newRefusals(node, node.status?.signals?.traffic)),
         syncMs: node.reachable ? node.status?.signals?.disk.syncMs : undefined,
         lagEntries: this.#lagOf(node),
       })),
@@ -106,6 +115,15 @@ export class ClusterSamples {
     const before = this.#commitIndex ?? index;
     this.#commitIndex = Math.max(before, index);
     return this.#commitIndex - before;
+  }
+
+  #newRefusals(source: object, traffic: TrafficSignals | undefined): number {
+    if (traffic === undefined) return 0;
+    const total = traffic.refusals.reduce((sum, { count }) => sum + count, 0);
+    const before = this.#refusals.get(source) ?? total;
+    this.#refusals.set(source, total);
+    // The total decreases when a node restarts, or when the count of an error code expires.
+    return Math.max(0, total - before);
   }
 
   /**

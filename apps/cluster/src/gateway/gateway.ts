@@ -75,7 +75,9 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     },
     onLeader: (leader, term) => publish({ type: 'gatewayLeaderChanged', leader, term }),
   });
-  const samples = new ClusterSamples(directory, publish);
+  const traffic = () => server.traffic.document();
+  const dashboard = await readDashboard(options.dashboardDirectory);
+  const samples = new ClusterSamples(directory, publish, traffic);
   const { tls, tokens } = options.security ?? {};
   const server: HttpServer = new HttpServer(
     gatewayRoutes({
@@ -85,11 +87,11 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
       forwarder: new Forwarder(directory, balancer),
       samples,
       events,
-      dashboard: await readDashboard(options.dashboardDirectory),
+      dashboard,
       startedMs,
       metrics,
       refusals: () => server.refusals,
-      traffic: () => server.traffic.document(),
+      traffic,
       isStopping: () => server.isDraining,
       certificates,
     }),

@@ -359,6 +359,8 @@ export interface SampleDocument {
   readonly commitsPerSecond: number;
   readonly readsPerSecond: number;
   readonly failuresPerSecond: number;
+  /** Requests and connections that the gateway itself refused. */
+  readonly refusalsPerSecond: number;
   /** Median latency of reads; absent if there were no reads. */
   readonly readMs?: number | undefined;
   /** Median latency of writes; absent if there were no writes. */
@@ -368,6 +370,8 @@ export interface SampleDocument {
     readonly id: NodeId;
     /** Number of reads that the node answered. */
     readonly reads: number;
+    /** Requests and connections that the node refused, including those of its direct clients. */
+    readonly refusalsPerSecond: number;
     /** Median time that the node's disk recently took to make a write durable. */
     readonly syncMs?: number | undefined;
     /** Number of committed entries that the node lacks; absent without a leader. */
