@@ -26,6 +26,7 @@ const logEveryMs = 1000;
  * for this request.
  */
 const logTimeoutMs = 1000;
+const skippedPollsMax = 10;
 const batchMs = 250;
 const streamRetryMs = 5000;
 
@@ -37,6 +38,7 @@ export class ClusterFeed {
   #streamTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #batch = new EventBatch();
   #batchTimer: ReturnType<typeof setInterval> | undefined;
+  #skippedPolls = 0;
   #lastSampleMs = 0;
   #logReadAtMs = 0;
   #lastLogIndex: number | undefined;
@@ -84,6 +86,11 @@ export class ClusterFeed {
     const diagnosis = parseDiagnosis((await this.#read('v1/explain')).json);
     const samples = parseSamples((await this.#read(`v1/cluster/samples?since=${this.#lastSampleMs}`)).json);
     if (this.#stopping.signal.aborted) return;
+    // An update can resize the banner or the cards. If that moves a pressed button away from the pointer, the browser
+    // fires no click on it.
+    if (document.querySelector(':is(button, summary):active') && this.#skippedPolls++ < skippedPollsMax)
+      return;
+    this.#skippedPolls = 0;
     this.#lastSampleMs = samples.at(-1)?.timeMs ?? this.#lastSampleMs;
     this.#dispatch({ type: 'clusterRead', view, atMs: pageTimeMs() });
     this.#dispatch({ type: 'diagnosisRead', diagnosis });

@@ -307,6 +307,17 @@ describe('faults', () => {
     expect(gateway.faults).toEqual(['{"type":"loss","nodes":["n2","n1"],"amount":25}']);
   });
 
+  it('are sent even if new findings arrive while the button is pressed', async () => {
+    const page = await open();
+    await page.getByRole('button', { name: 'Kill n2' }).hover();
+    await page.mouse.down();
+    gateway.diagnosis = { verdict: 'degraded', findings: [{ code: 'A' }, { code: 'B' }, { code: 'C' }] };
+    for (let polls = 0; polls < 2; polls++) await page.waitForRequest('**/v1/explain');
+    await page.mouse.up();
+    await page.locator('[data-node="n2"][data-state="down"]').waitFor();
+    await page.locator('[data-finding="C"]').waitFor();
+  });
+
   it('are available only if the gateway allows them', async () => {
     gateway.faultsEnabled = false;
     const page = await open();
