@@ -1,6 +1,6 @@
 /**
- * Decodes commands. A command comes from a client, so every limit is checked before anything is allocated. Errors have
- * a refusal code, so that the result is the same on every node.
+ * Decodes commands. A command comes from a client, so every limit is checked before anything is allocated. The state
+ * machine converts each decoding error to a refusal code, so an invalid command has the same result on every node.
  */
 
 import { ByteReader, DecodeError } from '@synod/core';

@@ -374,8 +374,8 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 
 /**
  * Answers a message of an earlier term, so that its sender learns the higher term and steps down. Without this answer,
- * a stale leader might never learn the term: while it is active, it and its followers refuse vote requests without
- * adopting the candidate's term.
+ * a stale leader might never learn the term: an active leader and its followers refuse vote requests without adopting
+ * the candidate's term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

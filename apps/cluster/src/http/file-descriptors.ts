@@ -92,7 +92,10 @@ function checkRemaining(left: number, limit: number, reserved: number, what: str
   );
 }
 
-/** Returns the maximum number of descriptors of this process. Node.js has raised the soft limit to the hard limit. */
+/**
+ * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
+ * limit at startup.
+ */
 export function descriptorLimit(): number {
   if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
   try {

@@ -32,10 +32,11 @@ export interface Slowness {
 /** How often healthy members were declared dead. */
 export interface FalsePositives {
   /**
-   * False positives at all members. As in the paper, one is also counted when a member learns of a death by gossip.
+   * Number of times that any member marked a healthy member as dead. As in the paper, the count includes deaths that a
+   * member learned of by gossip.
    */
   readonly byAnyone: number;
-  /** Declarations by healthy members. */
+  /** Number of times that a healthy member marked another healthy member as dead. */
   readonly byHealthy: number;
   /** Total number of messages. */
   readonly messages: number;

@@ -18,7 +18,7 @@ export interface RestoredMember {
   readonly id: bigint;
   /** The name. */
   readonly name: string;
-  /** The URLs for other members. */
+  /** The URLs at which other members reach this member. */
   readonly peerURLs: readonly string[];
 }
 

@@ -360,7 +360,7 @@ function receive(state: PaxosState, message: MultiPaxosMessage): void {
 function receiveAnswer(state: PaxosState, message: Accepted | HeartbeatAnswer): void {
   const progress = state.progress.get(message.from);
   if (state.role !== 'leader' || message.ballot !== state.proposer.ballot || progress === undefined)
-    return ignore(state, message, `this node does not lead ballot ${message.ballot}`);
+    return ignore(state, message, `this node is not the leader for ballot ${message.ballot}`);
   if (message.type === 'accepted') receiveAccepted(state, progress, message);
   else receiveHeartbeatAnswer(state, progress, message);
 }

@@ -36,7 +36,7 @@ export interface RegisterRecord {
 export interface RegisterSave {
   /** Sequence number: 1, 2, 3 and so on since the node was started. */
   readonly sequence: number;
-  /** The highest ballot round that this node may use; replaces the previously saved value. Often `undefined`. */
+  /** The highest ballot round that this node may use; replaces the previously saved value. `undefined` if unchanged. */
   readonly roundsThrough: number | undefined;
   /** The registers that changed. */
   readonly records: readonly RegisterRecord[];
