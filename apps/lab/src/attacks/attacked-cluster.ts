@@ -1,10 +1,10 @@
 /** The attacked cluster: three node processes and a gateway, with one token between nodes and another for clients. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
-import { createRequire } from 'node:module';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { Subprocess } from '../subprocess.js';
+import { programFile } from '../synod-program.js';
 
 /** The fields of a node's status that are read here. */
 export interface AttackedNodeStatus {
@@ -22,18 +22,17 @@ const clientHeaders = { authorization: `Bearer ${clientToken}` };
 
 /** A running cluster. */
 export class AttackedCluster {
-  readonly #up: ChildProcess;
-  readonly #ended: Promise<void>;
+  /** URL of its gateway. */
+  readonly gatewayUrl: string;
+  readonly #up: Subprocess;
   readonly #folder: string;
-  readonly #gatewayUrl: string;
   readonly #nodeUrls: readonly string[];
 
-  private constructor(up: ChildProcess, folder: string, gatewayUrl: string, nodeUrls: readonly string[]) {
+  private constructor(up: Subprocess, folder: string) {
     this.#up = up;
-    this.#ended = new Promise((resolve) => up.once('close', () => resolve()));
     this.#folder = folder;
-    this.#gatewayUrl = gatewayUrl;
-    this.#nodeUrls = nodeUrls;
+    this.gatewayUrl = /gateway\s+(http:\/\/\S+)/.exec(up.output)?.[1] ?? '';
+    this.#nodeUrls = [...up.output.matchAll(/node n\d\s+(http:\/\/\S+)/g)].map(([, url = '']) => url);
   }
 
   /**
@@ -50,23 +49,12 @@ export class AttackedCluster {
       '--peer-token-file',
       write(folder, 'peers', 'the-token-of-the-cluster'),
     ];
-    const up = spawn(
-      process.execPath,
-      [program(), ...args, ...tokens, ...(usesTls ? certificates(folder) : [])],
-      {
-        stdio: ['ignore', 'pipe', 'inherit'],
-        env: { ...process.env, NO_COLOR: '1' },
-      },
-    );
-    const printed = await printedBy(up);
-    const [, gatewayUrl = ''] = /gateway\s+(http:\/\/\S+)/.exec(printed) ?? [];
-    const nodeUrls = [...printed.matchAll(/node n\d\s+(http:\/\/\S+)/g)].map(([, url = '']) => url);
-    return new AttackedCluster(up, folder, gatewayUrl, nodeUrls);
-  }
-
-  /** URL of its gateway. */
-  get gatewayUrl(): string {
-    return this.#gatewayUrl;
+    const tls = usesTls ? certificates(folder) : [];
+    const up = new Subprocess([process.execPath, programFile(), ...args, ...tokens, ...tls], {
+      echoesErrors: true,
+    });
+    await up.untilPrinted('Ctrl-C stops');
+    return new AttackedCluster(up, folder);
   }
 
   /** Returns the status of all nodes. */
@@ -78,7 +66,7 @@ export class AttackedCluster {
 
   /** Writes a key and returns whether the write was acknowledged. */
   async write(value: string): Promise<boolean> {
-    const url = `${this.#gatewayUrl}/v1/kv/steady`;
+    const url = `${this.gatewayUrl}/v1/kv/steady`;
     const headers = { ...clientHeaders, 'synod-timeout-ms': '5000' };
     return await fetch(url, { method: 'PUT', body: value, headers }).then(
       async (answer) => {
@@ -91,15 +79,9 @@ export class AttackedCluster {
 
   /** Stops the cluster and removes its data. */
   async stop(): Promise<void> {
-    this.#up.kill('SIGTERM');
-    await this.#ended;
+    await this.#up.stop('SIGTERM');
     fs.rmSync(this.#folder, { recursive: true, force: true });
   }
-}
-
-function program(): string {
-  const manifest = createRequire(import.meta.url).resolve('@synod/cluster/package.json');
-  return path.join(path.dirname(manifest), 'dist', 'main.js');
 }
 
 function write(folder: string, name: string, text: string): string {
@@ -118,15 +100,4 @@ function certificates(folder: string): string[] {
   const of = (name: string): string => path.join(folder, name);
   const ca = write(folder, 'ca.pem', authority.cert);
   return ['--peer-cert', of('{id}.pem'), '--peer-key', of('{id}.key'), '--peer-ca', ca];
-}
-
-async function printedBy(up: ChildProcess): Promise<string> {
-  return await new Promise((resolve, reject) => {
-    let printed = '';
-    up.stdout?.setEncoding('utf8').on('data', (text: string) => {
-      printed += text;
-      if (/Ctrl-C stops/.test(printed)) resolve(printed);
-    });
-    up.once('close', () => reject(new Error(`the cluster did not start: ${printed}`)));
-  });
 }

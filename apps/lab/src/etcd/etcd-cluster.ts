@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { nodeIds } from '../networks/network.js';
 import { freePort } from '../networks/proxied-network.js';
+import { Subprocess } from '../subprocess.js';
 import { HttpClient, programFile } from '../synod-program.js';
 import { waitFor } from '../wait-for.js';
-import { Subprocess } from './subprocess.js';
 
 /** The program `etcd` from the PATH, and `synod etcd` with each engine. */
 export const serverKinds = ['etcd', 'raft', 'paxos'] as const;

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runCommand } from '../networks/run-command.js';
-import { Subprocess } from './subprocess.js';
+import { Subprocess } from '../subprocess.js';
 
 /** The flags of the load generator, which are described in its `main.go`. */
 export interface Load {

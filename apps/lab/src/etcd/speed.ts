@@ -3,11 +3,12 @@
  * other load on the machine affects them alike. All clusters get the same number of requests, so that their memory use
  * is comparable.
  */
+
+import { Subprocess } from '../subprocess.js';
 import { programFile } from '../synod-program.js';
 import type { Comparison } from './comparison.js';
 import { EtcdCluster, freeAddress, restart, type ServerKind } from './etcd-cluster.js';
 import { type Load, runLoad } from './load-program.js';
-import { Subprocess } from './subprocess.js';
 
 /** Names of the measurements. */
 export const speedParts = [

@@ -1,8 +1,9 @@
 /** Runs the nodes of a cluster as processes of the built program, with the addresses that the network provides. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Subprocess } from '../subprocess.js';
 import { HttpClient, programFile } from '../synod-program.js';
 import { type Network, nodeIds } from './network.js';
 
@@ -32,8 +33,7 @@ export class NodeProcesses {
   readonly #network: Network;
   readonly #engine: string;
   readonly #directory: string;
-  readonly #children: { readonly child: ChildProcess; readonly ended: Promise<void> }[] = [];
-  #errorOutput = '';
+  readonly #children: Subprocess[] = [];
 
   private constructor(network: Network, engine: string, count: number, directory: string) {
     this.#network = network;
@@ -82,20 +82,20 @@ export class NodeProcesses {
       seen = [...views].join(' ');
       await sleep(50);
     }
-    throw new Error(`the nodes have different states after ${waitMs} ms: ${seen} ${this.#errorOutput}`);
+    const output = this.#children.map((child) => child.output.slice(-2_000)).join('');
+    throw new Error(`the nodes have different states after ${waitMs} ms: ${seen} ${output}`);
   }
 
   /** Stops all processes and removes their data. */
   async stop(): Promise<void> {
     this.http.close();
-    for (const { child } of this.#children) child.kill('SIGTERM');
-    await Promise.all(this.#children.map(({ ended }) => ended));
+    await Promise.all(this.#children.map((child) => child.stop('SIGTERM')));
     await fs.rm(this.#directory, { recursive: true, force: true });
   }
 
   #start(id: string): void {
     const { peers, peerListen, clientListen, prefix } = this.#network.place(id);
-    const [command = process.execPath, ...args] = [
+    const command = [
       ...prefix,
       process.execPath,
       programFile(),
@@ -104,30 +104,11 @@ export class NodeProcesses {
       ...['--peers', peers, '--listen', peerListen, '--client-listen', clientListen],
       ...['--data', path.join(this.#directory, id)],
     ];
-    const child = spawn(command, args, {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...process.env, NO_COLOR: '1' },
-    });
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#errorOutput = (this.#errorOutput + text).slice(-2_000);
-    });
-    const ended = new Promise<void>((resolve) => {
-      child.once('close', () => resolve());
-      child.once('error', (error) => {
-        this.#errorOutput += error.message;
-        resolve();
-      });
-    });
-    this.#children.push({ child, ended });
+    this.#children.push(new Subprocess(command));
   }
 
   async #status(id: string): Promise<NodeStatus | undefined> {
     const { status, body } = await this.http.send('GET', `${this.url(id)}/v1/status`, undefined, 1_000);
     return status === 200 ? JSON.parse(body) : undefined;
   }
-}
-
-/** Waits for a number of milliseconds. */
-export async function sleep(ms: number): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, ms));
 }

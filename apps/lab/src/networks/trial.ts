@@ -1,6 +1,8 @@
 /** Tests one situation once with real processes. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from './network.js';
-import { type NodeProcesses, sleep } from './node-processes.js';
+import type { NodeProcesses } from './node-processes.js';
 import type { Situation } from './prediction.js';
 import type { Writers } from './writers.js';
 

@@ -2,7 +2,9 @@
  * Clients that write continuously, like those of the simulator. Each writes increasing numbers to its own key, and
  * switches to another node after a failure.
  */
-import { type NodeProcesses, sleep } from './node-processes.js';
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeProcesses } from './node-processes.js';
 
 /** A write that was acknowledged. Times are those of `performance.now()`. */
 export interface Acknowledged {

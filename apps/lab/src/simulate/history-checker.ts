@@ -58,3 +58,22 @@ function describe({
     `called at ${(calledAt / 1_000_000).toFixed(6)} s and answered ${answer} at ${(returnedAt / 1_000_000).toFixed(6)} s`
   );
 }
+
+/** Numbers of histories by verdict. */
+export class HistoryTally {
+  linearizable = 0;
+  notLinearizable = 0;
+  /** Histories for which the step limit was reached before there was a result. */
+  unknown = 0;
+  /** Operations in all checked histories. */
+  operations = 0;
+
+  /** Adds the result of a run; `undefined` when the run violated another invariant before its history was checked. */
+  add(historyResult: HistoryResult | undefined): void {
+    if (historyResult === undefined) return;
+    this.operations += historyResult.operations;
+    if (historyResult.verdict === 'linearizable') this.linearizable++;
+    else if (historyResult.verdict === 'unknown') this.unknown++;
+    else this.notLinearizable++;
+  }
+}

@@ -6,20 +6,12 @@ import type { ConsensusEngine, EngineStart, Entry, Random, Term } from '@synod/c
 import {
   createMultiPaxosEngine,
   decodeHardState,
-  type HardState,
   type MultiPaxosLimits,
   type MultiPaxosMessage,
   multiPaxosMessageCodec,
 } from '@synod/paxos';
-import {
-  type Claim,
-  type ClockGuarantee,
-  type EngineUnderTest,
-  pick,
-  registerWorkload,
-} from '@synod/simulator';
-import { HistoryChecker } from './history-checker.js';
-import { leaseWithin, type SimulationSubject } from './simulation-subject.js';
+import { type Claim, type ClockGuarantee, pick } from '@synod/simulator';
+import { leaseWithin, memoize, registerSubject, type SimulationSubject } from './simulation-subject.js';
 
 /** Creates an engine like `createMultiPaxosEngine`, with or without a planted bug. */
 export type MakePaxosEngine = (options: EngineStart & MultiPaxosLimits) => ConsensusEngine<MultiPaxosMessage>;
@@ -32,22 +24,13 @@ export type MakePaxosEngine = (options: EngineStart & MultiPaxosLimits) => Conse
 export function paxosSubject(
   make: MakePaxosEngine = createMultiPaxosEngine,
 ): SimulationSubject<MultiPaxosMessage> {
-  const historyChecker = new HistoryChecker();
-  return {
-    engine: paxosUnderTest(make),
-    workload: { ...registerWorkload(), checkHistory: (history) => historyChecker.check(history) },
-    historyChecker,
-  };
-}
-
-function paxosUnderTest(make: MakePaxosEngine): EngineUnderTest<MultiPaxosMessage> {
-  return {
+  return registerSubject({
     create: (start, settings, clocks) => make({ ...drawLimits(settings, clocks), ...start }),
     codec: multiPaxosMessageCodec,
     claim: claimOf,
     readHardState: (bytes) => ({ term: hardStateIn(bytes).promised, votedFor: undefined }),
     voteBallot,
-  };
+  });
 }
 
 function drawLimits(random: Random, { clockDriftMax }: ClockGuarantee): MultiPaxosLimits {
@@ -106,16 +89,7 @@ function claimOf(message: MultiPaxosMessage): Claim | undefined {
   }
 }
 
-/** Cache of decoded hard states. */
-const hardStates = new WeakMap<Uint8Array, HardState>();
-
-function hardStateIn(bytes: Uint8Array): HardState {
-  const known = hardStates.get(bytes);
-  if (known !== undefined) return known;
-  const hardState = decodeHardState(bytes);
-  hardStates.set(bytes, hardState);
-  return hardState;
-}
+const hardStateIn = memoize(decodeHardState);
 
 /**
  * Returns the ballot of the durable vote for an entry. This is usually the ballot that first proposed the value. If a

@@ -10,16 +10,8 @@ import {
   type RaftMessage,
   raftMessageCodec,
 } from '@synod/raft';
-import {
-  type Claim,
-  type ClockGuarantee,
-  type DurableVote,
-  type EngineUnderTest,
-  pick,
-  registerWorkload,
-} from '@synod/simulator';
-import { HistoryChecker } from './history-checker.js';
-import { leaseWithin, type SimulationSubject } from './simulation-subject.js';
+import { type Claim, type ClockGuarantee, pick } from '@synod/simulator';
+import { leaseWithin, memoize, registerSubject, type SimulationSubject } from './simulation-subject.js';
 
 /** Creates an engine like `createRaftEngine`, with or without a planted bug. */
 export type MakeRaftEngine = (options: EngineStart & RaftLimits) => ConsensusEngine<RaftMessage>;
@@ -33,22 +25,13 @@ export type RaftSubject = SimulationSubject<RaftMessage>;
  * @param make - Creates the engines.
  */
 export function raftSubject(make: MakeRaftEngine = createRaftEngine): RaftSubject {
-  const historyChecker = new HistoryChecker();
-  return {
-    engine: raftUnderTest(make),
-    workload: { ...registerWorkload(), checkHistory: (history) => historyChecker.check(history) },
-    historyChecker,
-  };
-}
-
-function raftUnderTest(make: MakeRaftEngine): EngineUnderTest<RaftMessage> {
-  return {
+  return registerSubject({
     create: (start, settings, clocks) => make({ ...drawLimits(settings, clocks), ...start }),
     codec: raftMessageCodec,
     electsByLog: true,
     claim: claimOf,
-    readHardState,
-  };
+    readHardState: memoize(decodeHardState),
+  });
 }
 
 function drawLimits(random: Random, { clockDriftMax }: ClockGuarantee): RaftLimits {
@@ -99,15 +82,4 @@ function claimOf(message: RaftMessage): Claim | undefined {
     case 'timeoutNow':
       return undefined;
   }
-}
-
-/** Cache of decoded hard states. */
-const promises = new WeakMap<Uint8Array, DurableVote>();
-
-function readHardState(bytes: Uint8Array): DurableVote {
-  const known = promises.get(bytes);
-  if (known !== undefined) return known;
-  const promise = decodeHardState(bytes);
-  promises.set(bytes, promise);
-  return promise;
 }

@@ -16,7 +16,7 @@ import {
 } from '@synod/simulator';
 import { cpuSeconds } from '../measuring.js';
 import type { Flags } from './flags.js';
-import { HistoryTally } from './history-tally.js';
+import { HistoryTally } from './history-checker.js';
 import { showLine, showProgress } from './progress.js';
 import { runSeeds } from './seed-pool.js';
 import { type EngineName, impossibleSituations, type SimulationSubject } from './simulation-subject.js';
@@ -85,7 +85,7 @@ async function conclude(
   const report = tally.report(failure);
   for (const line of summaryLines(report, histories, spent)) console.log(line);
   if (flags.json !== undefined) {
-    const summary = { ...report, histories: histories.counts(), cpuSeconds: spent };
+    const summary = { ...report, histories, cpuSeconds: spent };
     await fs.writeFile(flags.json, `${JSON.stringify(summary, undefined, 2)}\n`);
   }
   const expected = flags.storage === 'wal' ? [...expectedSituations, ...walSituations] : expectedSituations;

@@ -1,8 +1,15 @@
 /** The systems under test ("subjects") of fault injection runs, for all engines. */
 import type { EngineMessage } from '@synod/core';
 
-import type { RegisterAnswer, RegisterMachine, RegisterRequest, Subject } from '@synod/simulator';
-import type { HistoryChecker } from './history-checker.js';
+import {
+  type EngineUnderTest,
+  type RegisterAnswer,
+  type RegisterMachine,
+  type RegisterRequest,
+  registerWorkload,
+  type Subject,
+} from '@synod/simulator';
+import { HistoryChecker } from './history-checker.js';
 
 /** Engines that support fault injection runs. */
 export const engineNames = ['raft', 'paxos'] as const;
@@ -46,4 +53,28 @@ export function leaseWithin(
   if (clockDriftMax === undefined) return {};
   const driftTicks = Math.ceil(electionTicks * clockDriftMax) + 2;
   return driftTicks < electionTicks ? { lease: { driftTicks } } : {};
+}
+
+/** Returns an engine together with the register state machine and a checker for its histories. */
+export function registerSubject<Message extends EngineMessage>(
+  engine: EngineUnderTest<Message>,
+): SimulationSubject<Message> {
+  const historyChecker = new HistoryChecker();
+  return {
+    engine,
+    workload: { ...registerWorkload(), checkHistory: (history) => historyChecker.check(history) },
+    historyChecker,
+  };
+}
+
+/** Wraps a decoder so that it decodes each byte array only once. */
+export function memoize<Value>(decode: (bytes: Uint8Array) => Value): (bytes: Uint8Array) => Value {
+  const values = new WeakMap<Uint8Array, Value>();
+  return (bytes) => {
+    const known = values.get(bytes);
+    if (known !== undefined) return known;
+    const value = decode(bytes);
+    values.set(bytes, value);
+    return value;
+  };
 }

@@ -1,6 +1,6 @@
 /** Summary of a batch as text. */
 import type { EngineSimulationReport } from '@synod/simulator';
-import type { HistoryTally } from './history-tally.js';
+import type { HistoryTally } from './history-checker.js';
 
 /**
  * Returns the summary as lines of text.
@@ -14,7 +14,7 @@ export function summaryLines(
   histories: HistoryTally,
   cpuSeconds: number,
 ): readonly string[] {
-  const { linearizable, notLinearizable, unknown, operations } = histories.counts();
+  const { linearizable, notLinearizable, unknown, operations } = histories;
   const { seeds, virtualSeconds, events, answered, faults, coverage } = report;
   const perCore = (count: number) => grouped(Math.round(count / Math.max(cpuSeconds, 0.001)));
   return [

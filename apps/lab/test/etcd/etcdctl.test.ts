@@ -2,7 +2,7 @@
 import * as path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EtcdCluster, freeAddress, serverKinds, untilReady } from '../../src/etcd/etcd-cluster.js';
-import { Subprocess } from '../../src/etcd/subprocess.js';
+import { Subprocess } from '../../src/subprocess.js';
 import { requireProgram } from './installed.js';
 
 let cluster: EtcdCluster;

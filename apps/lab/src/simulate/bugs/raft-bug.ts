@@ -36,8 +36,11 @@ export function inMachine(name: string, about: string, make: () => RegisterMachi
 export function inSessions(name: string, about: string, change: Omit<SourceChange, 'file'>): PlantedRaftBug {
   const load = async () => {
     const changes = [{ file: 'simulator/register-workload.ts', ...change }];
-    const loaded = await loadChanged('@synod/simulator', 'register-workload.ts', changes);
-    if (!hasMachine(loaded)) throw new Error('the changed registers have no RegisterMachine');
+    const loaded = await loadChanged<{ RegisterMachine: typeof RegisterMachine }>(
+      '@synod/simulator',
+      'register-workload.ts',
+      changes,
+    );
     return withMachine(() => new loaded.RegisterMachine());
   };
   return { name, about, load };
@@ -46,8 +49,4 @@ export function inSessions(name: string, about: string, change: Omit<SourceChang
 function withMachine(make: () => RegisterMachine): RaftSubject {
   const subject = raftSubject(createRaftEngine);
   return { ...subject, workload: { ...subject.workload, createMachine: make } };
-}
-
-function hasMachine(loaded: unknown): loaded is { readonly RegisterMachine: typeof RegisterMachine } {
-  return typeof loaded === 'object' && loaded !== null && 'RegisterMachine' in loaded;
 }

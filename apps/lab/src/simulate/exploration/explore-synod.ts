@@ -1,11 +1,17 @@
 /** `npm run sim -- --explore --engine synod`: explores all states of a small single-decree Paxos cluster. */
 import * as fs from 'node:fs/promises';
 import { SynodNode } from '@synod/paxos';
-import { type ExploreProgress, explore } from '@synod/simulator';
+import type { ExploreProgress } from '@synod/simulator';
 import { Command, Option } from 'commander';
 import { countFrom } from '../../flags.js';
-import { cpuSeconds } from '../../measuring.js';
-import { describeExplored, type Explored, showProgress } from './explored.js';
+import {
+  describeBudget,
+  describeExplored,
+  type Explored,
+  type ExploreFlags,
+  exploreModel,
+  showProgress,
+} from './explored.js';
 import { findSynodBug, loadSynodBug, type SynodBug, synodBugs } from './synod-bugs.js';
 import { type SynodBudget, SynodModel } from './synod-model.js';
 import type { MakeSynodNode } from './synod-server.js';
@@ -37,14 +43,8 @@ export const publishedSynodBudget: SynodBudget = {
   prunes: false,
 };
 
-interface Flags extends Partial<SynodBudget> {
-  readonly explore?: boolean;
-  readonly engine?: string;
+interface Flags extends ExploreFlags, Partial<SynodBudget> {
   readonly published?: boolean;
-  readonly statesMax?: number;
-  readonly bug?: string;
-  readonly bugs?: boolean;
-  readonly markdown?: string;
 }
 
 /**
@@ -78,7 +78,7 @@ export async function exploreSynodCommand(argv: readonly string[]): Promise<numb
   const base = published === true ? publishedSynodBudget : defaultSynodBudget;
   const budget = { ...base, ...known?.budget, ...given };
   const create = known === undefined ? makeSynod : await loadSynodBug(known);
-  console.log(`budget: ${describeSynodBudget(budget)}`);
+  console.log(`budget: ${describeBudget(budget)}`);
   const explored = exploreSynod(create, budget, statesMax, showProgress);
   for (const line of describeExplored(explored)) console.log(line);
   return explored.exploration.counterexample === undefined ? 0 : 1;
@@ -101,15 +101,7 @@ export function exploreSynod(
   statesMax?: number,
   onProgress?: (progress: ExploreProgress) => void,
 ): Explored {
-  const before = process.cpuUsage();
-  const model = new SynodModel(create, budget);
-  const exploration = explore(model, {
-    ...(statesMax === undefined ? {} : { statesMax }),
-    ...(onProgress === undefined ? {} : { onProgress }),
-  });
-  const spent = cpuSeconds(before);
-  const steps = (exploration.counterexample?.actions ?? []).map((action) => model.describe(action));
-  return { exploration, steps, parts: model.parts, cpuSeconds: spent };
+  return exploreModel(new SynodModel(create, budget), statesMax, onProgress);
 }
 
 async function searchAll({ markdown, statesMax }: Flags): Promise<number> {
@@ -149,11 +141,4 @@ ${rows.join('\n')}
 export function synodBugRow(bug: SynodBug, { exploration, steps, cpuSeconds: spent }: Explored): string {
   const rule = exploration.counterexample?.property ?? '**not found**';
   return `| \`${bug.name}\` | ${bug.about} | ${rule} | ${steps.length} | ${exploration.uniqueStates} | ${spent.toFixed(1)} s |`;
-}
-
-function describeSynodBudget(budget: SynodBudget): string {
-  return Object.entries(budget)
-    .filter(([, value]) => value !== 0 && value !== false)
-    .map(([name, value]) => (value === true ? name : `${name} ${value}`))
-    .join(', ');
 }

@@ -4,34 +4,31 @@
  */
 import * as fs from 'node:fs/promises';
 import { type EngineStart, type NodeId, Random } from '@synod/core';
-import type { RaftMessage } from '@synod/raft';
-import { decodeHardState, encodeHardState, type RaftLimits } from '@synod/raft';
+import { decodeHardState, encodeHardState, type RaftLimits, type RaftMessage } from '@synod/raft';
 import {
   type ClusterBudget,
   clusterModel,
   type EngineUnderTest,
   type ExploredEngine,
   type ExploreProgress,
-  explore,
 } from '@synod/simulator';
 import { Command, Option } from 'commander';
 import { countFrom } from '../../flags.js';
-import { cpuSeconds } from '../../measuring.js';
 import { findBug } from '../bugs/bug-bank.js';
 import { raftSubject } from '../raft-subject.js';
 import { type ExploredBug, exploredBugs } from './explore-bugs.js';
-import { describeExplored, type Explored, showProgress } from './explored.js';
+import {
+  describeBudget,
+  describeExplored,
+  type Explored,
+  type ExploreFlags,
+  exploreModel,
+  showProgress,
+} from './explored.js';
 
 const parseCount = countFrom(0);
 
-interface Flags extends ClusterBudget {
-  readonly explore?: boolean;
-  readonly engine?: string;
-  readonly statesMax?: number;
-  readonly bug?: string;
-  readonly bugs?: boolean;
-  readonly markdown?: string;
-}
+type Flags = ExploreFlags & ClusterBudget;
 
 /** Default budget. The exploration takes a minute or two. */
 export const defaultBudget: ClusterBudget = {
@@ -96,15 +93,7 @@ export function exploreRaft(
   statesMax?: number,
   onProgress?: (progress: ExploreProgress) => void,
 ): Explored {
-  const before = process.cpuUsage();
-  const model = clusterModel(exploredRaft(engine), budget);
-  const exploration = explore(model, {
-    ...(statesMax === undefined ? {} : { statesMax }),
-    ...(onProgress === undefined ? {} : { onProgress }),
-  });
-  const spent = cpuSeconds(before);
-  const steps = (exploration.counterexample?.actions ?? []).map((action) => model.describe(action));
-  return { exploration, steps, parts: model.parts, cpuSeconds: spent };
+  return exploreModel(clusterModel(exploredRaft(engine), budget), statesMax, onProgress);
 }
 
 async function searchAll({ markdown, statesMax }: Flags): Promise<number> {
@@ -149,13 +138,6 @@ export function bugRow(bug: ExploredBug, { exploration, steps, cpuSeconds }: Exp
   const rule = exploration.counterexample?.property ?? '**not found**';
   const budget = describeBudget({ ...defaultBudget, ...bug.budget });
   return `| \`${bug.name}\` | ${rule} | ${steps.length} | ${exploration.uniqueStates} | ${cpuSeconds.toFixed(1)} s | ${budget} |`;
-}
-
-function describeBudget(budget: ClusterBudget): string {
-  return Object.entries(budget)
-    .filter(([, value]) => value !== 0)
-    .map(([name, value]) => `${name} ${value}`)
-    .join(', ');
 }
 
 /**

@@ -1,5 +1,6 @@
-/** Result and cost of an exploration, for every kind of model. */
-import type { Exploration, ExploreProgress } from '@synod/simulator';
+/** Runs explorations and prints their results, for every kind of model. */
+import { type Exploration, type ExploreProgress, explore, type Model } from '@synod/simulator';
+import { cpuSeconds } from '../../measuring.js';
 
 /** An exploration and its cost. */
 export interface Explored {
@@ -13,11 +14,38 @@ export interface Explored {
   readonly cpuSeconds: number;
 }
 
-/**
- * Describes the result of an exploration.
- *
- * @param explored - The exploration.
- */
+/** The flags that all models share. */
+export interface ExploreFlags {
+  readonly explore?: boolean;
+  readonly engine?: string;
+  readonly statesMax?: number;
+  readonly bug?: string;
+  readonly bugs?: boolean;
+  readonly markdown?: string;
+}
+
+/** Explores a model up to `statesMax` unique states, and measures the CPU time. */
+export function exploreModel<State, Action>(
+  model: Model<State, Action> & Pick<Explored, 'parts'> & { describe(action: Action): string },
+  statesMax?: number,
+  onProgress: (progress: ExploreProgress) => void = () => {},
+): Explored {
+  const before = process.cpuUsage();
+  const exploration = explore(model, { onProgress, ...(statesMax === undefined ? {} : { statesMax }) });
+  const spent = cpuSeconds(before);
+  const steps = (exploration.counterexample?.actions ?? []).map((action) => model.describe(action));
+  return { exploration, steps, parts: model.parts, cpuSeconds: spent };
+}
+
+/** Lists the limits of an exploration, except those that are 0 or `false`. */
+export function describeBudget(budget: object): string {
+  return Object.entries(budget)
+    .filter(([, value]) => value !== 0 && value !== false)
+    .map(([name, value]) => (value === true ? name : `${name} ${value}`))
+    .join(', ');
+}
+
+/** Describes the result of an exploration. */
 export function describeExplored({ exploration, steps, parts, cpuSeconds }: Explored): readonly string[] {
   const { uniqueStates, transitions, depth, complete, counterexample, unreached } = exploration;
   const perSecond = Math.round(uniqueStates / Math.max(cpuSeconds, 0.001));

@@ -1,13 +1,15 @@
 /** A child process whose output is kept, and which can be signalled, measured and started again. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { waitFor } from '../wait-for.js';
+import { waitFor } from './wait-for.js';
 
 interface SubprocessOptions extends Pick<SpawnOptions, 'cwd' | 'uid' | 'gid'> {
   /** Additional environment variables. */
   readonly env?: NodeJS.ProcessEnv;
   /** The whole standard input. */
   readonly input?: string;
+  /** Whether to copy its standard error to that of this process. */
+  readonly echoesErrors?: boolean;
 }
 
 const outputLengthMax = 2 ** 20;
@@ -43,7 +45,7 @@ export class Subprocess {
   start(): void {
     if (this.isRunning) return;
     const [program = '', ...args] = this.#command;
-    const { env, input, ...options } = this.#options;
+    const { env, input, echoesErrors, ...options } = this.#options;
     const child = spawn(program, args, { ...options, env: { ...process.env, ...env } });
     const append = (text: unknown): void => {
       this.output = `${this.output}${text}`.slice(-outputLengthMax);
@@ -51,6 +53,7 @@ export class Subprocess {
     this.output = '';
     this.#child = child.on('error', append);
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', append);
+    if (echoesErrors) child.stderr.pipe(process.stderr);
     child.stdin.on('error', () => {}).end(input);
     this.#exitCode = new Promise((resolve) =>
       child.once('close', (code) => {
