@@ -126,7 +126,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       },
     ),
   ),
-  inRuntime('transfer-end-untold', 'does not tell the engine that a snapshot transfer has failed', {
+  inRuntime('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'replica/snapshot-sender.ts',
     from: 'this.#hooks.ended(peer, delivered);',
     to: 'if (delivered) this.#hooks.ended(peer, delivered);',
@@ -195,7 +195,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
     to: 'resolve(answerOf(query));\n        } catch (error) {\n          throw error;',
   }),
-  inRuntime('room-not-looked-for', 'does not notice that a full disk has space again', {
+  inRuntime('free-space-not-checked', 'does not notice that a full disk has space again', {
     file: 'replica/disk-space-watch.ts',
     from: 'space.retry().catch(() => undefined);',
     to: '',
@@ -276,7 +276,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
     to: 'await fileSystem.rename(path + preparedSuffix, path);',
   }),
-  inTransport('admission-ignored', 'welcomes a peer that the runtime has refused', {
+  inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
     file: 'transport-ws/handshake.ts',
     from: 'decide(refusal: HelloRefusal | undefined): HandshakeStep {',
     to: 'decide(refusal: HelloRefusal | undefined): HandshakeStep { refusal = undefined;',

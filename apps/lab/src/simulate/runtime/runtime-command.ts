@@ -14,6 +14,7 @@ import {
 import { Command, InvalidArgumentError } from 'commander';
 import { parseCount } from '../../flags.js';
 import { cpuSeconds } from '../../measuring.js';
+import { bugNamed } from '../bugs/planted-bug.js';
 import { parseEngine, parseSeeds } from '../flags.js';
 import { showLine, showProgress } from '../progress.js';
 import { runSeeds } from '../seed-pool.js';
@@ -125,8 +126,7 @@ async function runAll(flags: Flags): Promise<number> {
 }
 
 async function searchForBugs(names: true | string): Promise<number> {
-  const wanted = names === true ? undefined : names.split(',');
-  const bugs = runtimeBugs.filter(({ name }) => wanted?.includes(name) ?? true);
+  const bugs = names === true ? runtimeBugs : names.split(',').map((name) => bugNamed(name, runtimeBugs));
   let found = 0;
   for (const line of runtimeKillHead) console.log(line);
   for (const bug of bugs) {

@@ -5,6 +5,7 @@
 import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds, shrinkRuntime } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { runtimeBugs, runtimeKillRow, searchForRuntimeBug } from './runtime-bugs.js';
+import { runtimeCommand } from './runtime-command.js';
 import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 
 function bugNamed(name: string) {
@@ -111,6 +112,10 @@ describe('bugs planted into the runtime', () => {
     },
     120_000,
   );
+
+  it('an unknown name is refused', async () => {
+    await expect(runtimeCommand(['--bugs', 'misspelt'])).rejects.toThrow('unknown bug misspelt');
+  });
 
   it('all apply to the current source', async () => {
     for (const bug of runtimeBugs) await expect(bug.load()).resolves.toBeDefined();
