@@ -47,5 +47,5 @@ export type { SchemaIssue, SchemaResult, StandardSchema } from './machine/standa
 export type { ClusterMember, MemberOptions, Members } from './node/members.js';
 export type { Node, ReadOptions } from './node/node.js';
 export { type OpenOptions, open } from './open.js';
+export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';
-export { StateAccessError } from './state/state-access-error.js';

@@ -1,4 +1,4 @@
-/** Event queue for simulations. A binary heap, because a run has millions of events. */
+/** Queue of timers or simulated events. A binary heap, because a simulation has millions of events. */
 
 /** A scheduled item. */
 interface Planned<Item> {
@@ -12,6 +12,16 @@ interface Planned<Item> {
 export class Timetable<Item> {
   readonly #heap: Planned<Item>[] = [];
   #order = 0;
+
+  /** Number of items. */
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** The next item, which stays in the queue. */
+  get next(): Item | undefined {
+    return this.#heap[0]?.item;
+  }
 
   /** Time of the next item; `Infinity` when there is none. */
   get nextAt(): number {

@@ -3,7 +3,7 @@
  * subscriptions. Each call has an idempotency key, so it is still executed once.
  */
 
-import { describeValue, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import { compareBytes, describeValue, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import type { CallOptions } from '../machine/machine.js';
@@ -157,7 +157,7 @@ export class ClientConnection {
       bytes: encodeMessage([number, 'watch', view]),
       received: (value, answer) => {
         // Skip duplicates: after a reconnect, the node sends the newest value again.
-        if (isEqual(answer, last)) return;
+        if (compareBytes(answer, last) === 0) return;
         last = answer;
         newest = { value };
         wake();
@@ -302,8 +302,4 @@ export class ClientConnection {
       new SynodError({ code, message: text, effect, retryable: retryable && effect === 'none' }),
     );
   }
-}
-
-function isEqual(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, position) => byte === right[position]);
 }

@@ -13,8 +13,8 @@ import {
 } from '@synod/core';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
+import { StateAccessError } from '../state/draft-owner.js';
 import { copyPlain, PlainDataError } from '../state/plain-data.js';
-import { StateAccessError } from '../state/state-access-error.js';
 import { StateTree } from '../state/state-tree.js';
 import { Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';

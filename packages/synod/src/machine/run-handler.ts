@@ -1,5 +1,5 @@
 /** Runs handlers on the state, and checks that they are deterministic. */
-import { describeAsyncValue, Random } from '@synod/core';
+import { compareBytes, describeAsyncValue, Random } from '@synod/core';
 import { NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
 import type { Container } from '../state/container.js';
@@ -48,7 +48,7 @@ export function runHandler(state: Container, run: HandlerRun): HandlerEffects {
   const input = copyPlain(run.input, 'the input');
   const first = withoutClocks(() => attempt(state, run));
   const second = withoutClocks(() => attempt(state, { ...run, input }));
-  if (sameBytes(summaryOf(first), summaryOf(second))) return first;
+  if (compareBytes(summaryOf(first), summaryOf(second)) === 0) return first;
   throw new NotDeterministicError(
     `${run.name} had different effects when it was run again on the same state: do not use random ` +
       'numbers or variables outside of the state. The context has random(), now and index',
@@ -74,10 +74,6 @@ function attempt(state: Container, { name, call, input }: HandlerRun): HandlerEf
 
 function summaryOf({ result, edits, timers }: HandlerEffects): Uint8Array {
   return encode([result, edits.map((edit) => edit.summary()), timers]);
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, position) => byte === right[position]);
 }
 
 /**

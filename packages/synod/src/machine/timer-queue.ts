@@ -2,10 +2,10 @@
  * Order in which the timers of a machine fire: by due time, then in the order in which they were started. The timers
  * themselves are part of the state; this index is built from them after a restart.
  */
+import { Timetable } from '@synod/core/memory';
 
 interface Due {
   readonly atMs: number;
-  readonly order: number;
   readonly id: string;
 }
 
@@ -14,20 +14,19 @@ interface Due {
  * when they make up more than half of the heap.
  */
 export class TimerQueue {
-  #heap: Due[] = [];
-  /** The current entry of each timer. */
+  #heap = new Timetable<Due>();
+  /** The current entry of each timer, in the order in which they were started. */
   readonly #current = new Map<string, Due>();
-  #count = 0;
 
   /** Adds a timer, or reschedules it. */
   set(id: string, atMs: number): void {
-    const due = { atMs, order: ++this.#count, id };
+    const due = { atMs, id };
+    this.#current.delete(id);
     this.#current.set(id, due);
-    this.#heap.push(due);
-    this.#rise(this.#heap.length - 1);
-    // A sorted array is a heap.
-    if (this.#heap.length > 2 * this.#current.size + 64)
-      this.#heap = [...this.#current.values()].sort((left, right) => (isBefore(left, right) ? -1 : 1));
+    this.#heap.put(atMs, due);
+    if (this.#heap.size <= 2 * this.#current.size + 64) return;
+    this.#heap = new Timetable();
+    for (const each of this.#current.values()) this.#heap.put(each.atMs, each);
   }
 
   /** Removes a timer. */
@@ -37,50 +36,11 @@ export class TimerQueue {
 
   /** Returns the timer that fires next. */
   get next(): { readonly id: string; readonly atMs: number } | undefined {
-    let first = this.#heap[0];
+    let first = this.#heap.next;
     while (first !== undefined && this.#current.get(first.id) !== first) {
-      this.#removeFirst();
-      first = this.#heap[0];
+      this.#heap.take();
+      first = this.#heap.next;
     }
     return first;
   }
-
-  #removeFirst(): void {
-    const last = this.#heap.pop();
-    if (last === undefined || this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    this.#sink(0);
-  }
-
-  #rise(from: number): void {
-    let position = from;
-    while (position > 0) {
-      const parent = (position - 1) >> 1;
-      if (!this.#swapIfBefore(position, parent)) return;
-      position = parent;
-    }
-  }
-
-  #sink(from: number): void {
-    let position = from;
-    for (;;) {
-      const left = 2 * position + 1;
-      const child = isBefore(this.#heap[left + 1], this.#heap[left]) ? left + 1 : left;
-      if (!this.#swapIfBefore(child, position)) return;
-      position = child;
-    }
-  }
-
-  #swapIfBefore(child: number, parent: number): boolean {
-    const [lower, upper] = [this.#heap[child], this.#heap[parent]];
-    if (lower === undefined || upper === undefined || !isBefore(lower, upper)) return false;
-    this.#heap[child] = upper;
-    this.#heap[parent] = lower;
-    return true;
-  }
-}
-
-function isBefore(left: Due | undefined, right: Due | undefined): boolean {
-  if (left === undefined || right === undefined) return false;
-  return left.atMs === right.atMs ? left.order < right.order : left.atMs < right.atMs;
 }

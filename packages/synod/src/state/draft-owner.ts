@@ -2,6 +2,8 @@
  * The interface between a transaction and its drafts. A draft is a proxy for one container of the state. It records a
  * handler's changes without applying them.
  */
+
+import { SynodError } from '@synod/core';
 import type { StateTree } from './state-tree.js';
 
 /** Functions that drafts need from their transaction. */
@@ -30,4 +32,12 @@ export interface Edit {
   summary(): unknown;
   /** Applies the changes. */
   applyTo(tree: StateTree): void;
+}
+
+/** The state was changed by a query, or used after its handler had returned. Code `STATE_ACCESS`. */
+export class StateAccessError extends SynodError {
+  /** @param message - What was attempted, and what to do instead. */
+  constructor(message: string) {
+    super({ code: 'STATE_ACCESS', message });
+  }
 }

@@ -1,8 +1,8 @@
 /** Drafts of objects, maps and sets: the proxies through which a handler reads and changes them. */
 import type { Key } from './container.js';
+import { StateAccessError } from './draft-owner.js';
 import type { KeyedChanges } from './keyed-changes.js';
 import { checkKey, checkName } from './plain-data.js';
-import { StateAccessError } from './state-access-error.js';
 
 /**
  * Proxy traps that reject the operations that plain data does not need. Without these traps, such operations would

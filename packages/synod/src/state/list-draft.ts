@@ -2,10 +2,9 @@
  * Draft of an array: the proxy through which a handler reads and changes it. The array is copied at the first change.
  */
 import { isCopied } from './container.js';
-import type { DraftOwner, Edit } from './draft-owner.js';
+import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
 import { PlainTraps } from './keyed-draft.js';
 import { copyPlain } from './plain-data.js';
-import { StateAccessError } from './state-access-error.js';
 import type { StateTree } from './state-tree.js';
 
 /**

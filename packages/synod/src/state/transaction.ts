@@ -4,11 +4,10 @@
  * leaves no trace, not even in the order of keys.
  */
 import { type Container, isContainer, type Keyed } from './container.js';
-import type { DraftOwner, Edit } from './draft-owner.js';
+import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
 import { KeyedChanges } from './keyed-changes.js';
 import { MapView, ObjectTraps, SetView, viewTraps } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
-import { StateAccessError } from './state-access-error.js';
 
 /** A container with its changes. */
 interface Draft {
