@@ -1,5 +1,6 @@
 /** Checks an engine's effects against the invariants that apply to all engines. */
 import {
+  compareBytes,
   type Effects,
   type EngineMessage,
   type EngineStatus,
@@ -86,7 +87,7 @@ export class ContractChecker {
       return;
     }
     assert(
-      known.kind === entry.kind && sameBytes(known.data, entry.data),
+      known.kind === entry.kind && compareBytes(known.data, entry.data) === 0,
       `all nodes apply the same entry at an index: ${id} applies a different one at ${entry.index}`,
     );
   }
@@ -101,8 +102,4 @@ function assertAscending(id: NodeId, entries: readonly Entry[]): void {
     );
     previous = index;
   }
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, at) => byte === right[at]);
 }

@@ -59,7 +59,7 @@ export class DirectiveRunner<Message extends EngineMessage> {
     const terms = (options.get('log') ?? '').split(',').filter((term) => term !== '');
     for (const [offset, term] of terms.entries()) {
       const data = encodeUtf8(`t${term}i${offset + 1}`);
-      disk.put({ index: offset + 1, term: Number(term), kind: 'command', data });
+      disk.entries.set(offset + 1, { index: offset + 1, term: Number(term), kind: 'command', data });
     }
     disk.hardState = this.#cluster.engine.encodeHardState({
       term: Number(options.get('term') ?? terms.at(-1) ?? 0),

@@ -147,8 +147,8 @@ export class ScenarioCluster<Message extends EngineMessage> implements ScenarioE
     }
     this.print(`${message.to} <- ${message.from}  ${text}`);
     this.#depth++;
-    const stored = receiver.disk.snapshot?.meta.index ?? 0;
-    if (snapshot !== undefined && stored < snapshot.meta.index) receiver.disk.snapshot = snapshot;
+    const stored = receiver.disk.snapshot?.index ?? 0;
+    if (snapshot !== undefined && stored < snapshot.meta.index) receiver.disk.store(snapshot);
     receiver.step({ type: 'receive', message: this.#throughCodec(message) });
     if (snapshot !== undefined) {
       const sender = this.nodes.get(message.from);

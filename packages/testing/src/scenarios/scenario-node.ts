@@ -160,8 +160,8 @@ export class ScenarioNode<Message extends EngineMessage> {
   }
 
   #stored(): StoredSnapshot {
-    if (this.disk.snapshot === undefined) throw new ScenarioError(`${this.id} has no stored snapshot`);
-    return this.disk.snapshot;
+    if (this.disk.stored === undefined) throw new ScenarioError(`${this.id} has no stored snapshot`);
+    return this.disk.stored;
   }
 
   #save(save: PendingSave<Message>): void {
@@ -265,8 +265,8 @@ export class ScenarioNode<Message extends EngineMessage> {
 
   /** Stores a snapshot of the current state. */
   takeSnapshot(): void {
-    this.disk.snapshot = this.machine.snapshot();
-    const { meta } = this.disk.snapshot;
+    this.disk.store(this.machine.snapshot());
+    const { meta } = this.#stored();
     this.#print(`stores a snapshot at ${formatPosition(meta)}, members ${formatMembership(meta.membership)}`);
     this.step({ type: 'snapshotSaved', meta });
   }
@@ -277,9 +277,8 @@ export class ScenarioNode<Message extends EngineMessage> {
     for (const { write } of this.unsaved) if (write !== undefined) after.apply(write);
     const start =
       after.discarded.index === 0 ? [] : [`(through ${formatPosition(after.discarded)} discarded)`];
-    const kept = new Set(this.disk.entries);
-    const entries = after.entries.map((entry) => {
-      const durable = [...kept].some((one) => one.index === entry.index && one.term === entry.term);
+    const entries = after.recover().entries.map((entry) => {
+      const durable = this.disk.entries.get(entry.index)?.term === entry.term;
       return durable ? formatEntry(entry) : `${formatEntry(entry)} (being saved)`;
     });
     return [...start, ...entries].join(', ') || 'empty';
@@ -289,7 +288,7 @@ export class ScenarioNode<Message extends EngineMessage> {
   termsOfLog(): readonly number[] {
     const after = this.disk.copy();
     for (const { write } of this.unsaved) if (write !== undefined) after.apply(write);
-    return after.entries.map((entry) => entry.term);
+    return after.recover().entries.map((entry) => entry.term);
   }
 
   get voters(): readonly NodeId[] {
