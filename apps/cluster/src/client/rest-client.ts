@@ -1,10 +1,11 @@
 /** Client of the REST interface, used by the commands `put`, `get`, `del`, `status`, `fault` and `resync`. */
 import { InvalidArgumentError } from '@synod/core';
-import type { MemberRequest } from '../members/member-request.js';
+import { isMembers, type MemberRequest } from '../members/member-request.js';
 import type { ExplainDocument } from '../rest/explain-documents.js';
 import type { ActiveFault, Fault } from '../rest/fault-documents.js';
 import { parseFault } from '../rest/fault-kinds.js';
 import { encodeKey } from '../rest/key-encoding.js';
+import { isNodeStatus } from '../rest/node-status.js';
 import type {
   ClusterDocument,
   DeleteDocument,
@@ -141,7 +142,9 @@ export class RestClient {
    * @returns Id of the node.
    */
   async resync(): Promise<string> {
-    return nodeOf(this.#checked(await this.#send('POST', '/v1/resync')));
+    const response = await this.#send('POST', '/v1/resync');
+    this.#document(response);
+    return nodeOf(response);
   }
 
   /**
@@ -197,11 +200,6 @@ export class RestClient {
     return await this.#client.send(body === undefined ? request : { ...request, body });
   }
 
-  #checked(response: NodeResponse): NodeResponse {
-    this.#document(response);
-    return response;
-  }
-
   #document(response: NodeResponse): unknown {
     const text = response.body.toString('utf8');
     if (response.status < 400) return parseJson(text);
@@ -229,14 +227,6 @@ function isExplanation(document: unknown): document is ExplainDocument {
   return Array.isArray(fieldOf(document, 'findings')) && Array.isArray(fieldOf(document, 'nodes'));
 }
 
-function isMembers(document: unknown): document is MembersDocument {
-  return typeof fieldOf(document, 'index') === 'number' && Array.isArray(fieldOf(document, 'members'));
-}
-
 function isCluster(document: unknown): document is ClusterDocument {
   return Array.isArray(fieldOf(document, 'nodes')) && typeof fieldOf(document, 'gateway') === 'object';
-}
-
-function isNodeStatus(document: unknown): document is NodeStatusDocument {
-  return typeof fieldOf(document, 'id') === 'string' && typeof fieldOf(document, 'state') === 'string';
 }

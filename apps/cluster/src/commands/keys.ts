@@ -1,5 +1,6 @@
 /** `synod put`, `synod get` and `synod del`: write, read and delete keys. */
 
+import { buffer } from 'node:stream/consumers';
 import { parseInteger } from '@synod/core';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
@@ -92,7 +93,7 @@ export function addKeyCommands(program: Command): void {
 }
 
 async function put(key: string, value: string, flags: EndpointFlags): Promise<void> {
-  const bytes = value === '-' ? await readInput() : Buffer.from(value);
+  const bytes = value === '-' ? await buffer(process.stdin) : Buffer.from(value);
   const { document, node } = await withClient(flags, (client) => client.put(Buffer.from(key), bytes));
   printLine(`ok ${note(`revision ${document.revision}, committed by ${node}`)}`);
 }
@@ -118,10 +119,4 @@ async function remove(key: string, flags: EndpointFlags): Promise<void> {
 
 function note(text: string): string {
   return paintFor(process.stdout).dim(`(${text})`);
-}
-
-async function readInput(): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
 }

@@ -6,7 +6,7 @@ import type { RestClient } from '../client/rest-client.js';
 import type { MemberRequest } from '../members/member-request.js';
 import type { MembersDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
-import { failure, paintFor, printLine } from './terminal.js';
+import { alignColumns, failure, paintFor, printLine } from './terminal.js';
 
 interface MemberFlags extends EndpointFlags {
   readonly json?: boolean;
@@ -148,9 +148,6 @@ function print(document: MembersDocument, flags: MemberFlags): void {
       clientUrl,
     ]),
   ];
-  const widths = [0, 1, 2, 3].map((column) => Math.max(...rows.map((cells) => cells[column]?.length ?? 0)));
-  for (const [position, cells] of rows.entries()) {
-    const line = cells.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ');
-    printLine(position === 0 ? paint.dim(line.trimEnd()) : line.trimEnd());
-  }
+  for (const [position, line] of alignColumns(rows).entries())
+    printLine(position === 0 ? paint.dim(line) : line);
 }

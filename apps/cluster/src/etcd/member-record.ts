@@ -9,11 +9,10 @@ import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
 import { readRestoredEtcdDirectory } from '@synod/etcd-server';
 import { createDirectory } from '@synod/storage-wal';
 import { isWildcard } from '../addresses.js';
-import { syncDirectory } from '../backup/backup-file.js';
 import { type ClusterDescription, isClusterDescription } from '../members/cluster-description.js';
 import { deriveClusterName, deriveNodeId, parseEtcdUrl } from '../members/etcd-addresses.js';
 import type { NamedMember } from '../members/etcd-members.js';
-import { readIfExists } from '../node/cluster-directory.js';
+import { readIfExists, writeJsonFile } from '../node/cluster-directory.js';
 import { parseEngineKind } from '../node/engine-choice.js';
 import { seedNode } from '../offline/restore-cluster.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
@@ -54,11 +53,8 @@ export async function readMemberRecord(data: string): Promise<MemberRecord | und
  * @param record - The record.
  */
 export async function writeMemberRecord(data: string, record: MemberRecord): Promise<void> {
-  const file = path.join(data, fileName);
   await createDirectory(data);
-  await fs.writeFile(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`, { flush: true });
-  await fs.rename(`${file}.new`, file);
-  await syncDirectory(data);
+  await writeJsonFile(path.join(data, fileName), record);
 }
 
 /**

@@ -2,9 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { bodyOf, openDownload } from '../client/download.js';
-import type { HttpRequest } from '../http/http-request.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import type { HttpReply } from '../http/http-server.js';
-import { readTimeoutMs } from '../http/request-timeout.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeDirectory } from './node-directory.js';
 

@@ -1,5 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { parseInteger } from '@synod/core';
 import { type BodyBudget, readBody } from './request-body.js';
 
 /** Constructor options of an {@link HttpRequest}. */
@@ -94,4 +95,22 @@ export class HttpRequest {
     this.#budget.release(this.#bodyBytes);
     this.#bodyBytes = 0;
   }
+}
+
+const timeoutMsDefault = 5_000;
+const timeoutMsMax = 60_000;
+
+/**
+ * Returns the remaining timeout of a request in milliseconds, from its header `Synod-Timeout-Ms`. Default 5000.
+ *
+ * @param request - The request.
+ * @throws InvalidArgumentError when the header is not an integer from 1 to 60000.
+ */
+export function readTimeoutMs(request: HttpRequest): number {
+  const header = request.header('synod-timeout-ms');
+  const timeoutMs =
+    header === undefined
+      ? timeoutMsDefault
+      : parseInteger(Number(header), 'Synod-Timeout-Ms', 1, timeoutMsMax);
+  return Math.max(1, timeoutMs - request.waitedMs);
 }

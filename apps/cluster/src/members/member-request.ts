@@ -1,6 +1,7 @@
 /** Requests about members, as clients and other nodes send them. */
 import { InvalidArgumentError, type Member, type NodeId, parseInteger, parseNodeId } from '@synod/core';
 import { parseUrl } from '../addresses.js';
+import type { MembersDocument } from '../rest/rest-documents.js';
 import { fieldOf } from '../rest/rest-errors.js';
 import type { NodeUrls } from './node-addresses.js';
 
@@ -71,4 +72,9 @@ export function parseMemberRequest(value: unknown): MemberRequest {
       ...(client === undefined ? {} : { client: parseUrl(String(client), 'urls.client', 'http', 'https') }),
     },
   };
+}
+
+/** Returns whether a document is the response to a membership request. */
+export function isMembers(document: unknown): document is MembersDocument {
+  return typeof fieldOf(document, 'index') === 'number' && Array.isArray(fieldOf(document, 'members'));
 }

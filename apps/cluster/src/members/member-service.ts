@@ -21,7 +21,7 @@ import {
 import type { WebSocketTransport } from '@synod/transport-ws';
 import type { MembersDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
-import { type MemberRequest, type MemberSetting, parseMemberRequest } from './member-request.js';
+import { isMembers, type MemberRequest, type MemberSetting, parseMemberRequest } from './member-request.js';
 import { type NodeAddresses, type NodeUrls, readAddress, writeAddress } from './node-addresses.js';
 
 /** The components that the service uses. */
@@ -241,8 +241,4 @@ function peersIn(document: unknown): readonly PeerHello[] {
     id: String(fieldOf(peer, 'id')),
     incarnation: String(fieldOf(peer, 'incarnation')),
   }));
-}
-
-function isMembers(document: unknown): document is MembersDocument {
-  return typeof fieldOf(document, 'index') === 'number' && Array.isArray(fieldOf(document, 'members'));
 }

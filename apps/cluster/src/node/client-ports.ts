@@ -4,8 +4,8 @@ import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from 
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { ClientAccess } from '../http/client-access.js';
+import { readTimeoutMs } from '../http/http-request.js';
 import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-server.js';
-import { readTimeoutMs } from '../http/request-timeout.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import { tracing } from '../tracing/process-tracing.js';

@@ -7,6 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
 import { createDirectory } from '@synod/storage-wal';
+import { syncDirectory } from '../backup/backup-file.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
 
 /** Identity of a cluster, as stored in its directory. */
@@ -83,16 +84,14 @@ async function createIdentity(directory: string, nodes: number, engine: string):
  * @param identity - Name, nodes and engine.
  */
 export async function writeClusterIdentity(directory: string, identity: ClusterIdentity): Promise<void> {
-  const file = path.join(directory, fileName);
-  // Written to a temporary file and renamed, so that a crash cannot leave a partial file that prevents the next start.
-  const temporary = await fs.open(`${file}.tmp`, 'w');
-  try {
-    await temporary.writeFile(`${JSON.stringify({ format: 1, ...identity }, null, 2)}\n`);
-    await temporary.sync();
-  } finally {
-    await temporary.close();
-  }
+  await writeJsonFile(path.join(directory, fileName), { format: 1, ...identity });
+}
+
+/** Replaces a file durably and atomically: after a crash it has either the old or the new content. */
+export async function writeJsonFile(file: string, document: object): Promise<void> {
+  await fs.writeFile(`${file}.tmp`, `${JSON.stringify(document, null, 2)}\n`, { flush: true });
   await fs.rename(`${file}.tmp`, file);
+  await syncDirectory(path.dirname(file));
 }
 
 function readIdentity(text: string, file: string): ClusterIdentity {

@@ -21,6 +21,7 @@ import {
   readPeerSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
+import { writeJsonFile } from './cluster-directory.js';
 import { checkJoiningDirectory } from './directory-owner.js';
 import { parseEngineKind } from './engine-choice.js';
 import { describeReplacement } from './lost-disk.js';
@@ -134,8 +135,7 @@ async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<Jo
     await checkJoiningDirectory(id, flags.data, before);
     const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index });
     const record = { members, own };
-    await fs.writeFile(`${file}.new`, JSON.stringify(record), { flush: true });
-    await fs.rename(`${file}.new`, file);
+    await writeJsonFile(file, record);
     return record;
   } finally {
     client.close();

@@ -6,9 +6,8 @@ import type { ServerResponse } from 'node:http';
 import type { EngineKind } from '@synod/core';
 import { backupBytes } from '../backup/backup-writer.js';
 import { type DownloadLimits, Downloads } from '../http/downloads.js';
-import type { HttpRequest } from '../http/http-request.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import type { HttpReply } from '../http/http-server.js';
-import { readTimeoutMs } from '../http/request-timeout.js';
 import type { ReplicatedStore } from './replicated-store.js';
 
 /** Each backup uses memory for the old values of the keys that change while it runs. */

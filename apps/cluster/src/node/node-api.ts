@@ -6,10 +6,9 @@ import type { MetricValues } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
 import type { EventFeed } from '../http/event-feed.js';
-import type { HttpRequest } from '../http/http-request.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
 import { metricsAnswer } from '../http/metrics-text.js';
-import { readTimeoutMs } from '../http/request-timeout.js';
 import { streamEvents } from '../http/server-sent-events.js';
 import { type LogThreshold, logLevelRoutes } from '../log/log-level.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
@@ -27,8 +26,13 @@ import { credentialsOf } from './etcd-member.js';
 import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
 import { type RecordingSource, recordingRoute } from './recording-route.js';
-import type { Consistency, Expectation, ReplicatedStore, WriteOptions } from './replicated-store.js';
-import { keyValueDocument } from './replicated-store.js';
+import {
+  type Consistency,
+  type Expectation,
+  keyValueDocument,
+  type ReplicatedStore,
+  type WriteOptions,
+} from './replicated-store.js';
 import { changesOf, historyOf, leasesOf } from './store-browsing.js';
 
 /** The components that the routes use. */

@@ -11,7 +11,8 @@ export function readNodeStatus(text: string): NodeStatusDocument | undefined {
   return isNodeStatus(document) ? document : undefined;
 }
 
-function isNodeStatus(document: unknown): document is NodeStatusDocument {
+/** Returns whether a parsed document is a node status. */
+export function isNodeStatus(document: unknown): document is NodeStatusDocument {
   if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
     return false;
   const engine = fieldOf(document, 'engine');
