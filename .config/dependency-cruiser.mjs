@@ -21,6 +21,9 @@ const clusterFolders = [
   'tracing',
   'security',
   'http',
+  'log',
+  'signals',
+  'explain',
   'members',
   'client',
   'backup',
@@ -69,12 +72,15 @@ export default {
       },
       to: { path: '^(packages|apps)/', pathNot: [inGround, '^packages/$1/'] },
     },
-    ...clusterFolders.slice(0, -1).map((folder, position) => ({
+    ...clusterFolders.map((folder, position) => ({
       name: `cluster-${folder}-imports-downwards`,
       severity: 'error',
       comment: `Files of apps/cluster/src/${folder} import only from the folders before it in the list above.`,
       from: { path: `^apps/cluster/src/${folder}/`, pathNot: tests },
-      to: { path: `^apps/cluster/src/(${clusterFolders.slice(position + 1).join('|')})/` },
+      to: {
+        path: '^apps/cluster/src/[^/]+/',
+        pathNot: `^apps/cluster/src/(${clusterFolders.slice(0, position + 1).join('|')})/`,
+      },
     })),
     {
       name: 'only-exported-entry-points',
