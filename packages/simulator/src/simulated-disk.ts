@@ -3,6 +3,7 @@
  * absent. The stores simulate delays, lost writes and errors.
  */
 import {
+  compareBytes,
   type DurableWrite,
   type Entry,
   type GroupIdentity,
@@ -172,4 +173,16 @@ export class SimulatedDisk {
       ...this.#memberships.filter(({ index }) => index > through),
     ];
   }
+}
+
+/** Returns whether two entries have the same position, kind and data. */
+export function isSameEntry(left: Entry, right: Entry | undefined): boolean {
+  if (left === right) return true;
+  return (
+    right !== undefined &&
+    left.index === right.index &&
+    left.term === right.term &&
+    left.kind === right.kind &&
+    compareBytes(left.data, right.data) === 0
+  );
 }

@@ -2,10 +2,10 @@
  * Invariants that must hold in every state of a cluster (Raft, figure 3). They also cover past leaders, votes and
  * applied entries.
  */
-import type { EngineMessage, Entry, LogPosition } from '@synod/core';
-import { logStart } from '@synod/core';
+import { type EngineMessage, type Entry, type LogPosition, logStart } from '@synod/core';
+import { isSameEntry } from '../simulated-disk.js';
 import { check } from '../violation.js';
-import { type ExploredNode, isSameEntry, written } from './explored-node.js';
+import { type ExploredNode, written } from './explored-node.js';
 
 /** A node with the state that the invariants compare. */
 export interface CheckedNode<Message extends EngineMessage> extends ExploredNode<Message> {

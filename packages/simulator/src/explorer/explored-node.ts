@@ -21,6 +21,7 @@ import {
   type PendingSave,
   type Term,
 } from '@synod/core';
+import { isSameEntry } from '../simulated-disk.js';
 import type { CheckedEngine, DurableVote } from '../subject.js';
 import { check, guardEngine } from '../violation.js';
 
@@ -365,12 +366,4 @@ class Turn<Message extends EngineMessage> {
     );
     if (earlier === undefined) this.#votes = new Map(this.#votes).set(term, candidate);
   }
-}
-
-/** Whether two entries are equal. */
-export function isSameEntry(left: Entry, right: Entry): boolean {
-  if (left === right) return true;
-  const sameData =
-    left.data.length === right.data.length && left.data.every((byte, at) => byte === right.data[at]);
-  return left.index === right.index && left.term === right.term && left.kind === right.kind && sameData;
 }

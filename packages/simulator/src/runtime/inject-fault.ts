@@ -2,14 +2,7 @@
  * Injects the faults of a script, and makes the changes that operators make. Each function resolves when the fault has
  * ended.
  */
-import {
-  type EngineMessage,
-  type GroupId,
-  isSynodError,
-  type Member,
-  Random,
-  type StateMachine,
-} from '@synod/core';
+import { type GroupId, isSynodError, type Member, Random } from '@synod/core';
 import { changeMembershipWhenCaughtUp } from '@synod/replica';
 import { pick } from '../drawing.js';
 import { drawTiming } from './cluster-options.js';
@@ -18,17 +11,15 @@ import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode, WrongStart } from './runtime-node.js';
 import type { RuntimeFault, RuntimeFaultKind } from './runtime-script.js';
 
-interface Fault<Message extends EngineMessage, State extends StateMachine<Result>, Result> {
-  readonly cluster: RuntimeCluster<Message, State, Result>;
-  readonly node: RuntimeNode<Message, State, Result>;
+interface Fault {
+  readonly cluster: RuntimeCluster;
+  readonly node: RuntimeNode;
   readonly group: GroupId;
   readonly random: Random;
   readonly durationMs: number;
 }
 
-type Inject = <Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  fault: Fault<Message, State, Result>,
-) => Promise<void>;
+type Inject = (fault: Fault) => Promise<void>;
 
 const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   powerLoss: (fault) => crash(fault, 'power'),
@@ -158,10 +149,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
  * @param fault - The fault.
  * @returns Resolves when the fault has ended.
  */
-export async function injectFault<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-  fault: RuntimeFault,
-): Promise<void> {
+export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault): Promise<void> {
   const random = new Random(fault.seed);
   const group = random.integer(0, cluster.options.groups);
   const leader = fault.node < 0 ? cluster.leaderOf(group)?.replica.id : undefined;
@@ -178,19 +166,12 @@ export async function injectFault<Message extends EngineMessage, State extends S
  * Whether the node was admitted to the cluster and uses its own disk. Only then can wrong options be detected at its
  * next start.
  */
-function isFounded<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  host,
-  isMisconfigured,
-}: RuntimeNode<Message, State, Result>): boolean {
+function isFounded({ host, isMisconfigured }: RuntimeNode): boolean {
   return !isMisconfigured && host?.status().admission.admitted === true;
 }
 
 /** Cuts all connections of a node for some time. */
-async function isolate<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-  node: RuntimeNode<Message, State, Result>,
-  durationMs: number,
-): Promise<void> {
+async function isolate(cluster: RuntimeCluster, node: RuntimeNode, durationMs: number): Promise<void> {
   const { network, nodes } = cluster;
   const others = nodes.filter((other) => other !== node);
   for (const { id } of others) {
@@ -204,34 +185,23 @@ async function isolate<Message extends EngineMessage, State extends StateMachine
   }
 }
 
-function empty<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  node: RuntimeNode<Message, State, Result>,
-): void {
+function empty(node: RuntimeNode): void {
   node.machine.drive.limitFreeSpace(Number.POSITIVE_INFINITY);
   node.machine.drive.clearFailure();
 }
 
-function fill<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  node: RuntimeNode<Message, State, Result>,
-  random: Random,
-): void {
+function fill(node: RuntimeNode, random: Random): void {
   // Either files cannot grow, or all writes fail, as on copy-on-write file systems.
   if (random.chance(0.5)) node.machine.drive.limitFreeSpace(random.integer(0, 3000));
   else node.machine.drive.failFrom('write', 1, 'ENOSPC');
 }
 
 /** Waits for the next sync, for at most 500 ms: a power failure during a sync tests recovery best. */
-async function syncOrEnd<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-  node: RuntimeNode<Message, State, Result>,
-): Promise<void> {
+async function syncOrEnd(cluster: RuntimeCluster, node: RuntimeNode): Promise<void> {
   await Promise.race([node.machine.nextSync(), cluster.pause(500)]);
 }
 
-async function crash<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  { cluster, node, durationMs }: Fault<Message, State, Result>,
-  how: 'process' | 'power',
-): Promise<void> {
+async function crash({ cluster, node, durationMs }: Fault, how: 'process' | 'power'): Promise<void> {
   if (node.isDown) return;
   if (how === 'power') await syncOrEnd(cluster, node);
   node.crash(how);
@@ -240,9 +210,7 @@ async function crash<Message extends EngineMessage, State extends StateMachine<R
 }
 
 /** Stops a node for some time, and interrupts the transfer of the snapshot that it may need afterwards. */
-async function breakSnapshot<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  fault: Fault<Message, State, Result>,
-): Promise<void> {
+async function breakSnapshot(fault: Fault): Promise<void> {
   const { cluster, node, random } = fault;
   await crash(fault, 'process');
   const sender = cluster.node((await Promise.race([node.nextTransfer(), cluster.pause(1000)])) ?? '');
@@ -264,12 +232,7 @@ async function asOperator(work: () => Promise<void>): Promise<void> {
 }
 
 /** Adds, removes or replaces a node in the membership of a group. */
-function changeMembers<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  cluster,
-  group,
-  random,
-  durationMs,
-}: Fault<Message, State, Result>): Promise<void> {
+function changeMembers({ cluster, group, random, durationMs }: Fault): Promise<void> {
   return asOperator(async () => {
     const leader = cluster.leaderOf(group)?.replica;
     if (leader === undefined) return;
@@ -301,12 +264,7 @@ function changeMembers<Message extends EngineMessage, State extends StateMachine
  * Restarts the nodes one after the other with a new timing. With leases, nodes with different timings refuse each
  * other.
  */
-async function changeTiming<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  cluster,
-  group,
-  random,
-  durationMs,
-}: Fault<Message, State, Result>): Promise<void> {
+async function changeTiming({ cluster, group, random, durationMs }: Fault): Promise<void> {
   const { options, nodes } = cluster;
   const hasLeases = options.timing.leaseDriftTicks !== undefined;
   const timing = drawTiming(random, options.tickMs, hasLeases, options.timing);
@@ -328,10 +286,7 @@ async function changeTiming<Message extends EngineMessage, State extends StateMa
 }
 
 /** Starts a node with wrong options, which the node or its peers must refuse, and then with the right ones. */
-async function startWrongly<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  { cluster, node, durationMs }: Fault<Message, State, Result>,
-  wrong: WrongStart,
-): Promise<void> {
+async function startWrongly({ cluster, node, durationMs }: Fault, wrong: WrongStart): Promise<void> {
   if (!isFounded(node)) return;
   await node.close();
   if (!node.isDown) return;
@@ -347,11 +302,7 @@ async function startWrongly<Message extends EngineMessage, State extends StateMa
  * Starts a node with an empty disk, and then with its original disk. The peers must refuse the node while it has the
  * empty disk, because it has lost its votes.
  */
-async function startOnEmptyDisk<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  cluster,
-  node,
-  durationMs,
-}: Fault<Message, State, Result>): Promise<void> {
+async function startOnEmptyDisk({ cluster, node, durationMs }: Fault): Promise<void> {
   // Peers refuse the node only if they have recorded the incarnation of its old disk, so all of them must be connected.
   const { nodes, options } = cluster;
   const peers = nodes.filter((other) => other !== node && other.machine.process > 0);
@@ -371,12 +322,7 @@ async function startOnEmptyDisk<Message extends EngineMessage, State extends Sta
 }
 
 /** Swaps the disks of two nodes, which must then refuse to start. Afterwards, starts them with their own disks. */
-async function swapDisks<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  cluster,
-  node,
-  random,
-  durationMs,
-}: Fault<Message, State, Result>): Promise<void> {
+async function swapDisks({ cluster, node, random, durationMs }: Fault): Promise<void> {
   const other = pick(random, cluster.nodes);
   if (other === node || !isFounded(node) || !isFounded(other)) return;
   const pair = [node, other];

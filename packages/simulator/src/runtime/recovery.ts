@@ -1,7 +1,7 @@
 /**
  * The checks that run after all faults have ended: all replicas reach the same state, and idle groups become quiescent.
  */
-import type { EngineMessage, GroupId, StateMachine } from '@synod/core';
+import type { GroupId } from '@synod/core';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';
 
@@ -17,9 +17,7 @@ const pollIntervalMs = 20;
  *
  * @param cluster - The cluster, without faults. Its clients start no new operations.
  */
-export async function recover<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-): Promise<void> {
+export async function recover(cluster: RuntimeCluster): Promise<void> {
   const { world } = cluster;
   const startMs = world.nowMs;
   const why = () => whyNotRecovered(cluster);
@@ -41,11 +39,9 @@ export async function recover<Message extends EngineMessage, State extends State
  *
  * @param cluster - The cluster after its recovery.
  */
-export async function closeAll<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-): Promise<void> {
+export async function closeAll(cluster: RuntimeCluster): Promise<void> {
   const { nodes, world } = cluster;
-  const isOpen = (node: RuntimeNode<Message, State, Result>) => node.closing > 0 || !node.isDown;
+  const isOpen = (node: RuntimeNode) => node.closing > 0 || !node.isDown;
   for (let waits = 0; nodes.some(isOpen); waits++) {
     // Repeated, because a node that is not a member may still be starting.
     for (const node of nodes) void node.close();
@@ -58,9 +54,7 @@ export async function closeAll<Message extends EngineMessage, State extends Stat
 }
 
 /** Returns why the cluster has not recovered yet; `undefined` if it has. */
-function whyNotRecovered<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-): string | undefined {
+function whyNotRecovered(cluster: RuntimeCluster): string | undefined {
   for (let group = 0; group < cluster.options.groups; group++) {
     const reason = whyGroupNotRecovered(cluster, group);
     if (reason !== undefined) return `group ${group}: ${reason}`;
@@ -68,10 +62,7 @@ function whyNotRecovered<Message extends EngineMessage, State extends StateMachi
   return undefined;
 }
 
-function whyGroupNotRecovered<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-  group: GroupId,
-): string | undefined {
+function whyGroupNotRecovered(cluster: RuntimeCluster, group: GroupId): string | undefined {
   const leader = cluster.leaderOf(group)?.replica.status();
   if (leader === undefined) return 'no replica leads';
   const { commitIndex, lastIndex, term, id, membership } = leader.engine;
@@ -89,9 +80,7 @@ function whyGroupNotRecovered<Message extends EngineMessage, State extends State
 }
 
 /** Describes the status of every replica, for the error message. */
-function describeMembers<Message extends EngineMessage, State extends StateMachine<Result>, Result>({
-  nodes,
-}: RuntimeCluster<Message, State, Result>): string {
+function describeMembers({ nodes }: RuntimeCluster): string {
   const lines: string[] = [];
   for (const { groups } of nodes) {
     for (const { replica } of groups.values()) {
@@ -108,9 +97,7 @@ function describeMembers<Message extends EngineMessage, State extends StateMachi
 }
 
 /** Checks that all members of a group have the same state as the leader. */
-function checkStates<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-): void {
+function checkStates(cluster: RuntimeCluster): void {
   const { world } = cluster;
   cluster.workloads.forEach((workload, group) => {
     const leader = cluster.leaderOf(group);
@@ -132,9 +119,7 @@ function checkStates<Message extends EngineMessage, State extends StateMachine<R
  *
  * @param cluster - The cluster after its recovery, without clients.
  */
-export async function checkSleep<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
-  cluster: RuntimeCluster<Message, State, Result>,
-): Promise<void> {
+export async function checkQuiescence(cluster: RuntimeCluster): Promise<void> {
   const { world, options } = cluster;
   const { quiesceAfterTicks, tickMs, groups } = options;
   if (quiesceAfterTicks === 0) return;

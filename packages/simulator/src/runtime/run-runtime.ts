@@ -2,7 +2,7 @@
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { promiseSettler } from '../storage/settle-promises.js';
 import { injectFault } from './inject-fault.js';
-import { checkSleep, closeAll, recover } from './recovery.js';
+import { checkQuiescence, closeAll, recover } from './recovery.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
 import type { RuntimeSubject } from './runtime-subject.js';
@@ -69,14 +69,14 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   };
 }
 
-class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Result>, Result> {
+class RuntimeRun {
   recoveryMs = 0;
   readonly #script: RuntimeScript;
-  readonly #cluster: RuntimeCluster<Message, State, Result>;
+  readonly #cluster: RuntimeCluster;
   #isOver = false;
   #clients = 0;
 
-  constructor(script: RuntimeScript, cluster: RuntimeCluster<Message, State, Result>) {
+  constructor(script: RuntimeScript, cluster: RuntimeCluster) {
     this.#script = script;
     this.#cluster = cluster;
   }
@@ -112,7 +112,7 @@ class RuntimeRun<Message extends EngineMessage, State extends StateMachine<Resul
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
-    await checkSleep(this.#cluster);
+    await checkQuiescence(this.#cluster);
     await closeAll(this.#cluster);
     this.#checkHistories();
   }

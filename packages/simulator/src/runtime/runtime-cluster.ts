@@ -3,20 +3,24 @@ import type { EngineMessage, GroupId, NodeId, Random, StateMachine } from '@syno
 import { AppliedCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
 import { type OpenReplica, RuntimeNode } from './runtime-node.js';
-import type { RuntimeClient, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
-import { NoAnswerError } from './runtime-subject.js';
+import {
+  NoAnswerError,
+  type RuntimeClient,
+  type RuntimeSubject,
+  type RuntimeWorkload,
+} from './runtime-subject.js';
 import { SimulatedNetwork } from './simulated-network.js';
 import { ThrowingCommands } from './throwing-commands.js';
 import type { World } from './world.js';
 
 /** A simulated cluster. */
-export class RuntimeCluster<Message extends EngineMessage, State extends StateMachine<Result>, Result> {
+export class RuntimeCluster {
   readonly world: World;
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
-  readonly nodes: readonly RuntimeNode<Message, State, Result>[];
+  readonly nodes: readonly RuntimeNode[];
   /** One workload for each group. */
-  readonly workloads: readonly RuntimeWorkload<State, Result>[];
+  readonly workloads: readonly RuntimeWorkload<StateMachine<unknown>, unknown>[];
   /** The commands that were applied in each group. */
   readonly commands: readonly AppliedCommands[];
   readonly throwing = new ThrowingCommands();
@@ -28,7 +32,12 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   haveFaultsEnded = false;
   readonly #faults = new Set<() => void>();
 
-  constructor(subject: RuntimeSubject<Message, State, Result>, world: World, random: Random, nodes?: number) {
+  constructor(
+    subject: RuntimeSubject<EngineMessage, StateMachine<unknown>, unknown>,
+    world: World,
+    random: Random,
+    nodes?: number,
+  ) {
     this.world = world;
     this.options = drawClusterOptions(random.fork('options'), nodes);
     // A real transport runs on TCP, which hides the loss of single packets.
@@ -73,18 +82,18 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   }
 
   /** The founding members. */
-  get founders(): readonly RuntimeNode<Message, State, Result>[] {
+  get founders(): readonly RuntimeNode[] {
     return this.nodes.slice(0, this.options.founders.length);
   }
 
   /** Returns a node. */
-  node(id: NodeId): RuntimeNode<Message, State, Result> | undefined {
+  node(id: NodeId): RuntimeNode | undefined {
     return this.nodes.find((node) => node.id === id);
   }
 
   /** Returns the replica that leads a group; the one with the highest term if there are several. */
-  leaderOf(group: GroupId): OpenReplica<State, Result> | undefined {
-    let leader: OpenReplica<State, Result> | undefined;
+  leaderOf(group: GroupId): OpenReplica | undefined {
+    let leader: OpenReplica | undefined;
     let greatest = -1;
     for (const { groups } of this.nodes) {
       const open = groups.get(group);
@@ -98,7 +107,7 @@ export class RuntimeCluster<Message extends EngineMessage, State extends StateMa
   }
 
   /** Creates a client of a group. */
-  client(number: number, group: GroupId, random: Random): RuntimeClient<State, Result> {
+  client(number: number, group: GroupId, random: Random): RuntimeClient<StateMachine<unknown>, unknown> {
     return {
       number,
       group,

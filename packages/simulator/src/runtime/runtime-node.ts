@@ -2,7 +2,6 @@
  * One node of a simulated cluster: starts, crashes and closes the real host, and delivers the calls of clients to it.
  */
 
-import type { Transport } from '@synod/core';
 import {
   type EngineMessage,
   type GroupId,
@@ -12,6 +11,7 @@ import {
   type NodeStorage,
   type Random,
   type StateMachine,
+  type Transport,
 } from '@synod/core';
 import { type HostEvent, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { pick } from '../drawing.js';
@@ -24,17 +24,22 @@ import {
   drawMachinePace,
 } from './cluster-options.js';
 import { type Disk, Machine } from './machine.js';
-import type { ClusterTiming, RuntimeEngine, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
-import { NoAnswerError } from './runtime-subject.js';
+import {
+  type ClusterTiming,
+  NoAnswerError,
+  type RuntimeEngine,
+  type RuntimeSubject,
+  type RuntimeWorkload,
+} from './runtime-subject.js';
 import type { SimulatedNetwork } from './simulated-network.js';
 import type { ThrowingCommands } from './throwing-commands.js';
 import { describeError, type World } from './world.js';
 
 /** Components that a node uses. */
-export interface NodeParts<Message extends EngineMessage, Machine extends StateMachine<Result>, Result> {
-  readonly subject: RuntimeSubject<Message, Machine, Result>;
+export interface NodeParts {
+  readonly subject: RuntimeSubject<EngineMessage, StateMachine<unknown>, unknown>;
   /** One workload for each group. */
-  readonly workloads: readonly RuntimeWorkload<Machine, Result>[];
+  readonly workloads: readonly RuntimeWorkload<StateMachine<unknown>, unknown>[];
   /** The commands that were applied in each group. */
   readonly commands: readonly AppliedCommands[];
   readonly throwing: ThrowingCommands;
@@ -44,9 +49,9 @@ export interface NodeParts<Message extends EngineMessage, Machine extends StateM
 }
 
 /** An open replica with its state machine. */
-export interface OpenReplica<Machine, Result> {
-  readonly replica: Replica<Result>;
-  readonly machine: Machine;
+export interface OpenReplica {
+  readonly replica: Replica<unknown>;
+  readonly machine: StateMachine<unknown>;
   readonly watch: ReplicaWatch;
   /** Number of calls that the replica has not answered yet. */
   calls: number;
@@ -70,10 +75,10 @@ const quietEvents: readonly string[] = ['applied', 'saved', 'proposed', 'committ
 const startRetryMs = 300;
 
 /** A node. */
-export class RuntimeNode<Message extends EngineMessage, State extends StateMachine<Result>, Result> {
+export class RuntimeNode {
   readonly id: NodeId;
   readonly machine: Machine;
-  readonly groups = new Map<GroupId, OpenReplica<State, Result>>();
+  readonly groups = new Map<GroupId, OpenReplica>();
   /** Functions that reject the calls that are still unanswered. */
   readonly calls = new Set<() => void>();
   /** Number of calls of `close` that have not ended. */
@@ -89,12 +94,12 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   #isAlone = false;
   #state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   #host: ReplicaHost | undefined;
-  readonly #parts: NodeParts<Message, State, Result>;
+  readonly #parts: NodeParts;
   readonly #random: Random;
   readonly #transferListeners: ((sender: NodeId) => void)[] = [];
   #ownDisk: Disk;
 
-  constructor(id: NodeId, random: Random, parts: NodeParts<Message, State, Result>) {
+  constructor(id: NodeId, random: Random, parts: NodeParts) {
     this.id = id;
     this.#parts = parts;
     this.#random = random;
@@ -238,11 +243,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   }
 
   /** Sends a call of a client to the node, with network delays. */
-  call<Value>(
-    group: GroupId,
-    random: Random,
-    run: (open: OpenReplica<State, Result>) => Promise<Value>,
-  ): Promise<Value> {
+  call<Value>(group: GroupId, random: Random, run: (open: OpenReplica) => Promise<Value>): Promise<Value> {
     const { world } = this.#parts;
     const delayUs = random.integer(20, 400);
     return new Promise((resolve, reject) => {
@@ -275,7 +276,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
   }
 
   /** Checks that a closed replica has settled every call. */
-  async #checkAnswered(closed: readonly OpenReplica<State, Result>[]): Promise<void> {
+  async #checkAnswered(closed: readonly OpenReplica[]): Promise<void> {
     const { world } = this.#parts;
     await world.pause(0);
     for (const { replica, calls } of closed) {
@@ -307,7 +308,7 @@ export class RuntimeNode<Message extends EngineMessage, State extends StateMachi
     };
     const skips = throwing.skipsOf(group);
     const timing = options.timing;
-    const replica = host.openGroup<Other, Result>({
+    const replica = host.openGroup<Other, unknown>({
       ...drawGroupOptions(random, options.network.payloadBytesMax),
       group,
       createEngine: (start) => engine.create(start, timing, random),

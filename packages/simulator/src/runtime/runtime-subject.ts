@@ -1,18 +1,19 @@
 /** The components of a simulation of the real runtime: engine, storage, state machine and clients. */
-import type {
-  Clock,
-  ConsensusEngine,
-  Defer,
-  EngineMessage,
-  EngineStart,
-  GroupId,
-  MessageCodec,
-  NodeId,
-  Random,
-  StateMachine,
-  Transport,
+import {
+  type Clock,
+  type ConsensusEngine,
+  type Defer,
+  type Effect,
+  type EngineMessage,
+  type EngineStart,
+  type GroupId,
+  type MessageCodec,
+  type NodeId,
+  type Random,
+  type StateMachine,
+  SynodError,
+  type Transport,
 } from '@synod/core';
-import { type Effect, SynodError } from '@synod/core';
 import type { openReplicaHost, Replica } from '@synod/replica';
 import type { OpenStorage } from '../storage/open-storage.js';
 import type { RuntimeRule } from './world.js';
@@ -106,11 +107,11 @@ export interface RuntimeWorkload<Machine extends StateMachine<Result>, Result> {
    * @param machine - The state machine, new and empty.
    * @param node - The node that uses it.
    */
-  readonly inspect?: (machine: Machine, node: NodeId) => StateMachine<Result>;
+  inspect?(machine: Machine, node: NodeId): StateMachine<Result>;
   /** Returns a digest of the state. Equal states must have equal digests. */
-  readonly hash: (machine: Machine) => string;
+  hash(machine: Machine): string;
   /** Executes one operation of a client, with all its retries. Must not reject. */
-  readonly operate: (client: RuntimeClient<Machine, Result>) => Promise<void>;
+  operate(client: RuntimeClient<Machine, Result>): Promise<void>;
   /** Number of operations that were answered. */
   readonly answered: () => number;
   /** Checks the complete history at the end of the run. Returns what is wrong with it, or `undefined`. */

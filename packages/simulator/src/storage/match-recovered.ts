@@ -1,6 +1,6 @@
 /** Compares the state that a storage recovers with the writes that it acknowledged. */
 import { compareBytes, type DurableWrite, type Entry, type NodeId, type RecoveredState } from '@synod/core';
-import type { SimulatedDisk, StoredSnapshot } from '../simulated-disk.js';
+import { isSameEntry, type SimulatedDisk, type StoredSnapshot } from '../simulated-disk.js';
 import { check } from '../violation.js';
 
 interface Found {
@@ -79,16 +79,6 @@ function isSameState(left: RecoveredState, right: RecoveredState): boolean {
   if (!isSameBytes(left.hardState, right.hardState)) return false;
   if (left.entries.length !== right.entries.length) return false;
   return left.entries.every((entry, position) => isSameEntry(entry, right.entries[position]));
-}
-
-function isSameEntry(left: Entry, right: Entry | undefined): boolean {
-  return (
-    right !== undefined &&
-    left.index === right.index &&
-    left.term === right.term &&
-    left.kind === right.kind &&
-    compareBytes(left.data, right.data) === 0
-  );
 }
 
 function isSameBytes(left: Uint8Array | undefined, right: Uint8Array | undefined): boolean {
