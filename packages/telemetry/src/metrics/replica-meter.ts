@@ -1,5 +1,5 @@
 /** Metrics of a replica, derived from its status and its events. There is one event per batch, not per entry. */
-import type { EngineStatus, LogIndex, NodeId } from '@synod/core';
+import { type LogIndex, type NodeId, votersOf } from '@synod/core';
 import type { HostEvent, Replica } from '@synod/replica';
 import { IndexTimes } from '../index-times.js';
 import type { MetricValues } from './format.js';
@@ -39,7 +39,7 @@ export class ReplicaMeter {
     this.#isTiming = true;
     const { engine, ...status } = this.#replica.status();
     const counts = this.#replica.metrics();
-    const voters = votersOf(engine);
+    const voters = votersOf(engine.membership);
     const reachable = connected && voters.filter((id) => id === engine.id || connected.includes(id));
     return {
       synod_server_has_leader: engine.leader !== undefined,
@@ -103,10 +103,6 @@ export class ReplicaMeter {
       if (this.#replica.isLeader) observeBatch(this.#commit, this.#appended, event.from + 1, event.to, atMs);
     }
   }
-}
-
-function votersOf({ membership }: EngineStatus): readonly NodeId[] {
-  return membership.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
 /** Records one observation per entry of a batch, each with the duration of the batch's oldest entry. */
