@@ -30,3 +30,21 @@ export function someOf<Part extends string>(parts: readonly Part[]): (text: stri
     return known;
   };
 }
+
+/** Creates a parser that accepts one of the given names. */
+export function oneOf<Name extends string>(names: readonly Name[]): (text: string) => Name {
+  return (text) => {
+    const name = names.find((each) => each === text);
+    if (name !== undefined) return name;
+    throw new InvalidArgumentError(`It must be ${names.join(' or ')}.`);
+  };
+}
+
+/** Parses a range of seeds such as `1..1000`. */
+export function parseSeeds(text: string): readonly [number, number] {
+  const match = /^(\d+)(?:\.\.(\d+))?$/.exec(text);
+  const first = Number(match?.[1]);
+  const last = Number(match?.[2] ?? match?.[1]);
+  if (Number.isSafeInteger(first) && Number.isSafeInteger(last) && first <= last) return [first, last];
+  throw new InvalidArgumentError('It must be a seed, or a range such as 1..1000.');
+}

@@ -1,6 +1,7 @@
-/** A child process whose output is kept, and which can be signalled, measured and started again. */
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+/** Child processes: commands that run once, and processes that can be signalled, measured and started again. */
+import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { waitFor } from './wait-for.js';
 
 interface SubprocessOptions extends Pick<SpawnOptions, 'cwd' | 'uid' | 'gid'> {
@@ -105,4 +106,14 @@ export class Subprocess {
   #error(problem: string): Error {
     return new Error(`${this.#command.join(' ')} ${problem}:\n${this.output.slice(-4000)}`);
   }
+}
+
+/**
+ * Runs a command and returns its output.
+ *
+ * @throws Error with the command's error output.
+ */
+export async function runCommand(command: string, ...args: readonly string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)(command, [...args]);
+  return stdout;
 }

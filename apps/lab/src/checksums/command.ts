@@ -3,8 +3,8 @@
  */
 import * as os from 'node:os';
 import { crc32Backends, crc32cBackends } from '@synod/integrity';
-import { Command, InvalidArgumentError } from 'commander';
-import { parseCount } from '../flags.js';
+import { Command } from 'commander';
+import { oneOf, parseCount } from '../flags.js';
 import { missesOfDrawnDamage, missesOfEveryLightError } from './detection.js';
 import { missesTable, speedTable } from './report.js';
 import { measureSpeed } from './speed.js';
@@ -25,7 +25,7 @@ const sizesInWords = ['64 B', '1 KiB', '64 KiB', '1 MiB'];
 /** The subcommand `checksums`. */
 export const command = new Command('checksums')
   .description('Counts the errors that each checksum misses, and compares its speed with other packages.')
-  .option('--only <part>', 'detection or speed', parsePart)
+  .option('--only <part>', 'detection or speed', oneOf(['detection', 'speed']))
   .option('--trials <count>', 'number of blocks for each kind of random corruption', parseCount, 10_000)
   .option('--seed <number>', 'seed of the blocks and the corruption', parseCount, 1)
   .option('--rounds <count>', 'number of measurements of each function', parseCount, 15)
@@ -60,9 +60,4 @@ function inWords({ inUse }: ReturnType<typeof crc32cBackends>): string {
   return inUse
     .map(({ backend, fromBytes }) => (fromBytes === 0 ? backend : `${backend} from ${fromBytes} bytes`))
     .join(', ');
-}
-
-function parsePart(text: string): string {
-  if (text === 'detection' || text === 'speed') return text;
-  throw new InvalidArgumentError('It must be detection or speed.');
 }

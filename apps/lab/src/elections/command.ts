@@ -4,8 +4,7 @@ import * as path from 'node:path';
 import { Command } from 'commander';
 import { parseCount } from '../flags.js';
 import { drawChart } from './chart.js';
-import { type Downtime, measureDowntime } from './downtime.js';
-import { tableOf } from './report.js';
+import { type Downtime, measureDowntime, tableOf } from './downtime.js';
 import { nameOf, rangesOfLength, rangesOfSpread, type TimeoutRange } from './timeout-range.js';
 
 interface Flags {

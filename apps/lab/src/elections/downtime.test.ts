@@ -1,8 +1,7 @@
 /** Results of the Raft paper for figure 16 (§9.3), with tolerances for another network and fewer trials. */
 import { describe, expect, it } from 'vitest';
 import { drawChart } from './chart.js';
-import { meanMs, measureDowntime, quantileMs } from './downtime.js';
-import { tableOf } from './report.js';
+import { meanMs, measureDowntime, quantileMs, tableOf } from './downtime.js';
 
 const asInPaper = { trials: 60, seed: 1, preVote: false, giveUpMs: 10_000 };
 

@@ -1,6 +1,8 @@
 /** Results of many trials with one range of election timeouts. */
+
+import { table } from '../output/table.js';
 import { runTrial } from './election-trial.js';
-import type { TimeoutRange } from './timeout-range.js';
+import { nameOf, type TimeoutRange } from './timeout-range.js';
 
 /** Times without a leader, over all trials of a range. */
 export interface Downtime {
@@ -52,4 +54,25 @@ export function quantileMs({ timesMs }: Downtime, share: number): number {
  */
 export function meanMs({ timesMs }: Downtime): number {
   return timesMs.reduce((sum, time) => sum + time, 0) / timesMs.length;
+}
+
+/**
+ * Returns the results of all ranges as a table in Markdown.
+ *
+ * @param downtimes - The measured ranges, one row for each.
+ * @param giveUpMs - Time after which trials were given up.
+ */
+export function tableOf(downtimes: readonly Downtime[], giveUpMs: number): string {
+  const cell = (time: number) => (Number.isFinite(time) ? time.toFixed(0) : `> ${giveUpMs}`);
+  return table(
+    ['timeouts', 'median ms', 'mean ms', '99 % ms', 'maximum ms', 'in the paper'],
+    downtimes.map((downtime) => [
+      nameOf(downtime.range),
+      cell(quantileMs(downtime, 0.5)),
+      cell(meanMs(downtime)),
+      cell(quantileMs(downtime, 0.99)),
+      cell(quantileMs(downtime, 1)),
+      downtime.range.inPaper ?? '',
+    ]),
+  );
 }

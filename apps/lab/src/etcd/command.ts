@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { describeThrown } from '@synod/core';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
-import { runCommand } from '../networks/run-command.js';
+import { runCommand } from '../subprocess.js';
 import { Comparison } from './comparison.js';
 import { serverKinds } from './etcd-cluster.js';
 import { buildLoadProgram } from './load-program.js';

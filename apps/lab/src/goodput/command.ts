@@ -4,10 +4,10 @@
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
-import { parseCount } from '../flags.js';
+import { Command } from 'commander';
+import { parseCount, parseSeeds } from '../flags.js';
 import { drawGoodput } from './chart.js';
-import { runFaultSeeds } from './fault-runs.js';
+import { runFaultSeeds } from './fault-run.js';
 import { measureGoodput } from './goodput.js';
 import { proveDelivery, proveRestarts } from './proof.js';
 import { faultRunLine, goodputTable, proofTable } from './report.js';
@@ -41,7 +41,7 @@ export const command = new Command('goodput')
     'delivers this number of blocks at 20 % loss with three restarts',
     parseCount,
   )
-  .option('--faults <A..B>', 'runs random schedules of all faults, one for each seed', parseRange)
+  .option('--faults <A..B>', 'runs random schedules of all faults, one for each seed', parseSeeds)
   .option('--speed', 'measures the speed on this machine, without loss', false)
   .addHelpText(
     'after',
@@ -94,11 +94,4 @@ function showSpeed(): void {
 
 function print(text: string): void {
   process.stdout.write(text);
-}
-
-function parseRange(text: string): readonly [number, number] {
-  const match = /^(\d+)\.\.(\d+)$/.exec(text);
-  const [first, last] = [Number(match?.[1]), Number(match?.[2])];
-  if (match !== null && first > 0 && last >= first) return [first, last];
-  throw new InvalidArgumentError('It must be a range of seeds, such as 1..1000.');
 }

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runWithFaults } from './fault-run.js';
-import { runFaultSeeds } from './fault-runs.js';
+import { runFaultSeeds, runWithFaults } from './fault-run.js';
 
 /**
  * Failing seeds are not kept here, because the schedule of a seed changes with the engine. They are reduced to a few

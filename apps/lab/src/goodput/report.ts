@@ -1,7 +1,7 @@
 /** Results as tables in Markdown. */
 import { percent, table } from '../output/table.js';
 import { type Scheme, schemeNames, schemes } from './arq-theory.js';
-import type { FaultRunSum } from './fault-runs.js';
+import type { FaultRunSum } from './fault-run.js';
 import type { Goodput } from './goodput.js';
 import type { ProofRun } from './proof.js';
 

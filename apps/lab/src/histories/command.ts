@@ -1,5 +1,6 @@
 /** `npm run histories -- DIR`: checks recorded histories for linearizability and prints the result of each. */
 import { Command, InvalidArgumentError } from 'commander';
+import { parseCount } from '../flags.js';
 import { checkFiles } from './check-files.js';
 
 interface Flags {
@@ -18,7 +19,7 @@ export const command = new Command('histories')
   .option(
     '--steps <n>',
     'maximum number of search steps for each file; the result is then unknown',
-    parseSteps,
+    parseCount,
   )
   .option('--seconds <n>', 'maximum time for each file; the result is then unknown', parseSeconds, 60)
   .option('--pictures <dir>', 'folder for an HTML timeline of each history that is not linearizable')
@@ -38,13 +39,6 @@ async function run(place: string, { steps, seconds, pictures }: Flags): Promise<
     return false;
   });
   if (!allRead) process.exitCode = 1;
-}
-
-function parseSteps(text: string): number {
-  const steps = Number(text);
-  if (!Number.isSafeInteger(steps) || steps < 1)
-    throw new InvalidArgumentError('It must be an integer, 1 or greater.');
-  return steps;
 }
 
 function parseSeconds(text: string): number {

@@ -62,7 +62,8 @@ function unescaped(text: string): string {
   return text.replace(/\\(.)/g, (_, character: string) => escapes[character] ?? character);
 }
 
-function symbolValue(text: string): EdnValue {
+/** Parses `nil` or an integer, and returns any other text unchanged. */
+export function symbolValue(text: string): EdnValue {
   if (text === 'nil') return null;
   return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
 }

@@ -13,6 +13,7 @@ import {
   type Operation,
   type RegisterValue,
 } from '@synod/linearizability';
+import { symbolValue } from './edn-map.js';
 
 interface Waiting {
   readonly call: CallId;
@@ -83,16 +84,16 @@ function settle(
 }
 
 function answerOf(input: CompareAndSetRegisterInput, value: string): RegisterValue | undefined {
-  if (input.type === 'read') return registerValue(value);
+  if (input.type === 'read') return symbolValue(value);
   return input.type === 'write' ? undefined : true;
 }
 
 function inputOf(name: string, value: string, at: number): CompareAndSetRegisterInput {
   if (name === 'read') return { type: 'read' };
-  if (name === 'write' && value !== '') return { type: 'write', value: registerValue(value) };
+  if (name === 'write' && value !== '') return { type: 'write', value: symbolValue(value) };
   const [, from, to] = /^\[(\S+)\s+(\S+)\]$/.exec(value) ?? [];
   if (name === 'cas' && from !== undefined && to !== undefined) {
-    return { type: 'compareAndSet', from: registerValue(from), to: registerValue(to) };
+    return { type: 'compareAndSet', from: symbolValue(from), to: symbolValue(to) };
   }
   throw new DecodeError(
     `line ${at}: ${name} ${value} is not a read, a write of a value or a cas of two values`,
@@ -101,9 +102,4 @@ function inputOf(name: string, value: string, at: number): CompareAndSetRegister
 
 function functionOf({ type }: CompareAndSetRegisterInput): string {
   return type === 'compareAndSet' ? 'cas' : type;
-}
-
-function registerValue(text: string): RegisterValue {
-  if (text === 'nil') return null;
-  return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
 }

@@ -2,7 +2,7 @@
  * A network of Linux network namespaces: one for each node, and a router between them that drops the packets of cut
  * links. It uses the kernel's real TCP, including its behaviour when packets are lost.
  */
-import { runCommand } from './run-command.js';
+import { runCommand } from '../subprocess.js';
 
 const prefix = 'synod-net';
 

@@ -1,7 +1,8 @@
 /** The network of namespaces, controlled from the router's namespace, in which this program runs. */
+
+import { runCommand } from '../subprocess.js';
 import { addressIn, type Namespaces } from './namespaces.js';
 import type { Network, Place } from './network.js';
-import { runCommand } from './run-command.js';
 
 const peerPort = 8751;
 const clientPort = 8701;

@@ -2,7 +2,7 @@
 import * as os from 'node:os';
 import { type FaultKind, faultKinds } from '@synod/simulator';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseCount } from '../flags.js';
+import { oneOf, parseCount, parseSeeds } from '../flags.js';
 import { type EngineName, engineNames } from './simulation-subject.js';
 import type { StorageName } from './wal-subject.js';
 
@@ -30,8 +30,13 @@ export interface Flags {
 export function readFlags(argv: readonly string[]): Flags {
   const program = new Command('npm run sim --')
     .description('runs simulated clusters under random faults and checks all invariants')
-    .option('--engine <name>', 'engine to run: raft or paxos', parseEngine, 'raft')
-    .option('--storage <name>', 'model, or wal for the real log on simulated disks', parseStorage, 'model')
+    .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
+    .option(
+      '--storage <name>',
+      'model, or wal for the real log on simulated disks',
+      oneOf(['model', 'wal']),
+      'model',
+    )
     .option('--seeds <first..last>', 'seeds to run', parseSeeds, [1, 100] as const)
     .option(
       '--ticks <count>',
@@ -69,27 +74,6 @@ export function readFlags(argv: readonly string[]): Flags {
     );
   program.parse(argv, { from: 'user' });
   return program.opts<Flags>();
-}
-
-/** Parses the name of an engine. */
-export function parseEngine(text: string): EngineName {
-  const name = engineNames.find((engine) => engine === text);
-  if (name !== undefined) return name;
-  throw new InvalidArgumentError(`It must be ${engineNames.join(' or ')}.`);
-}
-
-function parseStorage(text: string): StorageName {
-  if (text === 'model' || text === 'wal') return text;
-  throw new InvalidArgumentError('It must be model or wal.');
-}
-
-/** Parses a range of seeds such as `1..1000`. */
-export function parseSeeds(text: string): readonly [number, number] {
-  const match = /^(\d+)(?:\.\.(\d+))?$/.exec(text);
-  const first = Number(match?.[1]);
-  const last = Number(match?.[2] ?? match?.[1]);
-  if (Number.isSafeInteger(first) && Number.isSafeInteger(last) && first <= last) return [first, last];
-  throw new InvalidArgumentError('It must be a seed, or a range such as 1..1000.');
 }
 
 function parseFaults(text: string): readonly FaultKind[] {

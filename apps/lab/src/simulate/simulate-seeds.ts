@@ -17,10 +17,9 @@ import {
 import { cpuSeconds } from '../measuring.js';
 import type { Flags } from './flags.js';
 import { HistoryTally } from './history-checker.js';
-import { showLine, showProgress } from './progress.js';
 import { runSeeds } from './seed-pool.js';
 import { type EngineName, impossibleSituations, type SimulationSubject } from './simulation-subject.js';
-import { summaryLines } from './summary.js';
+import { showLine, showProgress, summaryLines } from './summary.js';
 import { type StorageName, subjectOn, walSituations } from './wal-subject.js';
 import type { SeedOrder, SeedResult } from './worker.js';
 

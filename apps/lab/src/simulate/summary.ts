@@ -1,4 +1,4 @@
-/** Summary of a batch as text. */
+/** Summary and progress of a batch as text. */
 import type { EngineSimulationReport } from '@synod/simulator';
 import type { HistoryTally } from './history-checker.js';
 
@@ -37,4 +37,37 @@ export function listed(counts: Readonly<Record<string, number>>): string {
 /** Formats a number with its digits in groups of three. */
 export function grouped(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+$)/g, ' ');
+}
+
+/**
+ * Draws the progress bar. Does nothing without a terminal.
+ *
+ * @param done - Number of completed items.
+ * @param all - Total number of items.
+ * @param what - Name of the items.
+ */
+export function showProgress(done: number, all: number, what: string): void {
+  if (!process.stderr.isTTY) return;
+  const filled = Math.min(40, Math.floor((40 * done) / all));
+  const end = done >= all ? '\n' : '';
+  process.stderr.write(
+    `\r${'#'.repeat(filled).padEnd(40, '.')} ${Math.floor(done)} of ${Math.floor(all)} ${what}${end}`,
+  );
+}
+
+let shownParts = 0;
+
+/**
+ * Draws the progress bar on a terminal. Otherwise prints a line for each percent, for runs that take hours.
+ *
+ * @param done - Number of completed items.
+ * @param all - Total number of items.
+ * @param what - Name of the items.
+ */
+export function showLine(done: number, all: number, what: string): void {
+  if (process.stderr.isTTY) return showProgress(done, all, what);
+  const parts = Math.floor((100 * done) / all);
+  if (parts === shownParts) return;
+  shownParts = parts;
+  process.stderr.write(`${Math.floor(done)} of ${all} ${what}\n`);
 }

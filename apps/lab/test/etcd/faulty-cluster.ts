@@ -11,7 +11,7 @@ import {
 } from '../../src/etcd/etcd-cluster.js';
 import { nodeIds } from '../../src/networks/network.js';
 import { ProxiedNetwork } from '../../src/networks/proxied-network.js';
-import { runCommand } from '../../src/networks/run-command.js';
+import { runCommand } from '../../src/subprocess.js';
 import { waitFor } from '../../src/wait-for.js';
 import { postJson } from './clients.js';
 

@@ -4,8 +4,7 @@ import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdCluster, freeAddress } from '../../src/etcd/etcd-cluster.js';
-import { runCommand } from '../../src/networks/run-command.js';
-import { Subprocess } from '../../src/subprocess.js';
+import { runCommand, Subprocess } from '../../src/subprocess.js';
 import { requireProgram } from './installed.js';
 
 interface Database {

@@ -12,14 +12,12 @@ import {
   shrinkRuntime,
 } from '@synod/simulator';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseCount } from '../../flags.js';
+import { oneOf, parseCount, parseSeeds } from '../../flags.js';
 import { cpuSeconds } from '../../measuring.js';
 import { bugNamed } from '../bugs/planted-bug.js';
-import { parseEngine, parseSeeds } from '../flags.js';
-import { showLine, showProgress } from '../progress.js';
 import { runSeeds } from '../seed-pool.js';
-import type { EngineName } from '../simulation-subject.js';
-import { grouped, listed } from '../summary.js';
+import { type EngineName, engineNames } from '../simulation-subject.js';
+import { grouped, listed, showLine, showProgress } from '../summary.js';
 import { runtimeBugs, runtimeKillHead, runtimeKillRow, searchForRuntimeBug } from './runtime-bugs.js';
 import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 import type { RuntimeOrder, RuntimeResult } from './runtime-worker.js';
@@ -65,7 +63,7 @@ function readFlags(argv: readonly string[]): Flags {
       'runs the real runtime, write-ahead log and key-value store in virtual time under faults, and checks all answers',
     )
     .option('--runtime', 'this command')
-    .option('--engine <name>', 'engine to run: raft or paxos', parseEngine, 'raft')
+    .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
     .option('--seeds <first..last>', 'seeds to run', parseSeeds, [1, 100] as const)
     .option('--virtual-seconds <count>', 'runs seeds until their virtual time adds up to this', parseCount)
     .option(
