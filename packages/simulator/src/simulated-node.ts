@@ -23,7 +23,6 @@ import {
 import { AppliedMachine, type CallResult, type ChangeResult } from './applied-machine.js';
 import { ClaimCheck } from './claim-check.js';
 import { exponential } from './drawing.js';
-import { stepGuarded, takeEffectsGuarded } from './guarded-engine.js';
 import { NodeClock } from './node-clock.js';
 import type { NodeEnvironment } from './node-environment.js';
 import { NodeSnapshots } from './node-snapshots.js';
@@ -32,7 +31,7 @@ import { ProcessPause } from './process-pause.js';
 import { ReportedState } from './reported-state.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 import type { Subject } from './subject.js';
-import { check, guardEngine } from './violation.js';
+import { check, guardEngine, stepGuarded, takeEffectsGuarded } from './violation.js';
 
 /** A node of the simulated cluster. */
 export class SimulatedNode<

@@ -1,5 +1,13 @@
 /** Invariants, and the error that ends a run when one is violated. */
-import { isSynodError, SynodError } from '@synod/core';
+import {
+  type ConsensusEngine,
+  type Effects,
+  type EngineInput,
+  type EngineMessage,
+  isSynodError,
+  type NodeId,
+  SynodError,
+} from '@synod/core';
 
 /** Name of an invariant. */
 export type InvariantName =
@@ -95,6 +103,31 @@ export function check(holds: boolean, name: InvariantName, message: () => string
 export function guardEngine<Value>(node: string, run: () => Value): Value {
   try {
     return run();
+  } catch (error) {
+    throw engineFailure(node, error);
+  }
+}
+
+/** Passes an input to an engine like {@link guardEngine}, without the cost of a closure. */
+export function stepGuarded<Message extends EngineMessage>(
+  node: NodeId,
+  engine: ConsensusEngine<Message>,
+  input: EngineInput<Message>,
+): void {
+  try {
+    engine.step(input);
+  } catch (error) {
+    throw engineFailure(node, error);
+  }
+}
+
+/** Takes the effects of an engine like {@link guardEngine}, without the cost of a closure. */
+export function takeEffectsGuarded<Message extends EngineMessage>(
+  node: NodeId,
+  engine: ConsensusEngine<Message>,
+): Effects<Message> | undefined {
+  try {
+    return engine.takeEffects();
   } catch (error) {
     throw engineFailure(node, error);
   }
