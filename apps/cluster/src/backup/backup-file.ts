@@ -82,7 +82,6 @@ export interface VerifiedBackup extends BackupSummary {
 /**
  * Verifies a backup by restoring the store in memory, in the same way as a node that starts from the backup.
  *
- * @param file - The file.
  * @throws {@link BackupDamagedError} when it is damaged.
  * @throws LimitsDifferError when the backup comes from a store with different limits.
  */
@@ -125,11 +124,7 @@ export async function loadBackup(
   }
 }
 
-/**
- * Syncs a directory, so that renamed and created files in it are durable.
- *
- * @param directory - The directory.
- */
+/** Syncs a directory, so that renamed and created files in it are durable. */
 export async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await fs.open(directory, 'r');

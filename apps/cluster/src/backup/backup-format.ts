@@ -94,11 +94,7 @@ export class BackupDamagedError extends SynodError {
   }
 }
 
-/**
- * Encodes and seals a backup header.
- *
- * @param header - The header.
- */
+/** Encodes and seals a backup header. */
 export function encodeBackupHeader(header: BackupHeader): Uint8Array {
   const writer = new ByteWriter();
   writer.raw(kind);
@@ -163,11 +159,7 @@ export function backupSalt(
   return crc32c(writer.view(), crc32c(header));
 }
 
-/**
- * Encodes a backup trailer.
- *
- * @param trailer - The trailer.
- */
+/** Encodes a backup trailer. */
 export function encodeBackupTrailer(trailer: BackupTrailer): Uint8Array {
   const writer = new ByteWriter(32);
   writer.u8(trailerType);

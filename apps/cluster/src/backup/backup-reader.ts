@@ -15,11 +15,7 @@ import {
 
 /** Receives the contents of a backup. */
 export interface BackupListener {
-  /**
-   * Called with the header.
-   *
-   * @param header - The header.
-   */
+  /** Called with the header. */
   header?(header: BackupHeader): void;
   /**
    * Called with the next bytes of the store's snapshot.

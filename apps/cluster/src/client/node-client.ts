@@ -106,7 +106,6 @@ export class NodeClient {
   /**
    * Sends a request and reads the whole response.
    *
-   * @param request - The request.
    * @throws {@link NodeUnreachableError} when no complete response arrived in time.
    */
   send(request: NodeRequest): Promise<NodeResponse> {

@@ -41,12 +41,7 @@ export class RestClient {
     this.#timeoutMs = timeoutMs;
   }
 
-  /**
-   * Sets a key.
-   *
-   * @param key - The key.
-   * @param value - The value.
-   */
+  /** Sets a key. */
   async put(key: Uint8Array, value: Uint8Array): Promise<RestResult<PutDocument>> {
     const response = await this.#send('PUT', `/v1/kv/${encodeKey(key)}`, value);
     const document = this.#document(response);
@@ -83,11 +78,7 @@ export class RestClient {
     };
   }
 
-  /**
-   * Deletes a key.
-   *
-   * @param key - The key.
-   */
+  /** Deletes a key. */
   async delete(key: Uint8Array): Promise<RestResult<DeleteDocument>> {
     const response = await this.#send('DELETE', `/v1/kv/${encodeKey(key)}`);
     const document = this.#document(response);
@@ -110,12 +101,7 @@ export class RestClient {
     );
   }
 
-  /**
-   * Kills or restarts a node.
-   *
-   * @param action - The action.
-   * @param node - The node.
-   */
+  /** Kills or restarts a node. */
   async fault(action: 'kill' | 'restart', node: string): Promise<void> {
     this.#document(await this.#send('POST', `/v1/faults/${encodeURIComponent(node)}/${action}`));
   }

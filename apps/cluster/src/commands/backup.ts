@@ -29,11 +29,7 @@ export interface NewClusterFlags {
 
 const nodesMax = 9;
 
-/**
- * Adds the commands.
- *
- * @param program - The program to extend.
- */
+/** Adds the commands. */
 export function addBackupCommands(program: Command): void {
   const backup = addEndpointFlags(
     program

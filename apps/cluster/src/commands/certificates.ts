@@ -21,11 +21,7 @@ const authorityDays = 3_650;
 /** Imported on demand, so that other commands do not load the ASN.1 library. */
 const loadCertificates = () => import('@synod/transport-ws/certificates');
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addCertificatesCommand(program: Command): void {
   program
     .command('certificates')

@@ -15,11 +15,7 @@ interface DemoFlags extends ClusterFlags {
   readonly smoke?: boolean;
 }
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addDemoCommand(program: Command): void {
   addClusterFlags(
     program

@@ -7,7 +7,6 @@ import { storeHelp } from '../node/store-choice.js';
 /**
  * Adds the options.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addEngineFlags(command: Command): Command {

@@ -23,11 +23,7 @@ Example:
   $ synod fault list                 show the faults and their ids
   $ synod fault heal pause-n1        end one fault; without an id, all`;
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addFaultCommand(program: Command): void {
   addEndpointFlags(
     program

@@ -21,11 +21,7 @@ interface GatewayFlags extends ClientPortFlags, ClientSecurityFlags {
   readonly strategy: string;
 }
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addGatewayCommand(program: Command): void {
   const command = program
     .command('gateway')

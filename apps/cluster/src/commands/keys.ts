@@ -27,7 +27,6 @@ interface GetFlags extends EndpointFlags {
 /**
  * Adds the options of every command that connects to a cluster.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addEndpointFlags(command: Command): Command {
@@ -69,11 +68,7 @@ export async function withClient<Value>(
   }
 }
 
-/**
- * Adds the three commands.
- *
- * @param program - The program to extend.
- */
+/** Adds the three commands. */
 export function addKeyCommands(program: Command): void {
   addEndpointFlags(
     program

@@ -20,11 +20,7 @@ interface AddFlags extends ChangeFlags {
   readonly learner?: boolean;
 }
 
-/**
- * Adds the commands.
- *
- * @param program - The program to extend.
- */
+/** Adds the commands. */
 export function addMemberCommands(program: Command): void {
   const member = program.command('member').description('show and change the members of a cluster');
   withJson(member.command('list').description('show the members')).action(async (flags: MemberFlags) =>

@@ -25,11 +25,7 @@ interface EtcdFlags {
   readonly etcdUser?: string;
 }
 
-/**
- * Adds the commands.
- *
- * @param program - The program to extend.
- */
+/** Adds the commands. */
 export function addMigrationCommands(program: Command): void {
   addEtcdFlags(addNewClusterFlags(program.command('import <file-or-url>'), 'raft'))
     .description('create the directories of a new cluster from an etcd snapshot, or from a running etcd')

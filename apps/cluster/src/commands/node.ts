@@ -19,11 +19,7 @@ import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
 import { runUntil, shutdownRequested } from './shutdown-signal.js';
 import { printLine } from './terminal.js';
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addNodeCommand(program: Command): void {
   const command = program
     .command('node')

@@ -17,11 +17,7 @@ interface RecoverFlags {
 /** Each node of this program runs exactly one group, which has this number. */
 const group = 0;
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addRecoverQuorumCommand(program: Command): void {
   program
     .command('recover-quorum')

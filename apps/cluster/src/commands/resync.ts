@@ -3,11 +3,7 @@ import type { Command } from 'commander';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addResyncCommand(program: Command): void {
   addEndpointFlags(
     program.command('resync').description('replace the state of one node with a snapshot from the leader'),

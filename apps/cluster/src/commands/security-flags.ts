@@ -4,7 +4,6 @@ import type { Command } from 'commander';
 /**
  * Adds the TLS and token options for serving a client port.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addClientPortFlags(command: Command): Command {
@@ -18,7 +17,6 @@ export function addClientPortFlags(command: Command): Command {
 /**
  * Adds the TLS and token options for connections between nodes.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addPeerSecurityFlags(command: Command): Command {
@@ -38,7 +36,6 @@ export function addPeerSecurityFlags(command: Command): Command {
 /**
  * Adds the TLS and token options of commands that connect to a client port.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addClientSecurityFlags(command: Command): Command {

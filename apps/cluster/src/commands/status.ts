@@ -9,11 +9,7 @@ interface StatusFlags extends EndpointFlags {
   readonly json?: boolean;
 }
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addStatusCommand(program: Command): void {
   addEndpointFlags(
     program.command('status').description('show the state of all nodes (from a gateway) or of one node'),

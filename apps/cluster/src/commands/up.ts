@@ -42,11 +42,7 @@ const portDefault = 8_700;
 const nodesMax = 9;
 const leaderTimeoutMs = 20_000;
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addUpCommand(program: Command): void {
   addClusterFlags(program.command('up').description('run a whole cluster on this machine'))
     .option('--allow-faults', 'allow synod fault and the dashboard to inject faults, for experiments')
@@ -65,7 +61,6 @@ Ctrl-C stops all nodes. Start again with the same --data to continue.`,
 /**
  * Adds the options that `up` and `demo` share.
  *
- * @param command - The command to extend.
  * @returns The same command.
  */
 export function addClusterFlags(command: Command): Command {

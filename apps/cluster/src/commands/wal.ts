@@ -31,11 +31,7 @@ interface RepairFlags {
   readonly discardAcknowledged?: boolean;
 }
 
-/**
- * Adds the command.
- *
- * @param program - The program to extend.
- */
+/** Adds the command. */
 export function addWalCommand(program: Command): void {
   const wal = program.command('wal').description('inspect and repair the log of a stopped node');
   addVerify(wal);

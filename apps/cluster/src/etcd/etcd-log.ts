@@ -11,7 +11,6 @@ export type EtcdLog = (level: LogLevel, message: string) => void;
 /**
  * Opens the log. Its level can be changed through `threshold`.
  *
- * @param flags - The flags.
  * @throws InvalidArgumentError when a flag is invalid or a file cannot be opened.
  */
 export function openEtcdLog(flags: EtcdFlags): { readonly log: EtcdLog; readonly threshold: LogThreshold } {

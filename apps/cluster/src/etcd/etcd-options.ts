@@ -29,11 +29,7 @@ interface EtcdStart {
  */
 const connectionsMax = 16_384;
 
-/**
- * Returns the data directory.
- *
- * @param flags - The flags.
- */
+/** Returns the data directory. */
 export function dataDirectoryOf(flags: EtcdFlags): string {
   return flags.text('data-dir') || `${flags.text('name')}.etcd`;
 }

@@ -17,7 +17,6 @@ const hourMs = 3_600_000;
 /**
  * Returns the timing of the engine.
  *
- * @param flags - The flags.
  * @throws InvalidArgumentError naming the first invalid flag.
  */
 export function readTiming(flags: EtcdFlags): NodeTiming {
@@ -36,7 +35,6 @@ export function readTiming(flags: EtcdFlags): NodeTiming {
 /**
  * Returns the settings of the etcd API.
  *
- * @param flags - The flags.
  * @throws InvalidArgumentError naming the first invalid flag.
  */
 export function readSettings(flags: EtcdFlags): Partial<EtcdSettings> {

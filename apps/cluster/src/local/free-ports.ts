@@ -22,12 +22,7 @@ export interface ClusterPorts {
   readonly peers: readonly number[];
 }
 
-/**
- * Returns whether a port is free.
- *
- * @param host - The host.
- * @param port - The port.
- */
+/** Returns whether a port is free. */
 async function isFree(host: string, port: number): Promise<boolean> {
   return (await tryPort(host, port)) === undefined;
 }

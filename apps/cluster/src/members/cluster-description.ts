@@ -18,11 +18,7 @@ export interface ClusterDescription {
   readonly members: readonly NamedMember[];
 }
 
-/**
- * Returns whether parsed JSON is a description.
- *
- * @param value - The value.
- */
+/** Returns whether parsed JSON is a description. */
 export function isClusterDescription(value: unknown): value is ClusterDescription {
   const [engine, members] = [fieldOf(value, 'engine'), fieldOf(value, 'members')];
   return (

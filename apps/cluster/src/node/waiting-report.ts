@@ -21,11 +21,7 @@ export class PeerProblems {
   readonly #problems = new Map<NodeId, string>();
   #incoming: string | undefined;
 
-  /**
-   * Updates the problems from a transport event.
-   *
-   * @param event - The event.
-   */
+  /** Updates the problems from a transport event. */
   update(event: TransportEvent): void {
     if (event.type === 'up') {
       this.#problems.delete(event.peer);
@@ -38,11 +34,7 @@ export class PeerProblems {
     }
   }
 
-  /**
-   * Returns the last problem with a peer.
-   *
-   * @param peer - The peer.
-   */
+  /** Returns the last problem with a peer. */
   of(peer: NodeId): string | undefined {
     return this.#problems.get(peer);
   }

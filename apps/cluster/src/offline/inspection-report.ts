@@ -38,11 +38,7 @@ export function inspectionLines(inspection: WalInspection): readonly string[] {
   ];
 }
 
-/**
- * Formats a finding as lines of text.
- *
- * @param finding - The finding.
- */
+/** Formats a finding as lines of text. */
 export function findingLines({ kind, file, offset, expected, found, meaning, advice }: WalFinding): string[] {
   const what = expected === undefined ? found : `expected ${expected}, found ${found}`;
   const name = { tornTail: 'torn tail', corruption: 'corruption', leftover: 'leftover', retired: 'retired' }[

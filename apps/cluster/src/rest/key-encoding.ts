@@ -59,8 +59,6 @@ export function percentDecode(text: string, subject: string): Uint8Array {
 /**
  * Encodes bytes as one path segment. Letters, digits and `-._~` are not escaped. The keys `.` and `..` do not work with
  * every client, because URL parsers remove these segments even when they are escaped.
- *
- * @param bytes - Any bytes.
  */
 export function encodeKey(bytes: Uint8Array): string {
   let text = '';
@@ -73,11 +71,7 @@ export function encodeKey(bytes: Uint8Array): string {
   return text;
 }
 
-/**
- * Decodes UTF-8. Returns `undefined` when the bytes are not well-formed.
- *
- * @param bytes - Any bytes.
- */
+/** Decodes UTF-8. Returns `undefined` when the bytes are not well-formed. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return strictUtf8.decode(bytes);
@@ -86,11 +80,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/**
- * Encodes bytes as base64.
- *
- * @param bytes - Any bytes.
- */
+/** Encodes bytes as base64. */
 export function base64Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }

@@ -40,7 +40,6 @@ export function isServing({ state, replica }: NodeStatusDocument): boolean {
 /**
  * Returns the console line for an event that is always printed.
  *
- * @param event - The event.
  * @returns The line; `undefined` for all other events.
  */
 export function noticeOf(event: { readonly type: string }): string | undefined {
@@ -66,11 +65,7 @@ export function noticeOf(event: { readonly type: string }): string | undefined {
   }
 }
 
-/**
- * Returns the notice or error in a line that a node printed; `undefined` for the other lines of its log.
- *
- * @param line - The line.
- */
+/** Returns the notice or error in a line that a node printed; `undefined` for the other lines of its log. */
 export function noticeInLine(line: string): string | undefined {
   if (line.startsWith('error ')) return line;
   const fields = parseJson(line);

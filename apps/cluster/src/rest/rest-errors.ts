@@ -134,11 +134,7 @@ function leaderOf(error: SynodError): NodeId | undefined {
   return 'leader' in error && typeof error.leader === 'string' ? error.leader : undefined;
 }
 
-/**
- * Converts an error to its JSON document.
- *
- * @param error - The error.
- */
+/** Converts an error to its JSON document. */
 export function errorDocument(error: RestError): ErrorDocument {
   const { code, message, effect, retryable, leader } = error;
   return { error: { code, message, effect, retryable, ...(leader === undefined ? {} : { leader }) } };
@@ -178,7 +174,6 @@ function readLeaderHint(hint: unknown): LeaderHint | undefined {
 /**
  * Parses JSON from an untrusted source.
  *
- * @param text - The text.
  * @returns The value, or `undefined` when the text is not valid JSON.
  */
 export function parseJson(text: string): unknown {

@@ -27,11 +27,7 @@ export const rangesOfLength: readonly TimeoutRange[] = [
   { leastMs: 150, mostMs: 300 },
 ];
 
-/**
- * Returns the range as text.
- *
- * @param range - The range.
- */
+/** Returns the range as text. */
 export function nameOf({ leastMs, mostMs }: TimeoutRange): string {
   return `${leastMs}–${mostMs} ms`;
 }

@@ -22,11 +22,7 @@ interface Waiting {
 
 const eventLine = /\bjepsen\.util\s+-\s+(\S+)\s+:(\w+)\s+:([\w-]+)(?:\s+(.*\S))?\s*$/;
 
-/**
- * Returns whether a text contains an event of a Jepsen log.
- *
- * @param text - Any text.
- */
+/** Returns whether a text contains an event of a Jepsen log. */
 export function isJepsenLog(text: string): boolean {
   return text.split('\n').some((line) => eventLine.test(line));
 }

@@ -12,11 +12,7 @@ import {
 } from '@synod/linearizability';
 import { type EdnValue, parseEdnMap } from './edn-map.js';
 
-/**
- * Returns whether a text starts like a log of EDN maps.
- *
- * @param text - Any text.
- */
+/** Returns whether a text starts like a log of EDN maps. */
 export function isKeyValueLog(text: string): boolean {
   return text.trimStart().startsWith('{');
 }

@@ -56,7 +56,6 @@ export interface SourceChange {
 /**
  * Builds and loads the Raft engine with changes.
  *
- * @param changes - The changes.
  * @throws Error when a text does not occur exactly once in its file: the source has changed, and the planted bug must
  * be updated.
  */
@@ -68,7 +67,6 @@ export async function loadChangedRaft(changes: readonly SourceChange[]): Promise
 /**
  * Builds and loads Multi-Paxos with changes.
  *
- * @param changes - The changes.
  * @throws Error when a text does not occur exactly once in its file.
  */
 export async function loadChangedPaxos(changes: readonly SourceChange[]): Promise<MakePaxosEngine> {
@@ -79,7 +77,6 @@ export async function loadChangedPaxos(changes: readonly SourceChange[]): Promis
 /**
  * Builds and loads the write-ahead log with changes.
  *
- * @param changes - The changes.
  * @throws Error when a text does not occur exactly once in its file.
  */
 export async function loadChangedWal(changes: readonly SourceChange[]): Promise<OpenWal> {

@@ -154,11 +154,7 @@ export function findSynodBug(name: string): SynodBug {
   return bugNamed(name, synodBugs);
 }
 
-/**
- * Builds single-decree Paxos with a planted bug.
- *
- * @param bug - The bug.
- */
+/** Builds single-decree Paxos with a planted bug. */
 export async function loadSynodBug({ changes }: SynodBug): Promise<MakeSynodNode> {
   const loaded = await loadChanged<typeof import('@synod/paxos')>('@synod/paxos', 'index.ts', changes);
   return (options) => new loaded.SynodNode(options);
