@@ -53,7 +53,10 @@ export class AttackedCluster {
     const up = new Subprocess([process.execPath, programFile(), ...args, ...tokens, ...tls], {
       echoesErrors: true,
     });
-    await up.untilPrinted('Ctrl-C stops');
+    await up.untilPrinted('Ctrl-C stops').catch(async (error: unknown) => {
+      await up.stop('SIGTERM');
+      throw error;
+    });
     return new AttackedCluster(up, folder);
   }
 
