@@ -145,3 +145,4 @@ export type {
 export { guardHandler } from './transport-callbacks.js';
 export { checkLane, checkPayload } from './transport-payload.js';
 export { decodeUtf8, encodeUtf8 } from './utf8.js';
+export { wrapEngine } from './wrap-engine.js';

@@ -10,6 +10,7 @@ import {
   type LogIndex,
   type SnapshotWork,
   type Term,
+  wrapEngine,
 } from '@synod/core';
 import type { LogEntryDocument } from '../rest/rest-documents.js';
 import { summaryOf } from './entry-summary.js';
@@ -42,20 +43,13 @@ export class LogTail {
    * @param engine - The engine.
    */
   watch<Message extends EngineMessage>(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
-    return {
-      kind: engine.kind,
-      id: engine.id,
-      group: engine.group,
-      step: (input) => engine.step(input),
+    return wrapEngine(engine, {
       takeEffects: () => {
         const effects = engine.takeEffects();
         if (effects !== undefined) this.#add(effects.snapshots, effects.committed);
         return effects;
       },
-      status: () => engine.status(),
-      clone: () => engine.clone(),
-      fingerprint: () => engine.fingerprint(),
-    };
+    });
   }
 
   /**

@@ -3,6 +3,7 @@ import { ByteWriter } from '../bytes.js';
 import type { ConsensusEngine, Effects, EngineInput, EngineMessage, MessageCodec } from '../engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type LogIndex, parseInteger } from '../ids.js';
+import { wrapEngine } from '../wrap-engine.js';
 import { beginBlock, endBlock } from './blocks.js';
 import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 
@@ -98,16 +99,10 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.#logBytesMax = parseInteger(options.logBytesMax ?? Number.MAX_SAFE_INTEGER, 'logBytesMax', 0);
     this.#startedUs = parseInteger(this.#nowUs(), 'the result of nowUs', 0);
     this.#lastUs = this.#startedUs;
-    this.engine = {
-      kind: engine.kind,
-      id: engine.id,
-      group: engine.group,
+    this.engine = wrapEngine(engine, {
       step: (input) => this.#step(input),
       takeEffects: () => this.#takeEffects(),
-      status: () => engine.status(),
-      clone: () => engine.clone(),
-      fingerprint: (view) => engine.fingerprint(view),
-    };
+    });
     this.checkpoint();
   }
 

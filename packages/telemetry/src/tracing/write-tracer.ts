@@ -19,6 +19,7 @@ import {
   type EngineMessage,
   type LogIndex,
   type NodeId,
+  wrapEngine,
 } from '@synod/core';
 import { IndexTimes } from '../index-times.js';
 import { inSpan, recordSpan } from './spans.js';
@@ -79,10 +80,7 @@ export class WriteTracer<Message extends EngineMessage> {
   constructor(engine: ConsensusEngine<Message>, transport: TraceTransport) {
     this.#transport = transport;
     this.#method = `trace.entry.${engine.group}`;
-    this.engine = {
-      kind: engine.kind,
-      id: engine.id,
-      group: engine.group,
+    this.engine = wrapEngine(engine, {
       step: (input) => {
         engine.step(input);
         if (input.type === 'saved' || input.type === 'applied') this.#update();
@@ -92,10 +90,7 @@ export class WriteTracer<Message extends EngineMessage> {
         this.#update();
         return effects;
       },
-      status: () => engine.status(),
-      clone: () => engine.clone(),
-      fingerprint: (view) => engine.fingerprint(view),
-    };
+    });
     this.close = transport.handle(this.#method, ({ payload }) => {
       this.#openStages(...decodeEntry(payload));
       return new Uint8Array();
