@@ -17,6 +17,7 @@ const errorBytesMax = 65_536;
  * @param target - Raw path and query.
  * @param timeoutMs - Maximum time until the response begins.
  * @param security - TLS and token settings.
+ * @param onEnd - Called after the body, when the response has its trailers.
  * @returns The body. The stream may end early, so the caller must check that the content is complete.
  * @throws {@link RestError} when the request is refused.
  * @throws {@link NodeUnreachableError} when there is no response, or the server stops sending.
@@ -26,6 +27,7 @@ export async function* download(
   target: string,
   timeoutMs: number,
   security: ClientSecurity = {},
+  onEnd?: (response: http.IncomingMessage) => void,
 ): AsyncGenerator<Uint8Array> {
   const client = new NodeClient(endpoint, undefined, security);
   try {
@@ -36,6 +38,7 @@ export async function* download(
       const reason = error instanceof Error ? error.message : String(error);
       throw new NodeUnreachableError(endpoint, false, `the download was interrupted (${reason})`, error);
     }
+    onEnd?.(incoming);
   } finally {
     client.close();
   }
@@ -58,6 +61,8 @@ export async function openDownload(
 ): Promise<http.IncomingMessage> {
   const headers = { 'synod-timeout-ms': String(Math.max(1, Math.round(timeoutMs))) };
   const outgoing = client.open({ method: 'GET', target, headers });
+  // Once the response has begun, its body reports errors. The request emits them too, which must not end the process.
+  outgoing.on('error', () => {});
   const timer = setTimeout(
     () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)),
     timeoutMs + 1_000,
@@ -77,10 +82,10 @@ export async function openDownload(
   }
 }
 
-/** Returns the body of a response. Fails if the server stops sending. */
-export function bodyOf(incoming: http.IncomingMessage): AsyncIterable<Uint8Array> {
-  return incoming.setTimeout(stallMs, () =>
-    incoming.destroy(new Error(`no data received for ${stallMs} ms`)),
+/** Returns the body of a response. Fails if the server sends nothing for `timeoutMs`. */
+export function bodyOf(incoming: http.IncomingMessage, timeoutMs = stallMs): AsyncIterable<Uint8Array> {
+  return incoming.setTimeout(timeoutMs, () =>
+    incoming.destroy(new Error(`no data received for ${timeoutMs} ms`)),
   );
 }
 

@@ -1,5 +1,6 @@
 /** `synod put`, `synod get` and `synod del`: write, read and delete keys. */
 
+import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { parseInteger } from '@synod/core';
 import type { Command } from 'commander';
@@ -39,10 +40,14 @@ export function addEndpointFlags(command: Command): Command {
 }
 
 /** Streams the response to a GET request from the endpoint that the options name. */
-export function downloadFrom(flags: EndpointFlags, target: string): AsyncIterable<Uint8Array> {
+export function downloadFrom(
+  flags: EndpointFlags,
+  target: string,
+  onEnd?: (response: IncomingMessage) => void,
+): AsyncIterable<Uint8Array> {
   const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
   const endpoint = parseUrl(flags.endpoint, '--endpoint', 'http', 'https');
-  return download(endpoint, target, timeoutMs, readClientSecurity(flags));
+  return download(endpoint, target, timeoutMs, readClientSecurity(flags), onEnd);
 }
 
 /**

@@ -1,14 +1,19 @@
 /** `GET /v1/recording` of the gateway: concatenates the recordings of all nodes that respond. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import type { NodeId } from '@synod/core';
 import { bodyOf, openDownload } from '../client/download.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import type { HttpReply } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeDirectory } from './node-directory.js';
 
+/** Time without data after which a node is skipped. It is shorter than the time after which the client gives up. */
+const stallMs = 15_000;
+
 /**
- * Streams the recordings. The header `synod-missing-nodes` lists the nodes that did not send one.
+ * Streams the recordings. The header `synod-missing-nodes` lists the nodes that did not send one, and the trailer
+ * `synod-incomplete-nodes` those that failed while sending. Readers skip a truncated block, so the rest stays usable.
  *
  * @throws {@link RestError} when no node sends a recording. It is a node's own error, or `NO_HEALTHY_NODE`.
  */
@@ -21,10 +26,12 @@ export async function forwardRecordings(
   const timeoutMs = readTimeoutMs(request) / 2;
   const nodes = directory.nodes();
   const results = await Promise.allSettled(
-    nodes.map(({ client }) => openDownload(client, request.target, timeoutMs)),
+    nodes.map(async ({ id, client }) => [id, await openDownload(client, request.target, timeoutMs)] as const),
   );
-  const responses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  if (responses.length === 0) {
+  const responses = new Map(
+    results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+  );
+  if (responses.size === 0) {
     for (const result of results)
       if (result.status === 'rejected' && result.reason instanceof RestError) throw result.reason;
     const message = 'no node responds: copy the files from the --record directories instead';
@@ -33,15 +40,24 @@ export async function forwardRecordings(
   outgoing.writeHead(200, {
     'content-type': 'application/octet-stream',
     'cache-control': 'no-store',
-    'synod-missing-nodes': nodes
-      .flatMap(({ id }, at) => (results[at]?.status === 'rejected' ? [id] : []))
-      .join(),
+    'synod-missing-nodes': nodes.flatMap(({ id }) => (responses.has(id) ? [] : [id])).join(),
   });
-  await pipeline(concatenate(responses), outgoing).catch(() => undefined);
-  for (const response of responses) response.destroy();
+  await pipeline(concatenate(responses, outgoing), outgoing).catch(() => undefined);
+  for (const response of responses.values()) response.destroy();
   return 'streamed';
 }
 
-async function* concatenate(responses: readonly IncomingMessage[]): AsyncGenerator<Uint8Array> {
-  for (const response of responses) yield* bodyOf(response);
+async function* concatenate(
+  responses: ReadonlyMap<NodeId, IncomingMessage>,
+  outgoing: ServerResponse,
+): AsyncGenerator<Uint8Array> {
+  const incomplete: NodeId[] = [];
+  for (const [id, response] of responses) {
+    try {
+      yield* bodyOf(response, stallMs);
+    } catch {
+      incomplete.push(id);
+    }
+  }
+  outgoing.addTrailers({ 'synod-incomplete-nodes': incomplete.join() });
 }
