@@ -12,10 +12,10 @@ import { none } from './real-time-order.js';
 const leastAnswers = 16;
 
 /**
- * Returns whether a configuration can be abandoned, because no continuation explains the answers before `goal`. Only
- * the next few answers are examined.
+ * Returns whether a configuration can be abandoned, because no continuation linearizes the first `goal` completed
+ * operations. Only the next few operations are examined.
  *
- * @param goal - Number of answers that the search must explain.
+ * @param goal - Number of operations to linearize, in the order of their responses.
  */
 export function isDeadEnd<State, Input, Output>(
   configuration: Configuration<State, Input, Output>,

@@ -41,7 +41,10 @@ export type SearchEnd = 'linearizable' | 'not linearizable';
 
 /** Options of a search. */
 export interface SearchOptions {
-  /** Number of answers that must be explained, counted from the earliest. Default: all. */
+  /**
+   * The search succeeds once it has linearized the first `goal` completed operations, in the order of their responses.
+   * Default: all completed operations.
+   */
   readonly goal?: number;
   /** Number of times that the search backtracks before it starts to look ahead, which is expensive. */
   readonly backtracksBeforeLookAhead?: number;

@@ -24,8 +24,8 @@ export class FaultyPath {
   #timer: NodeJS.Timeout | undefined;
   #timeoutMs = retransmitMs;
   /**
-   * Time of the last successful transmission. Packets that were due by then count as part of that transmission, so they
-   * cannot be lost separately.
+   * Time of the last successful transmission. A transmission carries all packets whose delay has elapsed, so a packet
+   * with `dueMs` up to this time is delivered without another random draw for loss.
    */
   #arrivedMs = Number.NEGATIVE_INFINITY;
 
