@@ -47,6 +47,7 @@ describe('recordings of real nodes', () => {
       const file = path.join(directory, 'download');
       const saved = await runSynod(['recording', file, '--endpoint', cluster.gatewayUrl]);
       expect(saved.stdout).toContain(`bytes from ${others.join(', ')}\n`);
+      expect(saved.stderr).toContain(`warning: no recording was received from ${leader}:`);
       await cluster.restart(leader);
       await cluster.stop();
       cluster = undefined;
@@ -58,15 +59,20 @@ describe('recordings of real nodes', () => {
       expect(stdout).toMatch(new RegExp(`^${leader} run 1: steps 1 to \\d+ match.*the node was killed`, 'm'));
       expect(stdout).toMatch(new RegExp(`${leader}\\.1 step \\d+ +roleChanged .*to "leader"`));
       expect(stdout).toContain(`log: lost the connection to ${leader}`);
+      expect(stdout).toMatch(/^store hashes match; log indexes compared: [1-9]/m);
+      expect(stdout).not.toContain('undefined');
 
       const steps = await runSynod(['replay', '--quiet', '--steps', '5..7', file]);
       expect(steps.stdout.match(/step [567] .* => [0-9a-f]{16}$/gm)).toHaveLength(6);
+      expect(steps.stdout.match(/still running at the last recorded step$/gm)).toHaveLength(2);
+      expect(steps.stderr).toBe('');
       const bytes = await fs.readFile(file);
       await fs.writeFile(
         file,
         bytes.map((byte, at) => (at === bytes.length - 1 ? ~byte : byte)),
       );
-      const damaged = await runSynod(['replay', '--quiet', file]);
+      const damaged = await runSynod(['replay', '--quiet', '--steps', '99999999', file]);
+      expect(damaged.stderr).toContain('warning: --steps is 99999999, but none');
       expect(damaged.stdout).toMatch(/download: skipped \d+ bytes at offset \d+: the block is damaged/);
       expect(damaged.code).toBe(1);
     },

@@ -42,7 +42,7 @@ export function recordScript<
       const node = start.id;
       const starts = (startsOf.get(node) ?? 0) + 1;
       startsOf.set(node, starts);
-      recorders.get(node)?.end('the process ended');
+      recorders.get(node)?.end('the node was restarted');
       const recorder = new EngineRecorder(engine.create(start, settings, clocks), {
         ...recording,
         run: starts,
@@ -63,7 +63,7 @@ export function recordScript<
       },
     },
   );
-  for (const recorder of recorders.values()) recorder.end('the run ended');
+  for (const recorder of recorders.values()) recorder.end('the simulation finished');
   if (errors.length > 0) throw errors[0];
   return report;
 }

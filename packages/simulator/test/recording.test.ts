@@ -25,7 +25,7 @@ describe('recordings of a run', () => {
     expect(runs.length).toBeGreaterThan(script.nodes);
     for (const { difference, end, checks } of runs) {
       expect(difference).toBeUndefined();
-      expect(end).toBeDefined();
+      expect(end?.reason).toMatch(/^the (simulation finished|node was restarted)$/);
       expect(checks).toBeGreaterThan(1);
     }
     expect(runs.reduce((sum, { lastStep }) => sum + lastStep, 0)).toBeGreaterThan(500);

@@ -1,4 +1,5 @@
 /** `synod recording` downloads the recordings of running nodes, and `synod replay` replays recordings. */
+import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import type { Command } from 'commander';
@@ -72,7 +73,8 @@ async function saveRecording(file: string, flags: RecordingFlags): Promise<void>
   for (const name of ['minutes', 'bytes'] as const)
     if (flags[name] !== undefined) query.set(name, flags[name]);
   const chunks: Uint8Array[] = [];
-  for await (const chunk of downloadFrom(flags, `/v1/recording?${query}`)) chunks.push(chunk);
+  for await (const chunk of downloadFrom(flags, `/v1/recording?${query}`, warnOfFailedNodes))
+    chunks.push(chunk);
   const bytes = Buffer.concat(chunks);
   const nodes = new Set(readRecording([bytes], () => {}).map(({ node }) => node));
   if (nodes.size === 0)
@@ -81,10 +83,17 @@ async function saveRecording(file: string, flags: RecordingFlags): Promise<void>
   printLine(`${file}: ${bytes.length} bytes from ${[...nodes].join(', ')}`);
 }
 
+function warnOfFailedNodes({ headers, trailers }: IncomingMessage): void {
+  const [missing, incomplete] = [headers['synod-missing-nodes'], trailers['synod-incomplete-nodes']];
+  const advice = 'try again, or copy the files from the --record directory';
+  if (missing) warn(`no recording was received from ${missing}: ${advice}`);
+  if (incomplete) warn(`the download from ${incomplete} was interrupted: ${advice}`);
+}
+
 function replay(paths: readonly string[], flags: ReplayFlags): void {
   const steps = flags.steps === undefined ? undefined : parseSteps(flags.steps);
   const files = loadRecordings(paths);
-  const { runs, lines, divergence, skipped } = replayRecordings(files.values(), {
+  const { runs, lines, divergence, comparedIndexes, skipped } = replayRecordings(files.values(), {
     includes: (type) => flags.quiet !== true && (flags.all === true || isNoteworthy(type)),
     steps,
   });
@@ -96,13 +105,24 @@ function replay(paths: readonly string[], flags: ReplayFlags): void {
   for (const line of lines) printLine(line);
   if (lines.length > 0) printLine();
   const paint = paintFor(process.stdout);
-  for (const run of runs)
-    printLine(run.difference === undefined ? describeRun(run) : paint.red(describeRun(run)));
+  for (const run of runs) {
+    const line = describeRun(run, runs);
+    printLine(run.difference === undefined ? line : paint.red(line));
+  }
+  if (
+    steps !== undefined &&
+    !runs.some(({ firstStep, lastStep }) => firstStep <= steps[1] && steps[0] <= lastStep)
+  )
+    warn(
+      `--steps is ${flags.steps}, but none of these steps was replayed: choose steps of a run listed above`,
+    );
   for (const { file, offset, length, reason } of skipped)
     printLine(
       `${[...files.keys()][file]}: skipped ${length} bytes at offset ${offset}: the block is ${reason}`,
     );
   if (divergence !== undefined) printLine(paint.red(describeDivergence(divergence)));
+  else if (comparedIndexes > 0) printLine(`store hashes match; log indexes compared: ${comparedIndexes}`);
+  else printLine('store hashes were not compared: no two runs recorded one for the same log index');
   const differing = runs.filter(({ difference }) => difference !== undefined).length;
   if (differing > 0)
     throw failure(
@@ -122,4 +142,8 @@ function parseSteps(text: string): readonly [number, number] {
   const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(text) ?? [];
   if (Number(first) <= Number(last)) return [Number(first), Number(last)];
   throw new InvalidArgumentError(`--steps is ${JSON.stringify(text)}: it must be a range such as 100..120`);
+}
+
+function warn(message: string): void {
+  process.stderr.write(`warning: ${message}\n`);
 }

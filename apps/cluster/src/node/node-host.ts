@@ -230,8 +230,9 @@ class Node<Message extends EngineMessage> implements RunningNode {
     );
     const founders = foundersFor(this.#storage.incarnations.identity, this.#options);
     await this.#storeFile?.open(data, (event) => this.#publish(event));
+    const owner = { node: id, incarnation: this.#storage.incarnations.own };
     if (recording !== undefined)
-      this.#recording = await NodeRecording.open(id, recording, (event) => this.#publish(event));
+      this.#recording = await NodeRecording.open(owner, recording, (event) => this.#publish(event));
     this.#transport = this.#createTransport(this.#storage);
     this.#followCertificates(this.#transport);
     this.#startObserving(this.#transport);
@@ -385,7 +386,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
     try {
       await Promise.all([settled, this.#ports.close()]);
     } finally {
-      await this.#recording?.close('the node was closed');
+      await this.#recording?.close('the node was closed', { hasFailed: this.#state === 'failed' });
       await this.#storeFile?.close();
     }
   }

@@ -12,6 +12,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { HttpServer } from '../http/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
+import { RecordingFiles } from './recording-files.js';
 import { recordingRoute } from './recording-route.js';
 
 const start: EngineStart = {
@@ -39,9 +40,14 @@ afterEach(async () => {
 });
 
 /** Records a cluster of one node that by default keeps no applied entries in memory. */
-async function record(bytesMax = 1_000_000, { cluster = 'test', retainedEntries = 0 } = {}) {
-  const recording = await NodeRecording.open<RaftMessage>('n1', { directory, bytesMax }, (event) =>
-    events.push(event),
+async function record(
+  bytesMax = 1_000_000,
+  { cluster = 'test', retainedEntries = 0, incarnation = 'a1' } = {},
+) {
+  const recording = await NodeRecording.open<RaftMessage>(
+    { node: 'n1', incarnation },
+    { directory, bytesMax },
+    (event) => events.push(event),
   );
   const engine = recording.watch(createRaftEngine({ ...start, retainedEntries }), {
     cluster,
@@ -94,7 +100,7 @@ describe("a node's recording", () => {
     const { runs, lines } = await finish();
     expect(runs.map(({ run }) => run)).toEqual([1, 2]);
     expect(lines.join('\n')).toMatch(/n1\.2 step \d+ {2}roleChanged .*"leader".*log: the disk is full/s);
-    expect((await fs.stat(path.join(directory, 'n1.2.1.synodrec'))).mode & 0o077).toBe(0);
+    expect((await fs.stat(path.join(directory, 'n1.2.1-a1.synodrec'))).mode & 0o077).toBe(0);
   });
 
   it('stays within its size limit across starts by deleting its own oldest files', async () => {
@@ -122,18 +128,59 @@ describe("a node's recording", () => {
     for (let count = 0; count < commands; count++) write(500_000);
     await wait(100);
     await wait(6_000);
-    expect((await finish()).runs).toHaveLength(2);
+    const { runs } = await finish();
+    expect(runs).toHaveLength(2);
+    expect(runs.map((run) => describeRun(run, runs))[0]).toMatch(/a gap follows$/);
     expect(events).toMatchObject(pausedOnce(reason));
   });
 
-  it('pauses while the log is too large for a checkpoint', async () => {
+  it('has no gap if the log is too large for a checkpoint only until the next snapshot', async () => {
     const { write, wait, finish } = await record(1_000_000, { retainedEntries: 1 });
-    write(200_000);
-    await wait(100);
-    write();
-    await wait(6_000);
+    for (let count = 0; count < 20; count++) {
+      // The smaller size is the same share of the limit as the retained log with the default settings.
+      write(count % 2 === 0 ? 250_000 : 125_000);
+      await wait(100);
+      expect(storedBytes()).toBeLessThanOrEqual(1_000_000);
+    }
+    expect((await finish()).runs).toHaveLength(1);
+    expect(events).toMatchObject([{ type: 'recordingStarted' }]);
+  });
+
+  it('pauses with advice if the log stays too large for a checkpoint', async () => {
+    const { write, wait, finish } = await record(1_000_000, { retainedEntries: 1 });
+    for (const bytes of [400_000, 400_000, 400_000, 1_000]) {
+      write(bytes);
+      await wait(100);
+    }
     await finish();
-    expect(events).toMatchObject(pausedOnce(/in-memory log/));
+    expect(events).toMatchObject(pausedOnce(/in-memory log.*raise --record-bytes-max/));
+  });
+
+  it('writes all blocks of a burst at once', async () => {
+    const { write, wait, finish } = await record(2 ** 30);
+    const append = vi.spyOn(RecordingFiles.prototype, 'append');
+    for (let count = 0; count < 5; count++) write(300_000);
+    await wait(0);
+    expect(append).toHaveBeenCalledOnce();
+    await finish();
+  });
+
+  it('keeps the first crash of a crash loop, until a run lasts ten minutes', async () => {
+    const crashRepeatedly = async (firstUptimeMs: number) => {
+      for (let count = 0; count < 8; count++) {
+        const { recording, write, wait } = await record(20_000);
+        if (count === 0) await wait(firstUptimeMs);
+        write(3_000);
+        await recording.close('crash', { hasFailed: true });
+        expect(storedBytes()).toBeLessThanOrEqual(20_000);
+      }
+      return readRecording(loadRecordings([directory]).values()).map(({ run }) => run);
+    };
+    await (await record()).finish();
+    expect(await crashRepeatedly(0)).toEqual([2, 7, 8, 9]);
+    await (await record()).finish();
+    expect(await crashRepeatedly(0)).toEqual([2, 16, 17, 18]);
+    expect(await crashRepeatedly(601_000)).toEqual([19, 24, 25, 26]);
   });
 
   it('leaves the last free space to the write-ahead log', async () => {
@@ -149,14 +196,14 @@ describe("a node's recording", () => {
     for (const cluster of ['old', 'new']) {
       const { write, finish } = await record(1_000_000, { cluster });
       write();
-      expect((await finish()).divergence).toBeUndefined();
+      expect(await finish()).toMatchObject({ divergence: undefined, comparedIndexes: 0 });
     }
   });
 
   it('is described without control characters', async () => {
     await (await record()).recording.close('a\u001bb');
     const { runs } = await (await record()).finish();
-    expect(runs.map(describeRun)[0]).toMatch(/ended: a b$/);
+    expect(runs.map((run) => describeRun(run, runs))[0]).toMatch(/ended: a b$/);
   });
 
   it('pauses while its directory is unusable, and reports this once', async () => {
@@ -208,6 +255,14 @@ describe('a download of the recording', () => {
     };
     expect(await startsAs('follower')).toEqual([2]);
     expect(await startsAs('leader')).toEqual([1, 2]);
+  });
+
+  it('omits the files of an earlier cluster with the same name', async () => {
+    await (await record(1_000_000, { incarnation: 'b2' })).finish();
+    const { status, port } = await serve();
+    status.engine = { ...status.engine, role: 'leader' };
+    const bytes = await (await fetch(`http://127.0.0.1:${port}/v1/recording`)).arrayBuffer();
+    expect(readRecording([new Uint8Array(bytes)])).toMatchObject([{ run: 2 }]);
   });
 
   it('is refused while two others run, and possible again after they were aborted', async () => {

@@ -7,12 +7,17 @@ import {
   type EngineMessage,
   InvalidArgumentError,
   type LogIndex,
-  type NodeId,
+  wrapEngine,
 } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeError } from '../exit-codes.js';
 import type { EngineChoice } from './engine-choice.js';
-import { type RecordingFile, RecordingFiles, type RecordingPolicy } from './recording-files.js';
+import {
+  type RecordingFile,
+  RecordingFiles,
+  type RecordingOwner,
+  type RecordingPolicy,
+} from './recording-files.js';
 
 /** Events about a recording. */
 export type RecordingEvent =
@@ -27,9 +32,14 @@ const fileMsMax = 5 * 60_000;
  * number.
  */
 const filesPerRing = 16;
-/** Maximum size of the log in a checkpoint, as a share of the size limit. Encoding a checkpoint blocks the node. */
-const logShareMax = 1 / 8;
-/** Minimum time until a paused recording tries to resume. */
+/**
+ * Maximum size of the log in a checkpoint, as a share of the size limit. Encoding a checkpoint blocks the node. With the
+ * default limit, this must exceed the 32 MiB of log that an engine retains after a snapshot.
+ */
+const logShareMax = 1 / 5;
+const largeLogReason =
+  'the in-memory log exceeds a fifth of --record-bytes-max: raise --record-bytes-max, or lower --snapshot-entries and --retained-entries';
+/** Minimum time until a failed or postponed checkpoint is retried. */
 const retryMsMin = 5_000;
 /** Maximum size of the records that wait for the disk. */
 const queuedBytesMax = 32 * 1024 * 1024;
@@ -45,6 +55,8 @@ export class NodeRecording<Message extends EngineMessage> {
   #timer: NodeJS.Timeout | undefined;
   /** Resolves when all queued blocks are written. */
   #written = Promise.resolve();
+  /** Blocks of the last queued write; empty once that write has begun. */
+  #batch: Uint8Array[] = [];
   #queuedBytes = 0;
   /** Bytes in the current file, counted separately for the checkpoint and for the records after it. */
   #checkpointBytes = 0;
@@ -52,6 +64,8 @@ export class NodeRecording<Message extends EngineMessage> {
   #nextCheckpointMs = 0;
   /** Whether blocks are dropped until the next checkpoint. */
   #isPaused = false;
+  /** Whether the last checkpoint was postponed because the log was too large. */
+  #isPostponed = false;
   /** Type of the last event, so that failed retries are not reported again. */
   #reported: RecordingEvent['type'] | undefined;
 
@@ -71,11 +85,11 @@ export class NodeRecording<Message extends EngineMessage> {
    * @throws InvalidArgumentError when the directory cannot be created or read.
    */
   static async open<Message extends EngineMessage>(
-    node: NodeId,
+    owner: RecordingOwner,
     policy: RecordingPolicy,
     onEvent: (event: RecordingEvent) => void,
   ): Promise<NodeRecording<Message>> {
-    const files = await RecordingFiles.open(node, policy).catch((error: unknown) => {
+    const files = await RecordingFiles.open(owner, policy).catch((error: unknown) => {
       throw new InvalidArgumentError(`--record must be a writable directory: ${describeError(error)}`);
     });
     return new NodeRecording(files, policy, onEvent);
@@ -106,14 +120,15 @@ export class NodeRecording<Message extends EngineMessage> {
     });
     this.#timer = setInterval(() => this.#flushAndRotate(), flushMs).unref();
     const recorded = this.#recorder.engine;
-    return {
-      ...recorded,
+    return wrapEngine(recorded, {
       step: (input) => {
         if (input.type === 'receive')
           this.peerCommitIndex = Math.max(this.peerCommitIndex, commitIndexOf(input.message));
+        // The log is smallest right after a snapshot.
+        if (input.type === 'snapshotSaved' && this.#isPostponed) this.#nextCheckpointMs = 0;
         recorded.step(input);
       },
-    };
+    });
   }
 
   /** Adds one line of the node's log output to the recording. */
@@ -129,11 +144,11 @@ export class NodeRecording<Message extends EngineMessage> {
   }
 
   /** Ends the recording with the engine's fingerprint, and waits until the recording is written. */
-  async close(reason: string): Promise<void> {
+  async close(reason: string, { hasFailed = false } = {}): Promise<void> {
     clearInterval(this.#timer);
     this.#recorder?.end(reason);
     await this.#written;
-    await this.#files.close().catch((error: unknown) => this.#pause(describeError(error)));
+    await this.#files.end(hasFailed).catch((error: unknown) => this.#pause(describeError(error)));
   }
 
   #flushAndRotate(): void {
@@ -142,14 +157,16 @@ export class NodeRecording<Message extends EngineMessage> {
     // up more than half of the recording when files fill quickly.
     const isFull = this.#recordBytes >= Math.max(this.#policy.bytesMax / filesPerRing, this.#checkpointBytes);
     const isDue = performance.now() >= this.#nextCheckpointMs;
-    if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || isFull) this.#checkpoint();
+    if (this.#isPaused ? isDue && this.#queuedBytes === 0 : isDue || (isFull && !this.#isPostponed))
+      this.#checkpoint();
   }
 
   #checkpoint(): void {
-    if (this.#recorder?.checkpoint() === false)
-      this.#pause(
-        'the in-memory log exceeds an eighth of --record-bytes-max: raise it, or lower --snapshot-entries and --retained-entries',
-      );
+    this.#isPostponed = this.#recorder?.checkpoint() === false;
+    if (!this.#isPostponed) return;
+    // The current file continues, if there is one.
+    if (this.#checkpointBytes === 0) this.#pause(largeLogReason);
+    else this.#nextCheckpointMs = performance.now() + retryMsMin;
   }
 
   #write(block: Uint8Array, isCheckpoint: boolean): void {
@@ -160,24 +177,35 @@ export class NodeRecording<Message extends EngineMessage> {
       this.#nextCheckpointMs = performance.now() + fileMsMax;
     } else if (this.#isPaused) return;
     else this.#recordBytes += block.length;
-    const { bytesMax, directory } = this.#policy;
+    const { bytesMax } = this.#policy;
     const neededBytes = this.#checkpointBytes + Math.max(this.#checkpointBytes, this.#recordBytes);
     if (neededBytes > bytesMax)
       return this.#pause(
-        `--record-bytes-max is ${bytesMax}, but one file needs ${neededBytes} bytes: raise it`,
+        this.#isPostponed && !isCheckpoint
+          ? largeLogReason
+          : `--record-bytes-max is ${bytesMax}, but one file needs ${neededBytes} bytes: raise it`,
       );
     if (this.#queuedBytes > queuedBytesMax + this.#checkpointBytes)
       return this.#pause('the disk is too slow');
     this.#queuedBytes += block.length;
+    // A write takes at least one turn of the event loop, and a busy node produces many blocks per turn.
+    if (!isCheckpoint && this.#batch.length > 0) this.#batch.push(block);
+    else this.#queueWrite([block], isCheckpoint);
+  }
+
+  #queueWrite(blocks: Uint8Array[], isCheckpoint: boolean): void {
+    const { directory } = this.#policy;
+    this.#batch = blocks;
     this.#written = this.#written.then(async () => {
+      if (this.#batch === blocks) this.#batch = [];
       try {
-        await this.#files.append(block, isCheckpoint);
+        await this.#files.append(blocks, isCheckpoint);
         if (isCheckpoint && !this.#isPaused)
           this.#report({ type: 'recordingStarted', directory, run: this.#files.run });
       } catch (error) {
         this.#pause(describeError(error));
       }
-      this.#queuedBytes -= block.length;
+      for (const { length } of blocks) this.#queuedBytes -= length;
     });
   }
 

@@ -1,10 +1,14 @@
 /**
  * Stores a node's recording as a ring of files. Each file begins with a checkpoint, and the oldest files are deleted to
  * stay within the size limit. Writes are asynchronous and are not synced, so they never delay the node.
+ *
+ * A crash loop must not evict the recording of its first crash. So a run writes its number to a marker file, and removes
+ * the marker when it stops normally. A run that finds a marker leaves it unchanged, and deletes the newest files of the
+ * marked run last.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import type { NodeId } from '@synod/core';
+import type { Incarnation, NodeId } from '@synod/core';
 
 /** Location and size limit of a node's recording. */
 export interface RecordingPolicy {
@@ -14,6 +18,12 @@ export interface RecordingPolicy {
   readonly bytesMax: number;
 }
 
+/** The node and the data directory that a recording belongs to. */
+export interface RecordingOwner {
+  readonly node: NodeId;
+  readonly incarnation: Incarnation;
+}
+
 /** A file of the ring. */
 export interface RecordingFile {
   readonly path: string;
@@ -21,6 +31,8 @@ export interface RecordingFile {
   readonly run: number;
   /** Number of the file within its run. */
   readonly part: number;
+  /** Incarnation of the data directory that the node used. */
+  readonly incarnation: Incarnation | undefined;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
   writtenMs: number;
@@ -34,20 +46,27 @@ export const recordingExtension = '.synodrec';
  * recording must not take that space.
  */
 const freeBytesMin = 16 * 1024 * 1024;
+/** Uptime after which a crash loop counts as over. */
+const stableMs = 10 * 60_000;
 
-/** The files of one node. Calls of `append` and `close` must not overlap. */
+/** The files of one node. Calls of `append` and `end` must not overlap. */
 export class RecordingFiles {
   /** Number of the current run: one more than the highest run number in the directory. */
   readonly run: number;
-  readonly #node: NodeId;
+  readonly #owner: RecordingOwner;
   readonly #policy: RecordingPolicy;
   /** Oldest first. */
   readonly #files: RecordingFile[];
+  readonly #markerPath: string;
+  readonly #startedMs = performance.now();
+  /** The newest files of the run that crashed first, oldest first. Empty if the marker names the current run. */
+  #firstCrash: readonly RecordingFile[] = [];
   #open: { readonly file: RecordingFile; readonly handle: fs.FileHandle } | undefined;
   #parts = 0;
 
-  private constructor(node: NodeId, policy: RecordingPolicy, files: RecordingFile[]) {
-    this.#node = node;
+  private constructor(owner: RecordingOwner, policy: RecordingPolicy, files: RecordingFile[]) {
+    this.#owner = owner;
+    this.#markerPath = path.join(policy.directory, `${owner.node}.unfinished-run`);
     this.#policy = policy;
     this.#files = files;
     this.run = (files.at(-1)?.run ?? 0) + 1;
@@ -58,35 +77,47 @@ export class RecordingFiles {
    *
    * @throws Error of the file system.
    */
-  static async open(node: NodeId, policy: RecordingPolicy): Promise<RecordingFiles> {
+  static async open(owner: RecordingOwner, policy: RecordingPolicy): Promise<RecordingFiles> {
     await fs.mkdir(policy.directory, { recursive: true });
     const files: RecordingFile[] = [];
     for (const name of await fs.readdir(policy.directory)) {
-      const [, owner, run, part, extension] = /^(.+)\.(\d{1,9})\.(\d{1,9})(\.\w+)$/.exec(name) ?? [];
-      if (owner !== node || extension !== recordingExtension) continue;
+      const [, node, run, part, incarnation, extension] =
+        /^(.+)\.(\d{1,9})\.(\d{1,9})(?:-(\w+))?(\.\w+)$/.exec(name) ?? [];
+      if (node !== owner.node || extension !== recordingExtension) continue;
       const file = path.join(policy.directory, name);
       const { size, mtimeMs } = await fs.stat(file);
-      files.push({ path: file, run: Number(run), part: Number(part), bytes: size, writtenMs: mtimeMs });
+      files.push({
+        path: file,
+        run: Number(run),
+        part: Number(part),
+        incarnation,
+        bytes: size,
+        writtenMs: mtimeMs,
+      });
     }
     files.sort((left, right) => left.run - right.run || left.part - right.part);
-    return new RecordingFiles(node, policy, files);
+    const ring = new RecordingFiles(owner, policy, files);
+    await ring.#findFirstCrash();
+    return ring;
   }
 
-  /** Appends a block. A checkpoint begins a new file. Other blocks are dropped while no file is open. */
-  async append(block: Uint8Array, isCheckpoint: boolean): Promise<void> {
-    if (isCheckpoint) await this.#beginFile(block.length);
+  /** Appends blocks. If the first is a checkpoint, they begin a new file. Other blocks are dropped while no file is open. */
+  async append(blocks: Uint8Array[], isCheckpoint: boolean): Promise<void> {
+    const bytes = blocks.reduce((sum, { length }) => sum + length, 0);
+    if (isCheckpoint) await this.#beginFile(bytes);
     if (this.#open === undefined) return;
     const { file, handle } = this.#open;
     try {
-      await this.#deleteOldest(block.length);
-      await handle.writeFile(block);
+      await this.#deleteOldest(bytes);
+      const { bytesWritten } = await handle.writev(blocks);
+      if (bytesWritten < bytes) throw new Error(`the disk accepted only ${bytesWritten} of ${bytes} bytes`);
     } catch (error) {
-      await this.close();
+      await this.#close();
       if (file.bytes > 0) await fs.truncate(file.path, file.bytes);
       else await fs.rm(this.#files.pop()?.path ?? file.path);
       throw error;
     }
-    file.bytes += block.length;
+    file.bytes += bytes;
     file.writtenMs = Date.now();
   }
 
@@ -95,32 +126,57 @@ export class RecordingFiles {
    * file that was last written before `sinceMs`.
    */
   newest(bytes: number, sinceMs: number): readonly RecordingFile[] {
-    const selected: RecordingFile[] = [];
-    let total = 0;
-    for (const file of [...this.#files].reverse()) {
-      if (total >= bytes || (total > 0 && file.writtenMs < sinceMs)) break;
-      if (file.bytes > 0) selected.unshift({ ...file });
-      total += file.bytes;
-    }
-    return selected;
+    return newestOf(this.#ownFiles(), bytes, sinceMs).map((file) => ({ ...file }));
   }
 
-  /** Closes the current file. */
-  async close(): Promise<void> {
+  /** Ends the run. If the node has failed, the next start treats the run as a crash. */
+  async end(hasFailed: boolean): Promise<void> {
+    await this.#close();
+    if (!hasFailed && this.#firstCrash.length === 0) await fs.rm(this.#markerPath, { force: true });
+  }
+
+  /** Omits the files of other data directories, which may contain the keys and values of another cluster. */
+  #ownFiles(): readonly RecordingFile[] {
+    return this.#files.filter(({ incarnation }) => incarnation === this.#owner.incarnation);
+  }
+
+  async #findFirstCrash(): Promise<void> {
+    const marked = Number(await fs.readFile(this.#markerPath, 'utf8').catch(() => undefined));
+    const files = this.#ownFiles().filter(({ run }) => run === marked);
+    this.#firstCrash = newestOf(files, this.#policy.bytesMax / 4, 0);
+    if (this.#firstCrash.length === 0) await this.#markRun();
+  }
+
+  async #markRun(): Promise<void> {
+    this.#firstCrash = [];
+    // A full disk must not prevent the node from starting.
+    await fs.writeFile(this.#markerPath, String(this.run)).catch(() => {});
+  }
+
+  async #close(): Promise<void> {
     const open = this.#open;
     this.#open = undefined;
     await open?.handle.close();
   }
 
-  async #beginFile(checkpointBytes: number): Promise<void> {
-    await this.close();
+  async #beginFile(neededBytes: number): Promise<void> {
+    await this.#close();
+    if (this.#firstCrash.length > 0 && performance.now() - this.#startedMs >= stableMs) await this.#markRun();
+    const { node, incarnation } = this.#owner;
     const { directory } = this.#policy;
     const part = ++this.#parts;
-    const name = `${this.#node}.${this.run}.${part}${recordingExtension}`;
-    const file = { path: path.join(directory, name), run: this.run, part, bytes: 0, writtenMs: Date.now() };
+    const name = `${node}.${this.run}.${part}-${incarnation}${recordingExtension}`;
+    const file = {
+      path: path.join(directory, name),
+      run: this.run,
+      part,
+      incarnation,
+      bytes: 0,
+      writtenMs: Date.now(),
+    };
     await fs.mkdir(directory, { recursive: true });
     const { bavail, bsize } = await fs.statfs(directory);
-    if (bavail * bsize < checkpointBytes + freeBytesMin) throw new Error('the disk is almost full');
+    if (bavail * bsize < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
     this.#open = { file, handle: await fs.open(file.path, 'wx', 0o600) };
     this.#files.push(file);
@@ -128,13 +184,25 @@ export class RecordingFiles {
 
   async #deleteOldest(neededBytes: number): Promise<void> {
     let total = this.#files.reduce((sum, { bytes }) => sum + bytes, neededBytes);
-    for (const oldest of this.#files.slice(0, -1)) {
+    const rank = (file: RecordingFile) => Number(this.#firstCrash.includes(file));
+    for (const oldest of this.#files.slice(0, -1).sort((left, right) => rank(left) - rank(right))) {
       if (total <= this.#policy.bytesMax) return;
       await fs.rm(oldest.path, { force: true });
-      this.#files.shift();
+      this.#files.splice(this.#files.indexOf(oldest), 1);
       total -= oldest.bytes;
     }
   }
+}
+
+function newestOf(files: readonly RecordingFile[], bytes: number, sinceMs: number): readonly RecordingFile[] {
+  const selected: RecordingFile[] = [];
+  let total = 0;
+  for (const file of [...files].reverse()) {
+    if (total >= bytes || (total > 0 && file.writtenMs < sinceMs)) break;
+    if (file.bytes > 0) selected.unshift(file);
+    total += file.bytes;
+  }
+  return selected;
 }
 
 /** Reads files up to their listed sizes, and skips those that have been deleted in the meantime. */

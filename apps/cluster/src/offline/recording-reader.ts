@@ -1,7 +1,7 @@
 /** Loads recordings from files, replays them, and describes the results. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import type { EngineMessage } from '@synod/core';
+import type { EngineMessage, LogIndex } from '@synod/core';
 import {
   type Divergence,
   findDivergence,
@@ -29,6 +29,8 @@ export interface ReplayReport {
   /** The selected lines in order of time. */
   readonly lines: readonly string[];
   readonly divergence: Divergence | undefined;
+  /** Number of log indexes at which store hashes were compared. */
+  readonly comparedIndexes: number;
   /** Parts of the files that could not be read. */
   readonly skipped: readonly SkippedBytes[];
 }
@@ -69,16 +71,24 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   const skipped: SkippedBytes[] = [];
   const timed: TimedLine[] = [];
   const clusters = groupByCluster(readRecording(files, (bytes) => skipped.push(bytes))).map((recorded) =>
-    withEngine(recorded[0]?.engine ?? 'raft', (engine) => ({
-      runs: recorded.map((run) => ({ ...run, ...replayWithLines(run, engine, selection, timed) })),
-      divergence: findDivergence(recorded, engine.codec),
-    })),
+    withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
+      const hashCounts = new Map<LogIndex, number>();
+      return {
+        runs: recorded.map((run) => ({
+          ...run,
+          ...replayWithLines(run, engine, selection, timed, hashCounts),
+        })),
+        divergence: findDivergence(recorded, engine.codec),
+        compared: [...hashCounts.values()].filter((count) => count > 1).length,
+      };
+    }),
   );
   timed.sort((left, right) => left.atUs - right.atUs);
   return {
     runs: clusters.flatMap(({ runs }) => runs),
     lines: timed.map(({ atUs, text }) => `${new Date(atUs / 1_000).toISOString().slice(11)} ${text}`),
     skipped,
+    comparedIndexes: clusters.reduce((sum, { compared }) => sum + compared, 0),
     divergence: clusters.flatMap(({ divergence }) => divergence ?? []).at(-1),
   };
 }
@@ -88,6 +98,7 @@ function replayWithLines<Message extends EngineMessage>(
   { codec, restore }: EngineChoice<Message>,
   { includes, steps: [first, last] = [0, 0] }: LineSelection,
   lines: TimedLine[],
+  hashCounts: Map<LogIndex, number>,
 ): ReplayedRun {
   return replayRun(run, {
     codec,
@@ -99,6 +110,7 @@ function replayWithLines<Message extends EngineMessage>(
           atUs,
           text: `${run.node}.${run.run} step ${step}  ${printable(text)}`,
         });
+      if (record.type === 'state') hashCounts.set(record.index, (hashCounts.get(record.index) ?? 0) + 1);
       if (record.type === 'note' && includes('note')) add(`log: ${record.text}`);
       if (record.type === 'step' && step >= first && step <= last)
         add(`${describeFields(record.input)} => ${engine.fingerprint()}`);
@@ -113,22 +125,28 @@ function describeFields({ type, ...fields }: { readonly type: string }): string 
       ? value.length
       : value;
   const texts = Object.entries(fields).map(
-    ([name, value]) => `${name} ${JSON.stringify(shorten(name, value), shorten)}`,
+    ([name, value]) => `${name} ${JSON.stringify(shorten(name, value), shorten) ?? 'none'}`,
   );
   return [type, ...texts].join(' ');
 }
 
-/** Describes the result of one run in one line. */
-export function describeRun(run: RecordedRun & ReplayedRun): string {
+/** Describes the result of one of `runs` in one line. */
+export function describeRun(run: RecordedRun & ReplayedRun, runs: readonly RecordedRun[]): string {
   const { node, firstStep, lastStep, checks, end, fingerprint, difference } = run;
   const name = `${node} run ${run.run}`;
   if (difference !== undefined)
     return `${name}: first difference at step ${difference.step}: ${printable(difference.description)}`;
   const ended =
     end === undefined
-      ? 'no end was recorded (the node was killed or still runs, or later steps are missing)'
+      ? describeOpenEnd(run, runs[runs.indexOf(run) + 1])
       : `${end.failed ? 'the engine failed' : 'ended'}: ${printable(end.reason)}`;
   return `${name}: steps ${firstStep} to ${lastStep} match; fingerprints compared: ${checks}, last ${fingerprint ?? 'none'}; ${ended}`;
+}
+
+/** Explains why a run has no end record. That is normal for a node's last run in a download. */
+function describeOpenEnd({ node, run }: RecordedRun, next: RecordedRun | undefined): string {
+  if (next?.node !== node) return 'the node was still running at the last recorded step';
+  return next.run === run ? 'a gap follows' : 'the node was killed, or later steps are missing';
 }
 
 /** Describes where replicas first differ, with one line per replica. */
