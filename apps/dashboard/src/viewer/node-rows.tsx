@@ -25,7 +25,7 @@ export function NodeRows(view: View) {
         <h2>Nodes</h2>
         <span class="panel-note">
           Click a value to go to its last change. Log entries show {protocols[trace.engine].termNoun} and
-          value; filled ones are committed. Grey cells show the index.
+          value; filled ones are committed. Empty cells show the index.
         </span>
       </div>
       <ul>
