@@ -109,7 +109,7 @@ export class CheckedStateMachine<Result> {
     let result: Result;
     let late: string | undefined;
     try {
-      // Not slice(), which for a Buffer returns a view of the same memory.
+      // Copy with the constructor, because slice() does not copy a Buffer.
       const command = this.#machine.readsCommandsInPlace === true ? data : new Uint8Array(data);
       result = this.#machine.apply(index, command);
       late = describeAsyncValue(result);

@@ -350,7 +350,7 @@ function isFromOtherSession(message: RaftMessage, progress: Progress): boolean {
 }
 
 /**
- * Whether a message is accepted from its sender. A lagging node does not know the latest members yet, so it accepts
+ * Whether the sender may send this type of message. A lagging node does not know the latest members yet, so it accepts
  * requests from every node that the transport has authenticated (§6). Votes and answers to appends or heartbeats are
  * accepted only from known peers.
  */
@@ -373,9 +373,9 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 }
 
 /**
- * Answers a message of an earlier term, so that its sender learns the higher term and steps down. Without this answer,
- * a stale leader might never learn the term: an active leader and its followers refuse vote requests without adopting
- * the candidate's term.
+ * Answers a message of an earlier term, so that its sender learns the higher term and steps down. This answer may be
+ * the only way for a stale leader to learn the term. Vote requests are not enough, because a leader and its followers
+ * refuse them without adopting the candidate's term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

@@ -148,7 +148,7 @@ const etcdSmallSuites: Suite = {
     ['SnapshotSucceed', 'snapshot-slow-follower'],
     ['SnapshotAbort', 'snapshot-acknowledged-behind'],
     ['RawNodeBoundedLogGrowthWithPartition', 'replication-backpressure'],
-    ['RawNodeConsumeReady', 'testing/src/conformance/effect-cases.ts: returns its effects once'],
+    ['RawNodeConsumeReady', 'testing/src/conformance/effect-cases.ts: returns each effect only once'],
     ['confchange/joint_autoleave', 'membership-joint'],
     ['confchange/joint_idempotency', 'membership-invalid'],
     ['confchange/joint_learners_next', 'membership-demote-leader'],
@@ -158,7 +158,7 @@ const etcdSmallSuites: Suite = {
     ['confchange/simple_safety', 'membership-invalid', 'membership-lagging-refused'],
     [
       'confchange/update',
-      'raft/test/membership.test.ts: a change that reuses or alters the ordinal of a member',
+      'raft/test/membership.test.ts: a change is refused if it renumbers a member or gives its number to another node',
     ],
     [
       'confchange/zero',

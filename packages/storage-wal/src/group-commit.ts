@@ -153,7 +153,7 @@ export class GroupCommit {
    *
    * @param group - The group of the write.
    * @param write - The write. Its bytes are copied before this method returns.
-   * @returns Settles together with the batch.
+   * @returns A promise that resolves when the batch is durable, and rejects if the write is refused or fails.
    */
   save(group: GroupLog, write: DurableWrite): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);

@@ -22,8 +22,8 @@ const snapshots = { raft: 'Raft §7', paxos: 'Paxos Made Live §5.5' };
 const transfer = { raft: 'Raft dissertation §3.10' };
 
 /**
- * For each event type, the sections of the papers that define its rule. Sentences are sorted in this order, the most
- * important first.
+ * For each event type, the sections of the papers that define its rule. The event types are listed from most to least
+ * important, and `describeStep` sorts events in the same order.
  */
 const sources: Readonly<Record<EngineEventType, Sources>> = {
   dataLossFound: { paxos: 'Paxos Made Live §5.1' },

@@ -445,7 +445,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #followEvents({ event }: HostEvent): void {
     if (event.type === 'membershipChanged') this.#setMembership(event.membership, event.index);
-    // The replica keeps running with a diverged state, so stop answering calls: their results could be wrong.
+    // Stop answering calls, because a diverged state could give wrong results. The replica does not stop by itself.
     else if (event.type === 'stateDiverged' && event.differing.includes(this.id))
       this.#fail(diverged(this.id));
     if (event.type !== 'leaderChanged') return;
