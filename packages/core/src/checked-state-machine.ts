@@ -57,7 +57,8 @@ export class StateMachineError extends SynodError {
 const capturedBytes = 64 * 1024;
 
 /**
- * Fingerprint of the first snapshot of each state machine, to detect a state machine that is reused with its old state.
+ * Fingerprint of each state machine's initial state. If the same object is passed in again with a different
+ * fingerprint, it still has state from its earlier use.
  */
 const initialStates = new WeakMap<object, string>();
 

@@ -123,7 +123,7 @@ export class GroupCommit {
   /**
    * Releases a part of the reserved space.
    *
-   * @param bytes - Number of bytes needed; `snapshot` releases the whole share that is available to snapshots.
+   * @param bytes - Number of bytes needed, or `'snapshot'` to release all reserved space that snapshots may use.
    * @returns Whether any space was released.
    */
   async releaseReserve(bytes: number | 'snapshot'): Promise<boolean> {

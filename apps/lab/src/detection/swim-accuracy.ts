@@ -1,6 +1,6 @@
 /**
- * Measures how often healthy members are declared dead because of slow members (Lifeguard §V): a slow member handles
- * the answers and refutations of others too late.
+ * Measures how often healthy members are declared dead because of slow members (Lifeguard §V). A slow member
+ * processes incoming messages too late, so it wrongly concludes that their senders have failed.
  */
 import { Random } from '@synod/core';
 import type { SwimOptions } from '@synod/failure-detector';
@@ -45,8 +45,8 @@ export interface FalsePositives {
 const off = { suspicionMaxMultiplier: 1, localHealthMax: 0, buddySystem: false } as const;
 
 /**
- * Plain SWIM, SWIM with each of Lifeguard's extensions, and SWIM with all of them. The minimum suspicion timeout is 5
- * periods times log10 n, as in the paper.
+ * Plain SWIM, SWIM with each of Lifeguard's extensions, and SWIM with all of them. As in the paper, the minimum
+ * suspicion timeout in a group of n members is 5 × max(1, log10(n)) protocol periods.
  */
 export const configurations: readonly Configuration[] = [
   { name: 'SWIM without suspicion', swim: { ...off, suspicionMultiplier: 0 } },

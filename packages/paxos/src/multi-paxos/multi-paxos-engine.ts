@@ -229,7 +229,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
   }
 }
 
-/** Whether a heartbeat is due without waiting for the next tick. */
+/** Whether the leader must send a heartbeat now, before the next tick. */
 function isHeartbeatDue({ heartbeatElapsed, settings, progress }: PaxosState): boolean {
   return progress.size > 0 && heartbeatElapsed >= settings.heartbeatTicks;
 }

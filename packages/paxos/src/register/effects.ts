@@ -68,7 +68,7 @@ export type RegisterAnswer =
       /**
        * Error code. `CHANGE_FAILED`: the change function threw. `TOO_LARGE`: the key or value is too long.
        * `OVERLOADED`: too many changes are pending. `OUTCOME_UNKNOWN`: another proposer changed the register in the
-       * meantime, and its value may or may not be based on this change.
+       * meantime, and this node cannot tell whether its own change was applied first.
        */
       readonly code: 'CHANGE_FAILED' | 'TOO_LARGE' | 'OVERLOADED' | 'OUTCOME_UNKNOWN';
       /** Whether the change may have taken effect. */
