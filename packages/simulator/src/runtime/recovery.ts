@@ -123,7 +123,7 @@ export async function checkQuiescence(cluster: RuntimeCluster): Promise<void> {
   const { world, options } = cluster;
   const { quiesceAfterTicks, tickMs, groups } = options;
   if (quiesceAfterTicks === 0) return;
-  const awake = () => {
+  const whyActive = () => {
     for (let group = 0; group < groups; group++) {
       const leader = cluster.leaderOf(group)?.replica;
       if (leader === undefined) return `group ${group} has no leader`;
@@ -133,11 +133,11 @@ export async function checkQuiescence(cluster: RuntimeCluster): Promise<void> {
   };
   // A failed snapshot is retried after up to 10 s, and its group cannot become quiescent until then.
   const timeoutMs = 15_000 + 20 * quiesceAfterTicks * tickMs;
-  for (let waitedMs = 0; awake() !== undefined; waitedMs += pollIntervalMs) {
+  for (let waitedMs = 0; whyActive() !== undefined; waitedMs += pollIntervalMs) {
     if (waitedMs > timeoutMs)
       return world.fail(
         'idle groups quiesce',
-        `${timeoutMs} ms after the last command, ${awake()}: ${describeMembers(cluster)}`,
+        `${timeoutMs} ms after the last command, ${whyActive()}: ${describeMembers(cluster)}`,
       );
     await world.pause(pollIntervalMs);
   }

@@ -60,7 +60,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     to: '',
   }),
   {
-    ...inRuntime('time-not-told', 'uses a lease without telling the engine how much time has passed', {
+    ...inRuntime('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
       file: 'replica/group-replica.ts',
       from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
       to: '',
@@ -98,7 +98,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
   atRecovery(
     ['kill', 'isolate', 'pause', 'slowDisk'],
-    inRuntime('sleeps-with-one', 'makes a leader quiescent once one member has agreed', {
+    inRuntime('quiesces-with-one', 'makes a leader quiescent once one member has agreed', {
       file: 'replica/quiescence.ts',
       from: 'if (pause.awaited.size > 0) return;',
       to: '',
@@ -112,7 +112,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   atRecovery(
     ['kill', 'isolate'],
     inRuntime(
-      'snapshot-failure-untold',
+      'snapshot-failure-unreported',
       'does not tell the sender that there was no disk space for its snapshot',
       {
         file: 'replica/snapshot-receiver.ts',
@@ -134,7 +134,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   atRecovery(
     ['fullDisk', 'fullDisks'],
     inRuntime(
-      'failed-snapshot-keeps-awake',
+      'failed-snapshot-prevents-quiescence',
       'keeps a group active after a snapshot failed on a full disk',
       {
         file: 'replica/group-replica.ts',
@@ -152,7 +152,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     ...atRecovery(
       ['brokenSnapshot'],
       inRuntime(
-        'kept-part-keeps-awake',
+        'kept-part-prevents-quiescence',
         'keeps the received part of a snapshot that is never offered again',
         {
           file: 'replica/snapshot-receiver.ts',
@@ -165,7 +165,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   },
   {
     ...inRuntime(
-      'lone-vote-keeps-awake',
+      'lone-vote-prevents-quiescence',
       'keeps a group active while a follower has a vote that no other node has',
       {
         file: 'replica/idle-position.ts',
