@@ -24,11 +24,6 @@ export interface Clock {
  */
 export type Defer = (callback: () => void) => void;
 
-/** Calls a function in a microtask. The default of packages that use no platform API. */
-export const deferMicrotask: Defer = (callback) => {
-  void Promise.resolve().then(callback);
-};
-
 /** Maximum delay of a platform timer in milliseconds, about 24.8 days. */
 export const timerDelayMsMax = 2 ** 31 - 1;
 

@@ -4,10 +4,11 @@
  */
 import { parseFunction } from '../arguments.js';
 import { type CallbackFailure, CallbackGuard } from '../callback-guard.js';
-import { type Defer, deferMicrotask } from '../clock.js';
+import type { Defer } from '../clock.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type NodeId, parseInteger, parseNodeId } from '../ids.js';
 import type { Lane, Transport } from '../transport.js';
+import { deferMicrotask } from './defer-microtask.js';
 import { MemoryLink } from './memory-link.js';
 import { MemoryTransport } from './memory-transport.js';
 

@@ -2,7 +2,7 @@
  * In-memory storage that follows the contract of durable storage: writes become durable in order, writes that are
  * pending at the same time share one sync, and a crash loses everything that was not synced.
  */
-import { type Defer, deferMicrotask } from '../clock.js';
+import type { Defer } from '../clock.js';
 import { describeValue } from '../describe-value.js';
 import type {
   DurableWrite,
@@ -27,6 +27,7 @@ import {
   logStart,
   type NodeId,
 } from '../ids.js';
+import { deferMicrotask } from './defer-microtask.js';
 
 /** Size of a write in addition to its entries and hard state. */
 const fixedBytes = 64;
