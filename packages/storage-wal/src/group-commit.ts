@@ -74,6 +74,7 @@ export class GroupCommit {
   readonly #waiting: WaitingBatch[] = [];
   readonly #spares: ByteWriter[] = [];
   #flushing: Promise<void> | undefined;
+  #reserveChanges: Promise<unknown> = Promise.resolve();
   #failure: Error | undefined;
   #closed = false;
   /** Whether pending writes wait for disk space. */
@@ -126,13 +127,15 @@ export class GroupCommit {
    * @param bytes - Number of bytes needed, or `'snapshot'` to release all reserved space that snapshots may use.
    * @returns Whether any space was released.
    */
-  async releaseReserve(bytes: number | 'snapshot'): Promise<boolean> {
-    const wasComplete = this.#reserve.isComplete;
-    const isReleased = await (bytes === 'snapshot'
-      ? this.#reserve.releaseForSnapshot()
-      : this.#reserve.release(bytes));
-    if (isReleased && wasComplete) this.#limits.emit({ type: 'full', left: 'reserve' });
-    return isReleased;
+  releaseReserve(bytes: number | 'snapshot'): Promise<boolean> {
+    return this.#changeReserve(async () => {
+      const wasComplete = this.#reserve.isComplete;
+      const isReleased = await (bytes === 'snapshot'
+        ? this.#reserve.releaseForSnapshot()
+        : this.#reserve.release(bytes));
+      if (isReleased && wasComplete) this.#limits.emit({ type: 'full', left: 'reserve' });
+      return isReleased;
+    });
   }
 
   /** Returns the current counters. */
@@ -276,11 +279,20 @@ export class GroupCommit {
     if (this.#isWaitingForSpace || this.#reserve.isComplete) return;
     try {
       await this.#compactor.compact();
-      if (await this.#reserve.restore()) this.#limits.emit({ type: 'spaceAvailable' });
+      await this.#changeReserve(async () => {
+        if (await this.#reserve.restore()) this.#limits.emit({ type: 'spaceAvailable' });
+      });
     } catch (error) {
       if (error instanceof StorageFullError) return;
       this.fail(isStorageError(error) ? error : new StorageFailedError('compacting the log', error));
     }
+  }
+
+  /** Runs one change of the reserve at a time, because snapshots and the incarnation register also release it. */
+  #changeReserve<Result>(change: () => Promise<Result>): Promise<Result> {
+    const changed = this.#reserveChanges.then(change);
+    this.#reserveChanges = changed.catch(() => undefined);
+    return changed;
   }
 
   async #append(writer: ByteWriter): Promise<void> {

@@ -16,7 +16,7 @@ const logShare = 1 / 2;
 const stepBytes = 1 << 18;
 const zeros = new Uint8Array(1 << 16);
 
-/** Disk space that can be released. */
+/** Disk space that can be released. Calls that restore or release it must not overlap. */
 export class Reserve {
   readonly #fileSystem: FileSystem;
   readonly #bytes: number;

@@ -174,6 +174,50 @@ describe('the reserve', () => {
     await storage.close();
   });
 
+  it('is released for a snapshot only after a restore in progress has ended', async () => {
+    const reserveBytes = 1 << 20;
+    const disk = newDrive();
+    const fileSystem = disk.boot();
+    const events: string[] = [];
+    const onEvent = ({ type }: WalEvent) => events.push(type);
+    const storage = await openWal({
+      fileSystem,
+      incarnation,
+      reserveBytes,
+      preallocateBytes: 0,
+      sectorBytes: 1,
+      onEvent,
+    });
+    disk.limitFreeSpace(0);
+    await storage.group(0).save(writeOf([entryOf(1, 1, 1000)]));
+    disk.limitFreeSpace(300_000);
+    // A snapshot runs out of space while the first write to the reserve is pending.
+    let snapshot: Promise<unknown> | undefined;
+    const open = fileSystem.open.bind(fileSystem);
+    fileSystem.open = async (path, mode) => {
+      const file = await open(path, mode);
+      if (path !== 'reserve') return file;
+      const write = file.write.bind(file);
+      file.write = async (bytes, position) => {
+        snapshot ??= storeSnapshot(storage.group(0), 1, new Uint8Array(400_000));
+        await isSettled(snapshot);
+        disk.limitFreeSpace(Number.POSITIVE_INFINITY);
+        await write(bytes, position);
+      };
+      return file;
+    };
+    await storage.space.retry();
+    await snapshot;
+    expect(storage.space.reserveLeft).toBe(1 / 2);
+    expect(disk.bytesOf('reserve').length).toBe(reserveBytes / 2);
+    expect(events.filter((type) => type === 'full' || type === 'spaceAvailable')).toEqual([
+      'full',
+      'spaceAvailable',
+      'full',
+    ]);
+    await storage.close();
+  });
+
   it('is available to snapshots and the incarnation register, too', async () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, settings);
