@@ -38,8 +38,8 @@ export class DiskSpaceWatch {
   readonly #retryTicks: number;
   #ticksFull = 0;
   #checks = 0;
-  #nextTransfer = 0;
-  #transferPause = transferPauseFirst;
+  /** For each group that has attempted a transfer: the earliest check for the next attempt, and the pause after it. */
+  readonly #backoffs = new Map<GroupId, { readonly next: number; readonly pause: number }>();
 
   /**
    * @param storage - The storage.
@@ -66,17 +66,24 @@ export class DiskSpaceWatch {
     if (this.#ticksFull === 0) this.#emit({ type: 'storageFull' });
     const ticks = this.#ticksFull++;
     if (ticks % this.#retryTicks !== 0) return;
-    const isTransferDue = this.#checks++ >= this.#nextTransfer;
+    this.#checks++;
     // Ignore the error here. A failed storage also rejects its saves, and that reports the failure.
     space.retry().catch(() => undefined);
     for (const user of this.#users.values()) {
       user.shortenLog();
-      // If no other node can take over, this node stays leader and still answers reads.
-      if (isTransferDue && user.isLeader) user.transferLeadership().catch(() => undefined);
+      if (user.isLeader) this.#transferIfDue(user);
     }
-    if (!isTransferDue) return;
-    this.#nextTransfer = this.#checks + this.#transferPause;
-    this.#transferPause = Math.min(2 * this.#transferPause, transferPauseMax);
+  }
+
+  #transferIfDue(user: DiskSpaceUser): void {
+    const { next, pause } = this.#backoffs.get(user.group) ?? { next: 0, pause: transferPauseFirst };
+    if (this.#checks < next) return;
+    this.#backoffs.set(user.group, {
+      next: this.#checks + pause + 1,
+      pause: Math.min(2 * pause, transferPauseMax),
+    });
+    // If no other node can take over, this node stays leader and still answers reads.
+    user.transferLeadership().catch(() => undefined);
   }
 
   /**
@@ -105,8 +112,7 @@ export class DiskSpaceWatch {
     if (this.#ticksFull === 0) return;
     this.#ticksFull = 0;
     this.#checks = 0;
-    this.#nextTransfer = 0;
-    this.#transferPause = transferPauseFirst;
+    this.#backoffs.clear();
     for (const user of this.#users.values()) user.spaceAvailable();
     this.#emit({ type: 'storageHasSpace' });
   }

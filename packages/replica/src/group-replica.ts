@@ -393,6 +393,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
    */
   spaceAvailable(): void {
     if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
+    // A snapshot that was started on the full disk may still fail.
+    this.#taker.afterCurrent(() => this.spaceAvailable());
   }
 
   /** Processes a payload from a peer. The bytes are valid only during the call. */

@@ -132,6 +132,11 @@ export class SnapshotTaker {
     if (isReadable && this.isFreeFor(state.index)) this.take(state);
   }
 
+  /** Calls `ended` when the snapshot in progress has ended. Does nothing if none is in progress. */
+  afterCurrent(ended: () => void): void {
+    void this.#inProgress?.then(ended);
+  }
+
   /** Abandons the snapshot in progress. Resolves when all of its storage operations are done. */
   async abandon(reason: string): Promise<void> {
     this.#abandoned ??= reason;
