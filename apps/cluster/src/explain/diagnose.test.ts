@@ -161,6 +161,10 @@ describe('findings', () => {
     ['CLOCK_OFFSET n2', { links: n2Ahead }],
     ['CLOCK_STEPPED n2', { links: n2Ahead, signals: n2Stepped }],
     [
+      'LINK_BROKEN n2 n3, CLOCK_STEPPED n2',
+      { links: { 'n2>n3|n3>n2': { silentMs: 4_000, clockOffsetMs: 0 }, ...n2Ahead }, signals: n2Stepped },
+    ],
+    [
       'NODE_DOWN n3, CLOCK_STEPPED n2',
       { missing: ['n3'], links: { n3: closed, ...n2Ahead }, signals: n2Stepped },
     ],

@@ -30,7 +30,10 @@ export function linkFaults(view: ClusterView, absent: ReadonlySet<NodeId>): read
 /** Returns a finding for each node whose wall clock differs from those of most of its peers. */
 export function clockFaults({ reports, links }: ClusterView): readonly Symptom[] {
   return reports.flatMap(({ id, signals: { lastClockStep: step } }) => {
-    const measured = links.filter(({ from, clockOffsetMs }) => from === id && clockOffsetMs !== undefined);
+    // A silent link keeps its last offset until the connection is closed.
+    const measured = links.filter(
+      (link) => link.from === id && works(link) && link.clockOffsetMs !== undefined,
+    );
     const differing = measured.filter(({ clockOffsetMs = 0 }) => Math.abs(clockOffsetMs) > limits.clockMs);
     // With only two clocks there is no majority, so report the node whose clock has jumped.
     const other = measured.length === 1 ? reports.find((each) => each.id === measured[0]?.peer) : undefined;
