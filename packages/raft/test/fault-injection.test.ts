@@ -52,14 +52,14 @@ describe('fault injection runs', () => {
   const fewer = [...seedsTo(24), 64];
 
   // Each test also checks that enough events happened in its runs.
-  it('preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge once the faults stop', () => {
+  it('election safety and state machine safety hold, commit indexes never decrease, reads are linearizable, and nodes converge once the faults stop', () => {
     const results = runAll(seeds);
     expect(total(results, 'commits')).toBeGreaterThan(seeds.length * 20);
     expect(total(results, 'leaderTerms')).toBeGreaterThan(seeds.length * 2);
     expect(totalReads(results, 'index', 'lease', 'quorum')).toBeGreaterThan(seeds.length);
   });
 
-  it('preserve safety during membership changes and leadership transfers', () => {
+  it('safety holds during membership changes and leadership transfers', () => {
     const results = runAll(fewer, { operator: { changes: true, transfers: true } });
     expect(total(results, 'memberships')).toBeGreaterThan(fewer.length * 2);
     expect(total(results, 'transfers')).toBeGreaterThan(fewer.length / 2);

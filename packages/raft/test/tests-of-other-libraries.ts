@@ -25,7 +25,7 @@ const etcdInteractions: Suite = {
     [
       'confchange_disable_validation',
       'membership-one-at-a-time',
-      'core/src/engine-parts/memberships.test.ts: each membership applies from its own index',
+      'core/src/engine-parts/memberships.test.ts: a membership takes effect at the index of its entry',
     ],
     ['confchange_v1_add_single', 'membership-add-one'],
     ['confchange_v1_remove_leader', 'membership-remove-leader'],
@@ -56,7 +56,7 @@ const cockroachInteractions: Suite = {
   title: 'cockroachdb/cockroach, interaction files of its fork',
   counterparts: [
     ['leader_step_down_stranded_peer_prevote', 'election-stuck-candidate', 'prevote-mixed-stuck'],
-    ['fortification_*: leases that voters hold', 'lease-voters-wait', 'lease-read', 'lease-runs-out'],
+    ['fortification_*: voters respect a leader lease', 'lease-voters-wait', 'lease-read', 'lease-runs-out'],
   ],
 };
 
@@ -166,7 +166,7 @@ const etcdSmallSuites: Suite = {
     ],
     [
       'confchange/quick_test',
-      'raft/test/fault-injection.test.ts: preserve safety during membership changes and leadership transfers',
+      'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
     ],
     [
       'quorum/joint_commit',
@@ -193,7 +193,7 @@ const hashicorp: Suite = {
     [
       'LeaderPartitions',
       'checkquorum-two-leaders',
-      'raft/test/fault-injection.test.ts: preserve election safety, state machine safety, monotonic commit indexes and linearizable reads, and converge once the faults stop',
+      'raft/test/fault-injection.test.ts: election safety and state machine safety hold, commit indexes never decrease, reads are linearizable, and nodes converge once the faults stop',
     ],
     ['SlowSendVote', 'election-slow-votes'],
     ['SlowRecvVote', 'election-slow-votes'],
@@ -203,7 +203,7 @@ const hashicorp: Suite = {
     ['RemovePartitionedNode', 'membership-removed-while-away'],
     [
       'FuzzyLeadershipTransfer',
-      'raft/test/fault-injection.test.ts: preserve safety during membership changes and leadership transfers',
+      'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
     ],
     ['VerifyLeader_PartialConnect', 'read-partly-connected'],
     ['PreVoteAvoidElectionWithPartition', 'prevote-rejoining-node'],

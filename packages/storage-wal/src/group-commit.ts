@@ -288,7 +288,7 @@ export class GroupCommit {
     }
   }
 
-  /** Runs one change of the reserve at a time, because snapshots and the incarnation register also release it. */
+  /** Serializes changes to the reserved space, because writes of snapshots and the identity file also release space. */
   #changeReserve<Result>(change: () => Promise<Result>): Promise<Result> {
     const changed = this.#reserveChanges.then(change);
     this.#reserveChanges = changed.catch(() => undefined);

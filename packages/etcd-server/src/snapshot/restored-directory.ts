@@ -1,7 +1,7 @@
 /**
  * Data directories that `etcdctl snapshot restore` has created. In such a directory, all data is in the database file.
  * The write-ahead log contains only the entries that add the members, all in term 1. Once etcd has run in a directory,
- * the log may contain writes that the database lacks, and members may differ from each other.
+ * the log may contain writes that the database lacks, and the members' databases may differ from each other.
  * A directory in which etcd has run is therefore refused.
  */
 import * as fs from 'node:fs/promises';
