@@ -32,7 +32,7 @@ describe('a membership', () => {
     expect(votersOf(createMembership(['n2', 'n1']))).toEqual(['n2', 'n1']);
   });
 
-  it('an empty member list is rejected, as are duplicate, malformed or wrongly numbered members', () => {
+  it('validation rejects an empty or malformed member list', () => {
     const refused: (() => unknown)[] = [
       () => createMembership([]),
       () => createMembership(['a', 'a']),

@@ -29,7 +29,7 @@ describe('majority', () => {
 });
 
 describe('MajorityQuorum', () => {
-  it('returns the greatest value that some quorum has reached, as found by exhaustive search', () => {
+  it('reachedByMajority returns the highest index that a quorum has reached', () => {
     const anyProgress = fc.array(fc.nat({ max: 9 }), { minLength: ids.length, maxLength: ids.length });
     fc.assert(
       fc.property(anyMembership, anyProgress, (membership, progress) => {
@@ -44,7 +44,7 @@ describe('MajorityQuorum', () => {
     );
   });
 
-  it('returns won, lost or pending, depending on whether outstanding votes can still change the result', () => {
+  it('an election stays undecided only while the missing votes can change the result', () => {
     const anyVotes = fc.array(fc.option(fc.boolean(), { nil: undefined }), {
       minLength: ids.length,
       maxLength: ids.length,

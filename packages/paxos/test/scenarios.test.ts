@@ -38,14 +38,15 @@ function pageOfScenarios(): string {
   });
   return `# Multi-Paxos scenarios
 
-Each row is a file in \`packages/paxos/test/scenarios\`. It contains the inputs of a small cluster and, after each input, the
-resulting messages, saves and decisions. Every test run repeats the inputs and compares the results. Sections refer to
-*Paxos Made Simple* unless another paper is named. A ballot is written as one number, 1024 × round + the ordinal
-of its proposer: 1025 is round 1 of n1, 2050 is round 2 of n2.
+Each row describes one scenario file in \`packages/paxos/test/scenarios\`. A scenario lists the inputs to a small cluster
+and the expected outputs. The test suite checks the engine against every scenario.
 
-A test generates this page from the files. \`packages/paxos/test/scenarios/README.md\` explains their format.
+Section numbers refer to *Paxos Made Simple* unless the row names another source. The scenario files write each ballot
+as one number: 1024 × round + the proposer's node number. For example, node n2 uses ballot 2050 in round 2.
 
-| script | situation | source |
+A test generates this page from the scenario files. \`packages/paxos/test/scenarios/README.md\` explains the file format.
+
+| scenario | expected behaviour | source |
 |---|---|---|
 ${rows.join('\n')}
 `;

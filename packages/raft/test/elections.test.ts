@@ -18,7 +18,7 @@ describe('§5.2 leader election', () => {
     expect(cluster.node('n1').term).toBe(1);
   });
 
-  it('election timeouts differ between nodes and are between electionTicks and twice that', () => {
+  it('a node chooses a random election timeout between electionTicks and 2 × electionTicks', () => {
     const firsts = new Set<number>();
     for (let seed = 0; seed < 30; seed++) {
       const cluster = new TestCluster({ ids: ['n1', 'n2', 'n3'], seed, electionTicks: 10 });

@@ -52,7 +52,7 @@ describe('fault injection runs', () => {
   const fewer = [...seedsTo(24), 64];
 
   // Each test also checks that enough events happened in its runs.
-  it('election safety and state machine safety hold, commit indexes never decrease, reads are linearizable, and nodes converge once the faults stop', () => {
+  it('the cluster preserves its safety properties under random faults', () => {
     const results = runAll(seeds);
     expect(total(results, 'commits')).toBeGreaterThan(seeds.length * 20);
     expect(total(results, 'leaderTerms')).toBeGreaterThan(seeds.length * 2);

@@ -362,7 +362,7 @@ describe('rejected changes', () => {
     expect(cluster.node('n1').members).toBe(ids);
   });
 
-  it('a change is refused if it renumbers a member or gives its number to another node', () => {
+  it('a leader rejects a membership change that reassigns node numbers', () => {
     const cluster = new TestCluster({ spare: ['n4'] });
     cluster.elect('n1');
     const { members } = membersOf('n1 n2 n3');

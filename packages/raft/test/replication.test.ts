@@ -20,7 +20,7 @@ describe('§5.3 log replication', () => {
     expect(cluster.node('n2').applied.at(-1)?.proposal).toBeUndefined();
   });
 
-  it('a majority is sufficient, and a minority is not', () => {
+  it('a leader needs a majority to commit an entry', () => {
     const cluster = new TestCluster({ ids: ['n1', 'n2', 'n3', 'n4', 'n5'] });
     cluster.elect('n1');
     cluster.crash('n4');

@@ -51,19 +51,21 @@ function pageOfScenarios(): string {
   });
   return `# Raft scenarios
 
-Each row is a file in \`packages/raft/test/scenarios\`. It contains the inputs of a small cluster and, after each input, the
-resulting messages, saves and decisions. Every test run repeats the inputs and compares the results. Sections refer to the
-extended Raft paper unless the dissertation is named.
+Each row describes one scenario file in \`packages/raft/test/scenarios\`. A scenario lists the inputs to a small cluster
+and the expected outputs. The test suite checks the engine against every scenario.
 
-A test generates this page from the files. \`packages/raft/test/scenarios/README.md\` explains their format.
+Section and figure numbers refer to the extended Raft paper unless the row names another source. "Dissertation" means
+Diego Ongaro's *Consensus: Bridging Theory and Practice*. The \`forgetLeader\` input tells a node that the leader has failed.
 
-| script | situation | source |
+A test generates this page from the scenario files. \`packages/raft/test/scenarios/README.md\` explains the file format.
+
+| scenario | expected behaviour | source |
 |---|---|---|
 ${rows.join('\n')}
 
 ## Tests of other Raft libraries
 
-Each table lists the named tests of another library, and the scenario or test here that covers the same situation.
+Each table maps the tests of another library to the equivalent Synod scenarios or tests.
 ${suites.map(tableOfSuite).join('')}`;
 }
 
@@ -72,7 +74,7 @@ function tableOfSuite({ title, counterparts }: Suite): string {
   return `
 ### ${title}
 
-| test | here |
+| test in the other library | equivalent in Synod |
 |---|---|
 ${rows.join('\n')}
 `;

@@ -15,7 +15,7 @@ export interface Suite {
 }
 
 const etcdInteractions: Suite = {
-  title: 'etcd-io/raft, interaction files (`testdata/`)',
+  title: 'etcd-io/raft, interaction tests (`testdata/`)',
   counterparts: [
     ['async_storage_writes', 'storage-appends-overlap-saves', 'storage-follower-acknowledges-after-save'],
     ['async_storage_writes_append_aba_race', 'storage-late-receipt'],
@@ -25,7 +25,7 @@ const etcdInteractions: Suite = {
     [
       'confchange_disable_validation',
       'membership-one-at-a-time',
-      'core/src/engine-parts/memberships.test.ts: a membership takes effect at the index of its entry',
+      'core/src/engine-parts/memberships.test.ts: a configuration takes effect at the index of its log entry',
     ],
     ['confchange_v1_add_single', 'membership-add-one'],
     ['confchange_v1_remove_leader', 'membership-remove-leader'],
@@ -53,10 +53,10 @@ const etcdInteractions: Suite = {
 };
 
 const cockroachInteractions: Suite = {
-  title: 'cockroachdb/cockroach, interaction files of its fork',
+  title: 'cockroachdb/cockroach, Raft interaction tests',
   counterparts: [
     ['leader_step_down_stranded_peer_prevote', 'election-stuck-candidate', 'prevote-mixed-stuck'],
-    ['fortification_*: voters respect a leader lease', 'lease-voters-wait', 'lease-read', 'lease-runs-out'],
+    ['fortification_* (leader leases)', 'lease-voters-wait', 'lease-read', 'lease-runs-out'],
   ],
 };
 
@@ -76,7 +76,7 @@ const paperTests: Suite = {
     ['CandidateFallback', 'election-candidate-follows-leader'],
     [
       'FollowerElectionTimeoutRandomized',
-      'raft/test/elections.test.ts: election timeouts differ between nodes and are between electionTicks and twice that',
+      'raft/test/elections.test.ts: a node chooses a random election timeout between electionTicks and 2 × electionTicks',
     ],
     ['CandidateElectionTimeoutRandomized', 'election-timeouts-differ'],
     ['FollowersElectionTimeoutNonconflict', 'election-timeouts-differ'],
@@ -85,7 +85,7 @@ const paperTests: Suite = {
     ['LeaderCommitEntry', 'replication-first-command'],
     [
       'LeaderAcknowledgeCommit',
-      'raft/test/replication.test.ts: a majority is sufficient, and a minority is not',
+      'raft/test/replication.test.ts: a leader needs a majority to commit an entry',
     ],
     ['LeaderCommitPrecedingEntries', 'commit-preceding-entries'],
     ['FollowerCommitEntry', 'commit-lagging-follower', 'replication-first-command'],
@@ -119,7 +119,7 @@ const etcdUnitTests: Suite = {
     ['LeaderTransferTimeout', 'transfer-gives-up'],
     [
       'LeaderTransferIgnoreProposal',
-      'raft/test/transfer.test.ts: refuses commands during the transfer, and names the target',
+      'raft/test/transfer.test.ts: a leader rejects commands during a leadership transfer',
     ],
     ['LeaderTransferReceiveHigherTermVote', 'transfer-later-term'],
     ['LeaderTransferRemoveNode', 'transfer-and-change'],
@@ -148,7 +148,10 @@ const etcdSmallSuites: Suite = {
     ['SnapshotSucceed', 'snapshot-slow-follower'],
     ['SnapshotAbort', 'snapshot-acknowledged-behind'],
     ['RawNodeBoundedLogGrowthWithPartition', 'replication-backpressure'],
-    ['RawNodeConsumeReady', 'testing/src/conformance/effect-cases.ts: returns each effect only once'],
+    [
+      'RawNodeConsumeReady',
+      'testing/src/conformance/effect-cases.ts: the engine returns each effect only once',
+    ],
     ['confchange/joint_autoleave', 'membership-joint'],
     ['confchange/joint_idempotency', 'membership-invalid'],
     ['confchange/joint_learners_next', 'membership-demote-leader'],
@@ -158,31 +161,28 @@ const etcdSmallSuites: Suite = {
     ['confchange/simple_safety', 'membership-invalid', 'membership-lagging-refused'],
     [
       'confchange/update',
-      'raft/test/membership.test.ts: a change is refused if it renumbers a member or gives its number to another node',
+      'raft/test/membership.test.ts: a leader rejects a membership change that reassigns node numbers',
     ],
-    [
-      'confchange/zero',
-      'core/src/membership.test.ts: an empty member list is rejected, as are duplicate, malformed or wrongly numbered members',
-    ],
+    ['confchange/zero', 'core/src/membership.test.ts: validation rejects an empty or malformed member list'],
     [
       'confchange/quick_test',
       'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
     ],
     [
       'quorum/joint_commit',
-      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, as found by exhaustive search',
+      'core/src/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
     ],
     [
       'quorum/joint_vote',
-      'core/src/quorum.prop.test.ts: returns won, lost or pending, depending on whether outstanding votes can still change the result',
+      'core/src/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
     ],
     [
       'quorum/majority_commit',
-      'core/src/quorum.prop.test.ts: returns the greatest value that some quorum has reached, as found by exhaustive search',
+      'core/src/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
     ],
     [
       'quorum/majority_vote',
-      'core/src/quorum.prop.test.ts: returns won, lost or pending, depending on whether outstanding votes can still change the result',
+      'core/src/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
     ],
   ],
 };
@@ -193,7 +193,7 @@ const hashicorp: Suite = {
     [
       'LeaderPartitions',
       'checkquorum-two-leaders',
-      'raft/test/fault-injection.test.ts: election safety and state machine safety hold, commit indexes never decrease, reads are linearizable, and nodes converge once the faults stop',
+      'raft/test/fault-injection.test.ts: the cluster preserves its safety properties under random faults',
     ],
     ['SlowSendVote', 'election-slow-votes'],
     ['SlowRecvVote', 'election-slow-votes'],

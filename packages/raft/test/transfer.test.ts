@@ -62,7 +62,7 @@ describe('dissertation §3.10: a leader transfers its leadership', () => {
     expect(cluster.leaders()).toEqual(['n2']);
   });
 
-  it('refuses commands during the transfer, and names the target', () => {
+  it('a leader rejects commands during a leadership transfer', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');
     cluster.isolate('n2');

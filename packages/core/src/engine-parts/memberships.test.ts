@@ -20,7 +20,7 @@ function three(): Memberships {
 }
 
 describe('memberships of a log', () => {
-  it('the latest one in the log is in effect, and a membership takes effect at the index of its entry', () => {
+  it('a configuration takes effect at the index of its log entry', () => {
     const memberships = three();
     expect(memberships.latest).toEqual({ index: 9, membership: third });
     expect(memberships.previous).toEqual(second);

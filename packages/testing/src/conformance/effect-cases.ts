@@ -10,7 +10,7 @@ export function effectCases<Message extends EngineMessage>(
 ): readonly ConformanceCase[] {
   return [
     { name: 'reports its id and kind', run: () => reportsIdentity(engine) },
-    { name: 'returns each effect only once', run: () => givesEffectsOnce(engine) },
+    { name: 'the engine returns each effect only once', run: () => givesEffectsOnce(engine) },
     { name: 'commits entries only after a quorum has saved them', run: () => waitsForQuorum(engine) },
     { name: 'applies entries only after it has saved them itself', run: () => waitsForOwnDisk(engine) },
     { name: 'saves all commands of a turn together', run: () => batches(engine) },
