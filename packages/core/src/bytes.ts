@@ -9,6 +9,9 @@ import { decodeUtf8, encodeUtf8, shortTextMax, writeAscii } from './utf8.js';
 
 const empty = new Uint8Array(0);
 
+/** A source of at least this length probably contains many byte strings. */
+const manyViewsBytesMin = 1024;
+
 /**
  * Writes values into one growing buffer.
  *
@@ -65,6 +68,12 @@ export class ByteWriter {
    * @param value - Integer from 0 to 2^53 - 1.
    */
   varint(value: number): void {
+    // Most values fit into one byte. This path is short enough for V8 to inline.
+    if (typeof value === 'number' && (value & 0x7f) === value) this.u8(value);
+    else this.#longVarint(value);
+  }
+
+  #longVarint(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0)
       throw new InvariantViolation(`varint ${value} must be a non-negative safe integer`);
     this.#reserve(8);
@@ -184,8 +193,10 @@ export class ByteWriter {
   }
 
   #reserve(more: number): void {
-    const needed = this.#length + more;
-    if (needed <= this.#buffer.length) return;
+    if (this.#length + more > this.#buffer.length) this.#grow(this.#length + more);
+  }
+
+  #grow(needed: number): void {
     const grown = new Uint8Array(Math.max(needed, this.#buffer.length * 2, 64));
     grown.set(this.view());
     this.#buffer = grown;
@@ -198,6 +209,7 @@ export class ByteWriter {
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
+  #buffer: ArrayBufferLike | undefined;
   #position = 0;
 
   /** @param bytes - The bytes to read. Not copied. */
@@ -239,6 +251,10 @@ export class ByteReader {
       this.#position++;
       return first;
     }
+    return this.#longVarint();
+  }
+
+  #longVarint(): number {
     let value = 0;
     let scale = 1;
     for (let length = 1; length <= 8; length++) {
@@ -274,7 +290,12 @@ export class ByteReader {
    */
   raw(length: number): Uint8Array {
     const start = this.#advance(length);
-    return this.#bytes.subarray(start, start + length);
+    const bytes = this.#bytes;
+    if (bytes.length < manyViewsBytesMin || bytes.constructor !== Uint8Array)
+      return bytes.subarray(start, start + length);
+    // The constructor is faster than subarray(), but looking up the buffer is slow, so this pays only for many views.
+    this.#buffer ??= bytes.buffer;
+    return new Uint8Array(this.#buffer, bytes.byteOffset + start, length);
   }
 
   /** Reads a string; malformed UTF-8 is refused. */
@@ -305,14 +326,16 @@ export class ByteReader {
   }
 
   #advance(length: number): number {
-    if (length > this.remaining) {
-      throw new DecodeError(
-        `${length} bytes are expected at offset ${this.#position}, but only ${this.remaining} are left`,
-      );
-    }
     const start = this.#position;
-    this.#position += length;
+    if (length > this.#bytes.length - start) throw this.#tooShort(length);
+    this.#position = start + length;
     return start;
+  }
+
+  #tooShort(length: number): DecodeError {
+    return new DecodeError(
+      `${length} bytes are expected at offset ${this.#position}, but only ${this.remaining} are left`,
+    );
   }
 }
 

@@ -158,7 +158,9 @@ export class EffectExecutor<Message extends EngineMessage> {
       return;
     }
     const save: PendingSave<Message> = { write, messages };
-    this.#pending.push(save);
+    // A push onto an empty array would allocate space for seventeen elements.
+    if (this.#pending.length === 0) this.#pending = [save];
+    else this.#pending.push(save);
     this.#handlers.save(save);
   }
 
@@ -171,7 +173,8 @@ export class EffectExecutor<Message extends EngineMessage> {
   }
 
   #nextDurable(): PendingSave<Message> | undefined {
-    const [next] = this.#pending;
+    if (this.#early.size === 0) return undefined;
+    const next = this.#pending[0];
     return next !== undefined && this.#early.delete(next) ? next : undefined;
   }
 }

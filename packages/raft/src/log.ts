@@ -174,7 +174,7 @@ export class RaftLog {
       if (bytes + more > bytesMax && end > start) break;
       bytes += more;
     }
-    const entries = this.#entries.slice(start, end);
+    const entries = sliceOf(this.#entries, start, end);
     const slice = { from, through: from + entries.length - 1, entries, bytes };
     if (slice.through === this.lastIndex) this.#lastSlice = slice;
     return slice;
@@ -186,7 +186,7 @@ export class RaftLog {
       from > this.#discarded.index && through <= this.lastIndex,
       'the requested entries must be in the log',
     );
-    return this.#entries.slice(from - this.#discarded.index - 1, through - this.#discarded.index);
+    return sliceOf(this.#entries, from - this.#discarded.index - 1, through - this.#discarded.index);
   }
 
   append(entry: Entry): void {
@@ -360,4 +360,10 @@ const overheadBytes = entryBytesOf(0);
 /** Returns an entry's size in bytes as counted towards the size limits, or 0 for `undefined`. */
 export function entryBytes(entry: Entry | undefined): number {
   return entry === undefined ? 0 : entry.data.length + overheadBytes;
+}
+
+/** Like `entries.slice(start, end)`, but faster for a single entry, which is the usual case under light load. */
+function sliceOf(entries: readonly Entry[], start: number, end: number): Entry[] {
+  const only = end === start + 1 ? entries[start] : undefined;
+  return only === undefined ? entries.slice(start, end) : [only];
 }

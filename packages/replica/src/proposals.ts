@@ -163,7 +163,7 @@ export class Proposals<Result> {
     if (proposal === undefined) return;
     const call = this.#calls.take(proposal);
     if (call === undefined) return;
-    invariant(call.type === 'command', `proposal ${proposal} must be a command, like its entry`);
+    invariant(call.type === 'command', 'a proposal must be a command if its entry is one');
     this.#applied++;
     call.resolve({ index, term, result });
   }

@@ -127,7 +127,7 @@ export class Outbox<Message extends EngineMessage> {
  */
 function withItem<Item>(list: Item[] | undefined, item: Item): Item[] {
   if (list === undefined) return [item];
-  const [first] = list;
+  const first = list[0];
   if (list.length === 1 && first !== undefined) return [first, item];
   list.push(item);
   return list;
