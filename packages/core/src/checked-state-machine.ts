@@ -1,6 +1,6 @@
 /**
- * Calls a state machine and checks its results. This detects an invalid result before the runtime stores or discards
- * any data because of it. Used by every runtime, in production and in simulation.
+ * Calls a state machine and checks its results. The checks prevent an invalid result from causing the runtime to store
+ * or discard data. Used by every runtime, in production and in simulation.
  */
 
 import { isBytes } from './arguments.js';
@@ -53,12 +53,12 @@ export class StateMachineError extends SynodError {
   }
 }
 
-/** Minimum chunk size in bytes for a snapshot that is copied into memory. The last chunk may be smaller. */
+/** When a snapshot is copied into memory, consecutive small chunks are joined until they reach this size in bytes. */
 const capturedBytes = 64 * 1024;
 
 /**
- * Fingerprint of each state machine's initial state. If the same object is passed in again with a different
- * fingerprint, it still has state from its earlier use.
+ * Fingerprint of each state machine's initial state. Used to detect a reused state machine that still has state from
+ * its earlier use.
  */
 const initialStates = new WeakMap<object, string>();
 

@@ -1,7 +1,7 @@
 /**
  * A textbook checksum: the sum of the bytes modulo a prime. It detects most accidental changes, but ignores the order
  * of the bytes: it misses every swap, every inserted or removed zero byte, and about one in sixteen two-bit errors.
- * Therefore the log and the wire use CRC-32C.
+ * Synod's write-ahead log and network protocol therefore use CRC-32C instead.
  */
 import { InvalidArgumentError, parseBytes } from '@synod/core';
 

@@ -288,7 +288,10 @@ export class GroupCommit {
     }
   }
 
-  /** Serializes changes to the reserved space, because writes of snapshots and the identity file also release space. */
+  /**
+   * Runs changes to the reserved space one at a time, because the log, snapshots and the identity file may all need
+   * reserved space at once.
+   */
   #changeReserve<Result>(change: () => Promise<Result>): Promise<Result> {
     const changed = this.#reserveChanges.then(change);
     this.#reserveChanges = changed.catch(() => undefined);

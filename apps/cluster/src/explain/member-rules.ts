@@ -91,8 +91,8 @@ function expired({ id, status, incoming }: Member, view: ClusterView): Cause | u
 }
 
 /**
- * Decides which side of a refused handshake is misconfigured. A node is reported if it disagrees with several nodes, or
- * with one node that has a working link to another peer.
+ * Decides which side of a refused handshake is misconfigured. Reports this node if its handshakes with several peers
+ * were refused. If only one peer is involved, reports this node only if that peer has a working link to a third node.
  */
 function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefined {
   const refused = links.filter(

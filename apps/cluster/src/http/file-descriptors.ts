@@ -51,7 +51,7 @@ export interface GatewayConnections {
  *
  * @param peers - Number of other nodes.
  * @param limit - Maximum number of descriptors of the process.
- * @param clientsMax - Upper limit for client connections, however many descriptors are available.
+ * @param clientsMax - Maximum number of client connections, even if there are enough descriptors for more.
  * @throws {@link InvalidArgumentError} when the limit is too low for a node.
  */
 export function nodeConnections(

@@ -1,4 +1,4 @@
-/** The attacked cluster: three node processes and a gateway, with one token between nodes and another for clients. */
+/** The attacked cluster: three node processes and a gateway. Peers and clients authenticate with different tokens. */
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';

@@ -12,7 +12,7 @@ import { decode } from '../wire/protobuf.js';
 import type { ByteFile } from './bbolt-reader.js';
 import { EtcdSnapshotError, loadDatabase, withFile } from './etcd-snapshot.js';
 
-/** A member from the `--initial-cluster` of the restore. */
+/** A member that was listed in the `--initial-cluster` option of `etcdctl snapshot restore`. */
 export interface RestoredMember {
   /** The id that etcd would use. */
   readonly id: bigint;

@@ -60,7 +60,7 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly tickMs?: number;
   /**
    * Number of commands between two snapshots. After a snapshot, the log retains `snapshotEntries / 10` entries.
-   * Default: the engine's default.
+   * If omitted, the defaults of the replica and the engine apply.
    */
   readonly snapshotEntries?: number;
   /** Addresses of the nodes. `undefined` if the transport needs none. */
