@@ -1,8 +1,10 @@
 /** Panel with the load balancing strategy, and the share of the recent reads that each node has answered. */
+
+import { useState } from 'preact/hooks';
 import type { BalanceState, ClusterView } from './cluster-view.js';
 import { formatAmount } from './formatting.js';
+import { chooseStrategy } from './gateway-requests.js';
 import { pointsOf, type Sample } from './samples.js';
-import { StrategyChoice } from './strategy-choice.js';
 
 const recentSeconds = 10;
 const stateNotes: Readonly<Record<BalanceState, string>> = {
@@ -51,4 +53,33 @@ export function BalancerPanel({
 
 function sum(values: readonly (number | null)[]): number {
   return values.reduce<number>((total, value) => total + (value ?? 0), 0);
+}
+
+interface StrategyChoiceProperties {
+  readonly cluster: ClusterView;
+}
+
+/** List of strategies if the gateway offers a choice; otherwise the name of the current one. */
+function StrategyChoice({ cluster: { strategy, strategies } }: StrategyChoiceProperties) {
+  const [problem, setProblem] = useState<string>();
+  if (strategy === undefined) return null;
+  if (strategies.length === 0) return <span class="panel-note">load balancing of reads: {strategy}</span>;
+  return (
+    <span class="panel-note">
+      <label>
+        load balancing of reads:{' '}
+        <select
+          value={strategy}
+          onChange={(event) => void chooseStrategy(event.currentTarget.value).then(setProblem)}
+        >
+          {strategies.map((name) => (
+            <option key={name} value={name}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>
+      {problem !== undefined && <span role="alert"> {problem}</span>}
+    </span>
+  );
 }

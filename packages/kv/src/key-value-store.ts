@@ -3,16 +3,16 @@
  * so it cannot fail halfway.
  */
 import { invariant, unreachable } from '@synod/core';
-import type { Alarm, ControlCommand } from './control-command.js';
+import type { Alarm, ControlCommand, MetadataEntry } from './control-command.js';
 import { intervalOf } from './key-range.js';
 import { type KeyText, textOf } from './key-text.js';
 import type { KeyValue } from './key-value.js';
 import { LeaseTable } from './lease-table.js';
 import type { KvLimits } from './limits.js';
-import { MetadataTable } from './metadata-table.js';
 import { executeRange } from './range-query.js';
 import type { RefusalCode } from './refusal.js';
 import type { DeleteRangeResponse, OperationResponse, PutResponse, TransactionResult } from './result.js';
+import { hashOfText } from './state-digest.js';
 import type {
   DeleteRangeOperation,
   Operation,
@@ -222,4 +222,30 @@ function versionAfter(
     version: (before?.version ?? 0) + 1,
     lease: (put.ignoreLease === true ? before?.lease : put.lease) ?? 0n,
   };
+}
+
+/** A small table of strings outside the key space, for server configuration. Keeps the order of creation. */
+class MetadataTable {
+  /** Number of commands that have set entries. */
+  version = 0;
+  /** Sum of the hashes of all entries. */
+  hash = 0;
+  /** Total length of all names and values. */
+  length = 0;
+  readonly entries = new Map<string, string>();
+
+  /** Sets or removes an entry. */
+  set([name, value]: MetadataEntry): void {
+    this.#account(name, -1);
+    if (value === undefined) this.entries.delete(name);
+    else this.entries.set(name, value);
+    this.#account(name, 1);
+  }
+
+  #account(name: string, sign: 1 | -1): void {
+    const value = this.entries.get(name);
+    if (value === undefined) return;
+    this.length += sign * (name.length + value.length);
+    this.hash = (this.hash + sign * hashOfText(`${name.length} ${name}${value}`)) >>> 0;
+  }
 }

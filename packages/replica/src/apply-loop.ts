@@ -17,8 +17,8 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
-import { copyMembership } from './copy-membership.js';
 import type { ReplicaSettings, SnapshotInterval } from './limits.js';
+import { copyMembership } from './member-plan.js';
 import type { Proposals } from './proposals.js';
 import type { ReplicaStatus } from './replica.js';
 

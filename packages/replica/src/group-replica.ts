@@ -2,20 +2,20 @@
  * The replica of one group. It accepts calls, runs the engine through the driver, and passes each kind of effect to the
  * component that executes it.
  */
-
-import type {
-  Effects,
-  EngineMessage,
-  EngineTiming,
-  GroupId,
-  LogIndex,
-  Membership,
-  NodeId,
-  SnapshotMeta,
+import {
+  describeValue,
+  type Effects,
+  type EngineMessage,
+  type EngineTiming,
+  type GroupId,
+  InvalidArgumentError,
+  type LogIndex,
+  type Membership,
+  type NodeId,
+  type SnapshotMeta,
+  type StorageSpace,
 } from '@synod/core';
-import { describeValue, InvalidArgumentError } from '@synod/core';
 import { type ApplyHooks, ApplyLoop } from './apply-loop.js';
-import { copyMembership } from './copy-membership.js';
 import { EngineDriver, type TurnHooks } from './engine-driver.js';
 import {
   ClosedError,
@@ -25,7 +25,6 @@ import {
   StateDivergedError,
 } from './errors.js';
 import type { HostEventListener, RuntimeEvent } from './events.js';
-import { explain } from './explanation.js';
 import type { GroupParts } from './group-parts.js';
 import type { StateMessage } from './host-payload.js';
 import {
@@ -35,6 +34,7 @@ import {
   type QuiescenceState,
 } from './idle-position.js';
 import { LeaderWatch } from './leader-watch.js';
+import { copyMembership } from './member-plan.js';
 import { PayloadIntake } from './payload-intake.js';
 import { PeerOutbox } from './peer-outbox.js';
 import { Proposals } from './proposals.js';
@@ -579,4 +579,37 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (!wasFailed) this.#parts.events.emit(this.group, { type: 'closed' });
     this.#parts.closed();
   }
+}
+
+/** The replica state that the explanation uses, in addition to the engine's status. */
+interface ReplicaSituation {
+  readonly state: ReplicaState;
+  readonly failure: Error | undefined;
+  readonly diverged: Error | undefined;
+  readonly admissionGap: () => string;
+  readonly space: StorageSpace | undefined;
+  readonly isRestoring: boolean;
+  /** Why this node refused a snapshot that it needs. */
+  readonly tooLarge: string | undefined;
+  /** Reason why a command is not skipped yet. */
+  readonly skipWaitsFor: string | undefined;
+  /** Reason why the latest snapshot failed. */
+  readonly snapshotFailure: string | undefined;
+}
+
+/** Explains what a replica is doing or waiting for. `ofEngine` is the engine's own explanation. */
+function explain(ofEngine: string, situation: ReplicaSituation): string {
+  const { state, failure, diverged, admissionGap, space, isRestoring, tooLarge } = situation;
+  const { snapshotFailure, skipWaitsFor } = situation;
+  if (failure !== undefined) return failure.message;
+  if (state === 'closed') return 'the replica is closed';
+  if (state === 'waitingForAdmission') return admissionGap();
+  if (diverged !== undefined) return diverged.message;
+  if (space?.isFull === true)
+    return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
+  if (isRestoring) return 'the state machine is being restored from a snapshot';
+  if (skipWaitsFor !== undefined) return skipWaitsFor;
+  if (snapshotFailure !== undefined)
+    return `the log grows because the last snapshot failed: ${snapshotFailure}; ${ofEngine}`;
+  return tooLarge === undefined ? ofEngine : `${tooLarge}; ${ofEngine}`;
 }

@@ -94,3 +94,9 @@ function notMember(id: NodeId, { members }: Membership): SynodError {
     message: `${id} is not a member: the members are ${names}`,
   });
 }
+
+/** Returns a deep copy, so that a caller cannot change the group by modifying a membership that it passed or received. */
+export function copyMembership(membership: Membership): Membership {
+  const members = membership.members.map((member) => ({ ...member }));
+  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters] };
+}

@@ -9,6 +9,7 @@ import {
   type NodeId,
   type StorageSpace,
 } from '@synod/core';
+import { hasSpaceFor } from './disk-space-watch.js';
 import type { EngineDriver } from './engine-driver.js';
 import {
   payloadKinds,
@@ -19,7 +20,6 @@ import {
   readSnapshotResume,
   readSnapshotSeal,
 } from './payload.js';
-import { hasSpaceFor } from './reserve-shares.js';
 import type { SkipAgreement } from './skip-agreement.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
 import type { SnapshotSender } from './snapshot-sender.js';

@@ -27,7 +27,7 @@ import {
   SynodError,
 } from '@synod/core';
 import { type CallEnd, CallTable } from './call-table.js';
-import { copyMembership } from './copy-membership.js';
+import { hasSpaceFor } from './disk-space-watch.js';
 import {
   AbortedError,
   CommandTooLargeError,
@@ -37,9 +37,9 @@ import {
   TimedOutError,
 } from './errors.js';
 import type { ReplicaSettings } from './limits.js';
+import { copyMembership } from './member-plan.js';
 import { refusalError } from './refusal-error.js';
 import type { Applied, CallOptions, ChangeOptions, ProposeOptions } from './replica.js';
-import { hasSpaceFor } from './reserve-shares.js';
 
 /** Once a batch has this many commands, further commands are copied into a shared buffer. */
 const pooledCommandsMin = 16;

@@ -22,6 +22,8 @@ import {
   type NodeStorage,
   type PeerHello,
   parseArray,
+  parseFunction,
+  parseFunctions,
   parseInteger,
   parseNodeId,
   parseObject,
@@ -60,11 +62,11 @@ import {
   type SharedSettings,
   type StateMessage,
 } from './host-payload.js';
+import { sharedTurns, Ticker } from './host-scheduling.js';
 import { checkSettingsFit } from './identity-sizes.js';
 import type { PausableReplica } from './idle-position.js';
 import { IncarnationCorrections } from './incarnation-corrections.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from './limits.js';
-import { checkGroupOptions, checkHostOptions } from './option-types.js';
 import { PeerIdentities } from './peer-identities.js';
 import { PayloadWriters } from './peer-outbox.js';
 import { Quiescence } from './quiescence.js';
@@ -73,8 +75,6 @@ import { SendRate } from './send-rate.js';
 import { sharedSizes } from './shared-sizes.js';
 import { SnapshotStore } from './snapshot-store.js';
 import { systemClock, systemDefer } from './system-clock.js';
-import { Ticker } from './ticker.js';
-import { sharedTurns } from './turn-queue.js';
 
 /**
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
@@ -651,4 +651,34 @@ function checkSkips(skips: readonly LogPosition[]): readonly LogPosition[] {
 function bytesPerSecond({ snapshotBytesPerSecond }: HostOptions): number {
   if (snapshotBytesPerSecond === undefined) return Number.POSITIVE_INFINITY;
   return parseInteger(snapshotBytesPerSecond, 'snapshotBytesPerSecond', 1);
+}
+
+/**
+ * Checks the types of the options of a host, for callers without TypeScript. Ranges are checked where they are used.
+ *
+ * @returns The same options.
+ * @throws InvalidArgumentError naming the first option of a wrong type.
+ */
+function checkHostOptions(options: HostOptions): HostOptions {
+  const { storage, transport, clock, defer, onEvent } = parseObject(options, 'options of the host');
+  parseFunctions(storage, 'storage', ['group', 'close']);
+  parseFunctions(transport, 'transport', ['start', 'send', 'close']);
+  if (clock !== undefined) parseFunctions(clock, 'clock', ['now', 'after']);
+  if (defer !== undefined) parseFunction(defer, 'defer');
+  if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
+  return options;
+}
+
+/**
+ * Checks the types of the options of a group, except its state machine.
+ *
+ * @throws InvalidArgumentError naming the first option of a wrong type.
+ */
+function checkGroupOptions<Message extends EngineMessage, Result>(
+  options: GroupOptions<Message, Result>,
+): void {
+  const { createEngine, codec, limits } = parseObject(options, 'options of the group');
+  parseFunction(createEngine, 'createEngine');
+  parseFunctions(codec, 'codec', ['encode', 'decode']);
+  if (limits !== undefined) parseObject(limits, 'limits');
 }

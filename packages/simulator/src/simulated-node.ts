@@ -21,16 +21,15 @@ import {
   type Term,
 } from '@synod/core';
 import { AppliedMachine, type CallResult, type ChangeResult } from './applied-machine.js';
-import { ClaimCheck } from './claim-check.js';
 import { exponential } from './drawing.js';
-import { NodeClock } from './node-clock.js';
+import { NodeClock, ProcessPause } from './node-clock.js';
 import type { NodeEnvironment } from './node-environment.js';
 import { NodeSnapshots } from './node-snapshots.js';
 import type { NodeStore, StopReason, StoreOwner } from './node-store.js';
-import { ProcessPause } from './process-pause.js';
 import { ReportedState } from './reported-state.js';
+import type { SafetyLedger } from './safety-ledger.js';
 import type { SimulatedDisk } from './simulated-disk.js';
-import type { Subject } from './subject.js';
+import type { CheckedEngine, DurableVote, Subject } from './subject.js';
 import { check, guardEngine, stepGuarded, takeEffectsGuarded } from './violation.js';
 
 /** A node of the simulated cluster. */
@@ -411,5 +410,37 @@ export class SimulatedNode<
   #requireEngine(): ConsensusEngine<Message> {
     invariant(this.#engine !== undefined, `the engine of ${this.id} must be running`);
     return this.#engine;
+  }
+}
+
+/** Checks that the state on which a node's messages rely is durable. */
+class ClaimCheck<Message extends EngineMessage> {
+  readonly #id: NodeId;
+  readonly #engine: CheckedEngine<Message>;
+  readonly #ledger: SafetyLedger;
+  readonly #disk: SimulatedDisk;
+
+  constructor(id: NodeId, engine: CheckedEngine<Message>, ledger: SafetyLedger, disk: SimulatedDisk) {
+    this.#id = id;
+    this.#engine = engine;
+    this.#ledger = ledger;
+    this.#disk = disk;
+  }
+
+  /** Checks a message before it is sent. */
+  check(message: Message): void {
+    const claim = this.#engine.claim?.(message);
+    if (claim === undefined) return;
+    // Leading a term requires no further durable state.
+    const durable = claim.type === 'leads' ? undefined : this.durable();
+    this.#ledger.checkClaim(this.#id, claim, this.#disk, durable);
+  }
+
+  /** Term and vote on the disk; `undefined` when the engine's hard state cannot be decoded. */
+  durable(): DurableVote | undefined {
+    const { readHardState } = this.#engine;
+    if (readHardState === undefined) return undefined;
+    const { hardState } = this.#disk;
+    return hardState === undefined ? { term: 0, votedFor: undefined } : readHardState(hardState);
   }
 }

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeIdentity, encodeIdentity } from './identity-file.js';
-import { writeIncarnation } from './incarnation-bytes.js';
-import { sealHeader } from './sealed-header.js';
+import { sealHeader, writeIncarnation } from './sealed-header.js';
 
 const own = '0123456789abcdef0123456789abcdef';
 

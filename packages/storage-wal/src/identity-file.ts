@@ -26,8 +26,13 @@ import {
   type NodeIdentity,
   readNodeId,
 } from '@synod/core';
-import { readIncarnation, writeIncarnation } from './incarnation-bytes.js';
-import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
+import {
+  type FileFormat,
+  openHeaderFile,
+  readIncarnation,
+  sealHeader,
+  writeIncarnation,
+} from './sealed-header.js';
 
 /** Path of the file. */
 export const identityPath = 'identity';

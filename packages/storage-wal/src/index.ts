@@ -56,10 +56,9 @@ export {
 } from './inspect/repair-plan.js';
 export { type RepairReport, repairWal } from './inspect/repair-wal.js';
 export type { SectionVisitor } from './inspect/segment-walk.js';
-export { useWalDirectory } from './inspect/use-wal-directory.js';
 export { nodeFileSystem } from './node-file-system.js';
 export { openWal } from './open-wal.js';
-export { openWalDirectory } from './open-wal-directory.js';
+export { openWalDirectory, useWalDirectory } from './open-wal-directory.js';
 export type { LogChange, LogRecord } from './record.js';
 export type { TornTail } from './recovery.js';
 export type { WalEvent, WalOptions, WalSettings } from './wal-options.js';

@@ -2,7 +2,15 @@
  * The header of every file of the storage: one sealed (checksummed) frame that starts with the file type and its format
  * version. This way, a damaged file, a file of another type and a file of a later release give three different errors.
  */
-import { ByteReader, ByteWriter, encodeUtf8, isSynodError } from '@synod/core';
+import {
+  ByteReader,
+  ByteWriter,
+  encodeUtf8,
+  type Incarnation,
+  InvalidArgumentError,
+  isIncarnation,
+  isSynodError,
+} from '@synod/core';
 import { openFrame, sealFrame } from '@synod/integrity';
 import { StorageCorruptError, StorageVersionError } from './errors.js';
 
@@ -99,4 +107,35 @@ function damaged(format: FileFormat, file: string, found: string): StorageCorrup
     { file, offset: 0, expected: `a sealed ${format.kind} header`, found },
     format.advice,
   );
+}
+
+const incarnationLength = 16;
+
+/**
+ * Writes an incarnation as 16 bytes.
+ *
+ * @param writer - Receives the bytes.
+ * @param incarnation - 32 lower-case hexadecimal digits.
+ * @throws InvalidArgumentError when it is not a valid incarnation.
+ */
+export function writeIncarnation(writer: ByteWriter, incarnation: Incarnation): void {
+  if (!isIncarnation(incarnation)) {
+    throw new InvalidArgumentError(
+      `incarnation ${JSON.stringify(incarnation)} is not 32 lower-case hexadecimal digits`,
+    );
+  }
+  for (let position = 0; position < incarnation.length; position += 2) {
+    writer.u8(Number.parseInt(incarnation.slice(position, position + 2), 16));
+  }
+}
+
+/**
+ * Reads an incarnation.
+ *
+ * @param reader - Source of the bytes.
+ */
+export function readIncarnation(reader: ByteReader): Incarnation {
+  let digits = '';
+  for (const byte of reader.raw(incarnationLength)) digits += byte.toString(16).padStart(2, '0');
+  return digits;
 }

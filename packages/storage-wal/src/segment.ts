@@ -18,8 +18,13 @@
  */
 import { ByteWriter, type Incarnation } from '@synod/core';
 import { crc32c, frameOverheadBytes } from '@synod/integrity';
-import { readIncarnation, writeIncarnation } from './incarnation-bytes.js';
-import { type FileFormat, openHeader, sealHeader } from './sealed-header.js';
+import {
+  type FileFormat,
+  openHeader,
+  readIncarnation,
+  sealHeader,
+  writeIncarnation,
+} from './sealed-header.js';
 
 /** Directory of the segments. */
 export const walDirectory = 'wal';

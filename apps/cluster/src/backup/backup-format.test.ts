@@ -18,9 +18,8 @@ import {
   verifyBackupFile,
   writeBackupFile,
 } from './backup-file.js';
-import { BackupDamagedError, type BackupHeader } from './backup-format.js';
+import { BackupDamagedError, type BackupHeader, backupBytes } from './backup-format.js';
 import { BackupReader } from './backup-reader.js';
-import { backupBytes } from './backup-writer.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {

@@ -63,7 +63,7 @@ export interface BackupTrailer {
 }
 
 /** Maximum number of bytes in one chunk. */
-export const backupChunkBytesMax = 65_536;
+const backupChunkBytesMax = 65_536;
 
 /** Maximum length of a frame. Sufficient for a header with the maximum number of members. */
 export const backupFrameBytesMax = (1 << 18) + frameOverheadBytes;
@@ -94,8 +94,34 @@ export class BackupDamagedError extends SynodError {
   }
 }
 
+/**
+ * Yields the bytes of a backup as a stream, so that it is never completely in memory.
+ *
+ * @param header - The header.
+ * @param content - A snapshot of the store, in pieces of any size.
+ * @returns The header, then a frame for each chunk, then the trailer.
+ */
+export function* backupBytes(header: BackupHeader, content: Iterable<Uint8Array>): Generator<Uint8Array> {
+  const headerFrame = encodeBackupHeader(header);
+  yield headerFrame;
+  let chunks = 0;
+  let bytes = 0;
+  let checksum = 0;
+  for (const piece of content) {
+    for (let start = 0; start < piece.length; start += backupChunkBytesMax) {
+      const chunk = piece.subarray(start, start + backupChunkBytesMax);
+      yield sealFrame([Uint8Array.of(chunkType), chunk], backupSalt(headerFrame, chunks, chunkType));
+      chunks++;
+      bytes += chunk.length;
+      checksum = crc32c(chunk, checksum);
+    }
+  }
+  const trailer = encodeBackupTrailer({ chunks, bytes, checksum });
+  yield sealFrame(trailer, backupSalt(headerFrame, chunks, trailerType));
+}
+
 /** Encodes and seals a backup header. */
-export function encodeBackupHeader(header: BackupHeader): Uint8Array {
+function encodeBackupHeader(header: BackupHeader): Uint8Array {
   const writer = new ByteWriter();
   writer.raw(kind);
   writer.u8(backupVersion);
@@ -160,7 +186,7 @@ export function backupSalt(
 }
 
 /** Encodes a backup trailer. */
-export function encodeBackupTrailer(trailer: BackupTrailer): Uint8Array {
+function encodeBackupTrailer(trailer: BackupTrailer): Uint8Array {
   const writer = new ByteWriter(32);
   writer.u8(trailerType);
   writer.varint(trailer.chunks);

@@ -1,9 +1,9 @@
 /** Rules for the links between nodes, and for the clock offsets that are measured over these links. */
 import type { NodeId } from '@synod/core';
+import type { Finding, PortProbe } from '../rest/explain-documents.js';
 import { limits } from '../signals/limits.js';
 import { describeStep, formatDuration, median } from '../signals/quantities.js';
 import { type ClusterView, type Link, type Symptom, silenceOf, works } from './cluster-view.js';
-import { linkFacts } from './link-facts.js';
 
 /** If both directions of a link fail at once, the two ends receive their last pings within this time of each other. */
 const pingSkewMs = 1_700;
@@ -126,4 +126,26 @@ function oneWay(view: ClusterView, symptom: Symptom, link: Link, back: Link): Sy
     ],
     next: `Check the route and outgoing firewall rules of ${from}, and the incoming rules of ${peer}: ip route; nft list ruleset`,
   };
+}
+
+const probeResults: Readonly<Record<PortProbe['result'], string>> = {
+  closed: 'refuses TCP connections',
+  unreachable: 'cannot be reached by TCP',
+  silent: 'accepts TCP connections but sends nothing',
+  responds: 'responds to a test connection',
+};
+
+/** Returns the evidence of a finding: one fact for each broken link. */
+export function linkFacts(links: readonly Link[]): Finding['evidence'] {
+  return links.map(({ from, peer, address, silentMs, probe, refusal, failure }) => {
+    const facts = [
+      `${peer} has not answered for ${formatDuration(silentMs)}`,
+      probe &&
+        `${address} ${probeResults[probe.result]}${probe.error === undefined ? '' : ` (${probe.error})`}`,
+      refusal === undefined
+        ? failure
+        : `${refusal.by === 'us' ? 'refused it' : 'was refused'} with ${refusal.code}`,
+    ];
+    return { node: from, fact: facts.filter(Boolean).join('; ') };
+  });
 }

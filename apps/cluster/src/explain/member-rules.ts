@@ -12,7 +12,7 @@ import {
   silenceOf,
   works,
 } from './cluster-view.js';
-import { linkFacts } from './link-facts.js';
+import { linkFacts } from './link-rules.js';
 import { adviceFor } from './wording.js';
 
 /** A node with its outgoing and incoming links. */

@@ -3,6 +3,8 @@
  * slow clients have deadlines, and every error has the same JSON format, whether it occurs before, in or after a
  * handler.
  */
+
+import type { ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
@@ -20,7 +22,6 @@ import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
-import { closeWithConnection } from './pipelined-responses.js';
 import { RecentTraffic } from './recent-traffic.js';
 import { BodyBudget } from './request-body.js';
 
@@ -468,4 +469,29 @@ async function until(condition: () => boolean, timeoutMs: number): Promise<void>
 
 function shorten(path: string): string {
   return path.length > 80 ? `${path.slice(0, 80)}…` : path;
+}
+
+const waitingBySocket = new WeakMap<Socket, Set<ServerResponse>>();
+
+/**
+ * Ensures that a new response emits `close` when its connection closes.
+ *
+ * The response to a pipelined request (RFC 9112 §9.3.2) waits until the earlier responses are complete. If the connection
+ * closes before that, Node.js does not emit `close` on the response, so a stream would never release its resources.
+ */
+function closeWithConnection(outgoing: ServerResponse): void {
+  if (outgoing.socket !== null) return;
+  const { socket } = outgoing.req;
+  const waiting = waitingBySocket.get(socket) ?? watchSocket(socket);
+  const remove = () => waiting.delete(outgoing);
+  waiting.add(outgoing.once('socket', remove).once('close', remove));
+}
+
+function watchSocket(socket: Socket): Set<ServerResponse> {
+  const waiting = new Set<ServerResponse>();
+  waitingBySocket.set(socket, waiting);
+  socket.once('close', () => {
+    for (const outgoing of waiting) outgoing.destroy().emit('close');
+  });
+  return waiting;
 }

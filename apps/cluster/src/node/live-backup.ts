@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { EngineKind } from '@synod/core';
-import { backupBytes } from '../backup/backup-writer.js';
+import { backupBytes } from '../backup/backup-format.js';
 import { type DownloadLimits, Downloads } from '../http/downloads.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import type { HttpReply } from '../http/http-server.js';

@@ -1,6 +1,6 @@
 /** Formats the result of a storage inspection as text. */
 import type { InspectedGroup, WalFinding, WalInspection } from '@synod/storage-wal';
-import { formatHardState } from './format-hard-state.js';
+import { formatHardState } from './log-dump.js';
 
 /** Descriptions of the verdicts. */
 const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {

@@ -1,9 +1,10 @@
 /** Formats the records of a log as text or JSON. */
 import type { Entry } from '@synod/core';
+import { decodeHardState as decodePaxosState, formatBallot } from '@synod/paxos';
+import { decodeHardState as decodeRaftState } from '@synod/raft';
 import type { InspectedRecord, InspectedSection } from '@synod/storage-wal';
 import { summaryOf } from '../node/entry-summary.js';
 import { base64Of } from '../rest/key-encoding.js';
-import { formatHardState } from './format-hard-state.js';
 
 /** Selects the records to show. */
 export interface DumpFilter {
@@ -96,4 +97,28 @@ function isShown(record: InspectedRecord['record'], filter: DumpFilter): boolean
 
 function shownEntries(entries: readonly Entry[], { from = 0 }: DumpFilter): readonly Entry[] {
   return from === 0 ? entries : entries.filter(({ index }) => index >= from);
+}
+
+/**
+ * Formats a hard state as text.
+ *
+ * @param bytes - The encoded hard state. The records of the two engines begin with different bytes.
+ */
+export function formatHardState(bytes: Uint8Array): string {
+  try {
+    const { term, votedFor, commitIndex, startNumber } = decodeRaftState(bytes);
+    return `raft: term ${term}, vote ${votedFor === undefined ? 'none' : `for ${votedFor}`}, committed through ${commitIndex}, start number ${startNumber}`;
+  } catch {
+    return formatPaxosState(bytes);
+  }
+}
+
+function formatPaxosState(bytes: Uint8Array): string {
+  try {
+    const { promised, decided, startNumber, votesAgain } = decodePaxosState(bytes);
+    const again = votesAgain.length === 0 ? '' : `, ${votesAgain.length} ranges voted for again`;
+    return `paxos: promised ballot ${formatBallot(promised)}, decided through ${decided}, start number ${startNumber}${again}`;
+  } catch {
+    return `${bytes.length} bytes of an unknown engine: ${Buffer.from(bytes).toString('hex')}`;
+  }
 }

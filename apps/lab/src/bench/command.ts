@@ -7,17 +7,16 @@ import { someOf } from '../flags.js';
 import { alignedTable, type Row } from '../output/table.js';
 import { measurePicks } from './balancer-picks.js';
 import { measureCluster } from './cluster-throughput.js';
-import { measureDisk } from './disk-ceiling.js';
 import { measureEmbedded } from './embedded-throughput.js';
 import { type EngineThroughput, measureEngines, profileEngine } from './engine-throughput.js';
 import { measureFailover } from './failover.js';
-import type { FunctionShare } from './function-shares.js';
 import { type IdleCase, measureIdleGroups } from './idle-groups.js';
 import { measureLifeRaft } from './liferaft-peer.js';
 import { measureCommands, measureSnapshotPauses } from './machine-commands.js';
 import { measuredEngines } from './measured-engines.js';
+import type { FunctionShare } from './profilers.js';
 import { transportPart } from './transport-part.js';
-import { measureWal } from './wal-throughput.js';
+import { measureDisk, measureWal } from './wal-throughput.js';
 
 const parts = [
   'engine',

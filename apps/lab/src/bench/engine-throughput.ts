@@ -5,10 +5,8 @@
 
 import { median } from '../measuring.js';
 import { allocatedBytes } from './allocation.js';
-import { allocators } from './allocation-profile.js';
-import type { FunctionShare } from './function-shares.js';
 import type { DrivenCluster, MeasuredEngine } from './measured-engines.js';
-import { profile } from './processor-profile.js';
+import { allocators, type FunctionShare, profile } from './profilers.js';
 
 /** Results of one case. */
 export interface EngineThroughput {

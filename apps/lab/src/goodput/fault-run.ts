@@ -15,8 +15,8 @@ import {
   type SenderCheckpoint,
   type SenderOptions,
 } from '@synod/integrity';
+import { blockBytes, numberedBlock, numberOf } from './exchange.js';
 import { type LinkConditions, LossyLink, noFaults } from './lossy-link.js';
-import { blockBytes, numberedBlock, numberOf } from './numbered-block.js';
 
 /** Results of a fault injection run. */
 export interface FaultRunOutcome {

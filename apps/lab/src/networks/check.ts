@@ -1,5 +1,4 @@
 /** Checks one engine in all network partition scenarios ("situations"), or in selected ones. */
-
 import { median } from '../measuring.js';
 import { type Network, nodeIds } from './network.js';
 import { NodeProcesses } from './node-processes.js';
@@ -12,7 +11,6 @@ import {
   type Situation,
 } from './prediction.js';
 import { ProxiedNetwork } from './proxied-network.js';
-import { type Finding, row } from './report.js';
 import { runTrial, type TrialResult } from './trial.js';
 import { Writers } from './writers.js';
 
@@ -130,4 +128,30 @@ async function medianWriteMs(nodes: NodeProcesses): Promise<number> {
     if (write >= warmUpWrites) tookMs.push(performance.now() - askedAt);
   }
   return median(tookMs);
+}
+
+/** One row of the table of results. */
+interface Finding {
+  /** The engine. */
+  readonly engine: string;
+  /** The network condition. */
+  readonly situation: string;
+  /** Prediction of the simulator. */
+  readonly predicted: string;
+  /** Result of the real processes. */
+  readonly measured: string;
+  /** Whether the result agrees with the prediction. */
+  readonly agrees: boolean;
+}
+
+/** Header of the table. */
+export const head = [
+  '| network | engine | simulated | real | recovery after healing | as predicted |',
+  '| --- | --- | --- | --- | --- | --- |',
+].join('\n');
+
+/** Returns one row of the table. */
+function row(finding: Finding, healed: string): string {
+  const { situation, engine, predicted, measured, agrees } = finding;
+  return `| ${[situation, engine, predicted, measured, healed, agrees ? 'yes' : 'NO'].join(' | ')} |`;
 }

@@ -5,12 +5,11 @@
 import { spawn } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { parseCount } from '../flags.js';
-import { nodeCount, runCheck } from './check.js';
+import { head, nodeCount, runCheck } from './check.js';
 import { Namespaces } from './namespaces.js';
 import { type Network, nodeIds } from './network.js';
 import { readPredictions, type Situation } from './prediction.js';
 import { ProxiedNetwork } from './proxied-network.js';
-import { head } from './report.js';
 import { RoutedNetwork } from './routed-network.js';
 
 interface Flags {

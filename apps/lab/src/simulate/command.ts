@@ -1,6 +1,18 @@
 /** `npm run sim`: fault injection runs by seed on all cores, replay of a script, and the search for planted bugs. */
+
+import { closeSync, openSync, writeFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
-import { drawScript, explain, parseScript, runScriptOnStorage, type Script } from '@synod/simulator';
+import {
+  drawScript,
+  explain,
+  parseScript,
+  type RunReport,
+  recordScript,
+  runScript,
+  runScriptOnStorage,
+  type Script,
+  type ScriptOptions,
+} from '@synod/simulator';
 import { bugBank } from './bugs/bug-bank.js';
 import { bugPage, bugRow, bugTableHead, type SearchResult, searchBug } from './bugs/bug-search.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
@@ -8,10 +20,10 @@ import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
 import { exploreCommand } from './exploration/explore.js';
 import { exploreSynodCommand } from './exploration/explore-synod.js';
 import { type Flags, readFlags } from './flags.js';
-import { recordRun } from './record-run.js';
+import { raftSubject } from './raft-subject.js';
 import { runtimeCommand } from './runtime/runtime-command.js';
 import { simulateOnAllCores, simulateSeeds } from './simulate-seeds.js';
-import { traceHashes } from './trace-hashes.js';
+import type { SimulationSubject } from './simulation-subject.js';
 import { subjectOn } from './wal-subject.js';
 
 /**
@@ -80,4 +92,37 @@ async function searchAll(names: true | string, flags: Flags): Promise<number> {
 
 function bankOf({ engine }: Flags): readonly PlantedBug[] {
   return engine === 'paxos' ? paxosBugs : bugBank;
+}
+
+/**
+ * Runs a script and writes the recording of every engine, for `synod replay`.
+ *
+ * @param script - The script.
+ * @param subject - The engine and its state machine.
+ * @param file - Path of the recording. An existing file is overwritten.
+ */
+export function recordRun(script: Script, subject: SimulationSubject, file: string): RunReport {
+  const descriptor = openSync(file, 'w');
+  try {
+    return recordScript(script, subject, { write: (block) => writeFileSync(descriptor, block) });
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/**
+ * Computes one hash per seed over all events of its run. Equal hashes on two machines or two versions of Node.js mean
+ * that the runs were identical. Yields one line per seed.
+ *
+ * @param first - First seed.
+ * @param last - Last seed.
+ * @param options - Length and faults of the runs.
+ */
+export function* traceHashes(first: number, last: number, options: ScriptOptions): Generator<string> {
+  const subject = raftSubject();
+  for (let seed = first; seed <= last; seed++) {
+    const { traceHash, events, finding } = runScript(drawScript(seed, options), subject);
+    const broken = finding === undefined ? '' : `  violated: ${finding.invariant}`;
+    yield `seed ${seed}  ${traceHash}  ${events} events${broken}`;
+  }
 }

@@ -12,7 +12,6 @@ import {
   root,
   type User,
 } from '../auth/accounts.js';
-import { Passwords } from '../auth/passwords.js';
 import { etcdError } from '../errors.js';
 import type { AuthenticateRequest, AuthUserChangePasswordRequest, EtcdServices } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
@@ -220,4 +219,42 @@ function withoutRole(name: string, { password, roles }: User, role: string): Met
 
 function withoutRange(grants: readonly Grant[], { key, rangeEnd }: Grant): readonly Grant[] {
   return grants.filter((grant) => grant.key !== key || grant.rangeEnd !== rangeEnd);
+}
+
+type Bcrypt = typeof import('@node-rs/bcrypt');
+
+const waitingHashesMax = 256;
+
+/**
+ * Hashes passwords with bcrypt, as etcd does, so that users can be migrated to and from etcd. Computes one hash at a
+ * time, because bcrypt shares Node's thread pool with the write-ahead log.
+ */
+class Passwords {
+  readonly #cost: number;
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+
+  constructor(cost: number) {
+    this.#cost = cost;
+  }
+
+  hash(password: string, signal: AbortSignal): Promise<string> {
+    return this.#enqueue((bcrypt) => bcrypt.hash(password, this.#cost), signal);
+  }
+
+  matches(password: string, hash: string, signal: AbortSignal): Promise<boolean> {
+    return this.#enqueue((bcrypt) => bcrypt.verify(password, hash), signal);
+  }
+
+  async #enqueue<Value>(compute: (bcrypt: Bcrypt) => Promise<Value>, signal: AbortSignal): Promise<Value> {
+    if (this.#waiting >= waitingHashesMax) throw etcdError('requestTooManyRequests');
+    this.#waiting++;
+    const result = this.#last.then(async () => {
+      this.#waiting--;
+      signal.throwIfAborted();
+      return await compute(await import('@node-rs/bcrypt'));
+    });
+    this.#last = result.catch(() => {});
+    return await result;
+  }
 }

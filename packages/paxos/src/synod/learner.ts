@@ -5,7 +5,6 @@
 import type { FingerprintBuilder, FingerprintView, NodeId, Term } from '@synod/core';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { SynodVote } from './messages.js';
-import { namedInOrder } from './named-in-order.js';
 
 /**
  * Counts the votes in a ballot that this node's own proposer started. This node is the distinguished learner for that
@@ -43,4 +42,9 @@ export class Learner {
     this.#votes.add(from);
     return quorums.isPhase2Quorum(this.#votes) ? this.#counted.value : undefined;
   }
+}
+
+/** Returns the names of nodes in a fingerprint view, in ascending order. */
+export function namedInOrder(nodes: Iterable<NodeId>, { rename }: FingerprintView): readonly string[] {
+  return Array.from(nodes, (id) => rename?.(id) ?? id).sort();
 }

@@ -5,8 +5,8 @@
 import type { FingerprintBuilder, FingerprintView, NodeId, Random, Term } from '@synod/core';
 import { ProposerClock, type ProposerTiming } from '../proposer-clock.js';
 import type { QuorumSystem } from '../quorum-system.js';
+import { namedInOrder } from './learner.js';
 import type { SynodVote } from './messages.js';
-import { namedInOrder } from './named-in-order.js';
 
 /**
  * Phase of a proposer.

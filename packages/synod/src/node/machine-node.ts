@@ -1,5 +1,4 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
-
 import {
   type Defer,
   describeValue,
@@ -34,7 +33,6 @@ import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
 import { type CallSettings, callTimeoutMs, parseCallOptions, parseSignal, parseTimeout } from '../options.js';
 import { encode } from '../state/codec.js';
-import { ChangeSignal } from './change-signal.js';
 import { lostDisk } from './join-request.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { MemberService } from './member-service.js';
@@ -514,4 +512,35 @@ function diverged(id: NodeId): SynodError {
     'initial state, or the machine is not deterministic. Fix the machine and restart the node. ' +
     `If the state differs again, call node.members.replace('${id}', 'NEW ID')`;
   return new SynodError({ code: 'STATE_DIVERGED', message });
+}
+
+/** Wakes the readers that wait for a change of the state. All changes of one turn of the event loop count as one. */
+class ChangeSignal {
+  readonly #defer: Defer;
+  #next: Promise<void> | undefined;
+  #resolve: () => void = () => undefined;
+  #isPlanned = false;
+
+  constructor(defer: Defer) {
+    this.#defer = defer;
+  }
+
+  /** Resolves after the next change. */
+  get next(): Promise<void> {
+    this.#next ??= new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    return this.#next;
+  }
+
+  /** Reports a change. */
+  give(): void {
+    if (this.#next === undefined || this.#isPlanned) return;
+    this.#isPlanned = true;
+    this.#defer(() => {
+      this.#isPlanned = false;
+      this.#next = undefined;
+      this.#resolve();
+    });
+  }
 }

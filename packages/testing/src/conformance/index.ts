@@ -16,10 +16,10 @@ export {
   injectFaults,
 } from './fault-injection.js';
 export { storageCases } from './storage-suite.js';
-export type { StorageCase, StorageDisk, StorageUnderTest } from './storage-under-test.js';
+export type { StorageCase, StorageDisk, StorageUnderTest } from './storage-trial.js';
 export { transportCases } from './transport/transport-suite.js';
 export type {
   TransportCase,
   TransportClusterUnderTest,
   TransportUnderTest,
-} from './transport/transport-under-test.js';
+} from './transport/transport-trial.js';

@@ -1,8 +1,16 @@
 /** Cases about failing and full disks. */
 import { logStart, type NodeStorage } from '@synod/core';
 import { assert } from './contract-check.js';
-import { assertRejected, assertState, entryAt, reopen, writeOf } from './storage-trial.js';
-import type { StorageCase, StorageDisk, StorageUnderTest } from './storage-under-test.js';
+import {
+  assertRejected,
+  assertState,
+  entryAt,
+  reopen,
+  type StorageCase,
+  type StorageDisk,
+  type StorageUnderTest,
+  writeOf,
+} from './storage-trial.js';
 
 /** Number of calls of `pause` within which a storage must report that its disk is full. */
 const turnsMax = 1000;

@@ -1,8 +1,7 @@
 /** Cases about the incarnation register. */
 import { isIncarnation, type NodeIdentity } from '@synod/core';
 import { assert } from './contract-check.js';
-import { reopen } from './storage-trial.js';
-import type { StorageCase, StorageUnderTest } from './storage-under-test.js';
+import { reopen, type StorageCase, type StorageUnderTest } from './storage-trial.js';
 
 /** Returns the cases about the storage's own incarnation, its identity and its peers. */
 export function storageRegisterCases(storage: StorageUnderTest): readonly StorageCase[] {

@@ -7,11 +7,12 @@ import {
   isSameBytes,
   metaAt,
   reopen,
+  type StorageCase,
+  type StorageUnderTest,
   snapshotBytes,
   storeSnapshot,
   writeOf,
 } from './storage-trial.js';
-import type { StorageCase, StorageUnderTest } from './storage-under-test.js';
 
 /** Returns the cases about storing and reading snapshots. */
 export function storageSnapshotCases(storage: StorageUnderTest): readonly StorageCase[] {

@@ -2,7 +2,7 @@
 import { storageDiskCases } from './storage-disk-cases.js';
 import { storageRegisterCases } from './storage-register-cases.js';
 import { storageSnapshotCases } from './storage-snapshot-cases.js';
-import type { StorageCase, StorageUnderTest } from './storage-under-test.js';
+import type { StorageCase, StorageUnderTest } from './storage-trial.js';
 import { storageWriteCases } from './storage-write-cases.js';
 
 /**

@@ -1,4 +1,4 @@
-/** Helpers of the storage cases: test data and assertions. */
+/** Types, test data and assertions of the storage conformance suite. */
 import {
   compareBytes,
   createMembership,
@@ -15,7 +15,38 @@ import {
   type Term,
 } from '@synod/core';
 import { assert } from './contract-check.js';
-import type { StorageDisk } from './storage-under-test.js';
+
+/** A disk that survives the processes that use it. */
+export interface StorageDisk {
+  /** Opens the storage on this disk, creating it if there is none. Called once per simulated process. */
+  open(): Promise<NodeStorage>;
+  /** Kills the process that has the storage open: writes that are not durable may be lost. */
+  crash(): void | Promise<void>;
+  /**
+   * Makes every sync fail until the next open. Without this function, the cases that need failing syncs are skipped.
+   */
+  failSyncs?(): void;
+  /** Makes the disk full. Without this function, the cases that need a full disk are skipped. */
+  fill?(): void;
+  /** Makes space on the disk again. */
+  empty?(): void;
+}
+
+/** The storage under test. */
+export interface StorageUnderTest {
+  /** Creates an unused disk. Storages on different disks must have different incarnations. */
+  newDisk(): StorageDisk | Promise<StorageDisk>;
+  /** Waits a moment, so that pending I/O can progress; with a real disk, use a timer. Default: a resolved promise. */
+  pause?(): Promise<void>;
+}
+
+/** One test case for a storage. */
+export interface StorageCase {
+  /** The tested requirement, as a phrase that completes the sentence "The storage ...". */
+  readonly name: string;
+  /** Runs the case; rejects with a {@link ConformanceError} that describes the failure. */
+  readonly run: () => Promise<void>;
+}
 
 /** Returns an entry whose bytes are derived from its index and term. */
 export function entryAt(index: LogIndex, term: Term = 1, length = 24): Entry {

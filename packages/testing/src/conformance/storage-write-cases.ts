@@ -17,10 +17,11 @@ import {
   isSameState,
   metaAt,
   reopen,
+  type StorageCase,
+  type StorageUnderTest,
   storeSnapshot,
   writeOf,
 } from './storage-trial.js';
-import type { StorageCase, StorageUnderTest } from './storage-under-test.js';
 
 const ends = ['closed', 'crashed'] as const;
 

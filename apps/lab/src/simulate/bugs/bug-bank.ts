@@ -7,10 +7,8 @@ import { type RegisterAnswer, RegisterMachine } from '@synod/simulator';
 import { flowBugs } from './bugs-of-flow.js';
 import { leaseBugs } from './bugs-of-leases.js';
 import { memberBugs } from './bugs-of-members.js';
-import { sessionBugs } from './bugs-of-sessions.js';
-import { snapshotBugs } from './bugs-of-snapshots.js';
 import { bugNamed, type PlantedRaftBug } from './planted-bug.js';
-import { inMachine, inRaft } from './raft-bug.js';
+import { inMachine, inRaft, inSessions } from './raft-bug.js';
 import { storageBugs } from './storage-bugs.js';
 
 /** Keeps no sessions, so every repeated command is applied again. */
@@ -67,6 +65,63 @@ class HiddenCounterMachine extends RegisterMachine {
     return ++this.#applied % 16 === 0 ? undefined : super.apply(index, command);
   }
 }
+
+/** Planted bugs in snapshots: what they cover, what they may replace, and how they are sent. */
+const snapshotBugs: readonly PlantedRaftBug[] = [
+  inRaft('discard-beyond-snapshot', 'discards entries that no snapshot covers (Raft §7)', {
+    file: 'raft/raft-engine.ts',
+    from: 'state.log.retainedAfter(meta.index, ',
+    to: 'state.log.retainedAfter(state.emittedIndex, ',
+  }),
+  inRaft('snapshot-goes-back', 'installs an old snapshot over committed entries', {
+    file: 'raft/following.ts',
+    from: 'if (meta.index <= state.commitIndex) return accept(state, message, state.commitIndex);',
+    to: '',
+  }),
+  inRaft(
+    'snapshot-beside-old-log',
+    'after a restart, keeps an old log that its stored snapshot should have replaced (Raft §7)',
+    {
+      file: 'raft/state.ts',
+      from: 'if (!log.matches(snapshot)) log.reset({ index: snapshot.index, term: snapshot.term });',
+      to: '',
+    },
+  ),
+  inRaft('snapshot-not-retried', 'waits forever for a snapshot that was not delivered', {
+    file: 'raft/leading.ts',
+    from: "progress.sendingRequestedSnapshot = false;\n  if (progress.state !== 'snapshot') return;",
+    to: "progress.sendingRequestedSnapshot = false;\n  if (progress.state !== 'snapshot' || !delivered) return;",
+  }),
+];
+
+/** Ends all sessions after every 16th index, including those of active clients. */
+class ExpiringMachine extends RegisterMachine {
+  override apply(index: number, command: Uint8Array): RegisterAnswer {
+    if (index % 16 === 0) this.forgetSessions();
+    return super.apply(index, command);
+  }
+}
+
+/** Planted bugs in client sessions, which ensure that a repeated command is applied only once. */
+const sessionBugs: readonly PlantedRaftBug[] = [
+  inSessions(
+    'session-of-another',
+    'detects duplicate commands by sequence number alone, ignoring the client id',
+    {
+      from: 'const session = this.#sessions.get(client);',
+      to: 'const session = [...this.#sessions.values()].find((other) => other.sequence === sequence) ?? this.#sessions.get(client);',
+    },
+  ),
+  inSessions('retry-evaluated-again', 'evaluates a repeated compare-and-set again', {
+    from: 'if (session?.sequence === sequence) return session.answer;',
+    to: "if (session?.sequence === sequence) return request.type === 'compareAndSet' ? this.get(request.key) === request.expected : session.answer;",
+  }),
+  inMachine(
+    'sessions-expire-early',
+    'expires sessions of clients that are still retrying their commands (dissertation §6.3)',
+    () => new ExpiringMachine(),
+  ),
+];
 
 /** All planted bugs for Raft. */
 export const bugBank: readonly PlantedRaftBug[] = [

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { findBug } from '../bugs/bug-bank.js';
 import { raftSubject } from '../raft-subject.js';
-import { bugRow, defaultBudget, exploreRaft } from './explore.js';
-import { exploredBugs } from './explore-bugs.js';
+import { bugRow, defaultBudget, exploredBugs, exploreRaft } from './explore.js';
 import { describeExplored } from './explored.js';
 
 /** Bugs that are explored in every test run. The others take longer; use the command for them. */

@@ -1,8 +1,13 @@
 /** Cases about admitting and refusing peers. */
 import type { HelloRefusal } from '@synod/core';
 import { assert } from '../contract-check.js';
-import { casesOf, incarnationOf, type TransportTrial } from './transport-trial.js';
-import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
+import {
+  casesOf,
+  incarnationOf,
+  type TransportCase,
+  type TransportTrial,
+  type TransportUnderTest,
+} from './transport-trial.js';
 
 /** Returns the cases about hellos. */
 export function admissionCases(underTest: TransportUnderTest): readonly TransportCase[] {

@@ -1,8 +1,13 @@
 /** Cases about disconnecting, reconnecting and closing. */
 import { isSynodError } from '@synod/core';
 import { assert } from '../contract-check.js';
-import { casesOf, incarnationOf, RecordingNode } from './transport-trial.js';
-import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
+import {
+  casesOf,
+  incarnationOf,
+  RecordingNode,
+  type TransportCase,
+  type TransportUnderTest,
+} from './transport-trial.js';
 
 /** Returns the cases about connections. */
 export function connectionCases(underTest: TransportUnderTest): readonly TransportCase[] {

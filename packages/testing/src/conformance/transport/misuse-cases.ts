@@ -1,9 +1,12 @@
 /** Cases about invalid arguments and failing handlers. */
 import { isSynodError } from '@synod/core';
 import { assert } from '../contract-check.js';
-import type { RecordingNode } from './transport-trial.js';
-import { casesOf } from './transport-trial.js';
-import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
+import {
+  casesOf,
+  type RecordingNode,
+  type TransportCase,
+  type TransportUnderTest,
+} from './transport-trial.js';
 
 /** Returns the cases about misuse by the caller. */
 export function misuseCases(underTest: TransportUnderTest): readonly TransportCase[] {

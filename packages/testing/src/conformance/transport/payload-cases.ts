@@ -1,7 +1,12 @@
 /** Cases about payloads: integrity, sender and group, and limits of the send queues. */
 import { assert } from '../contract-check.js';
-import { assertBytes, casesOf, type TransportTrial } from './transport-trial.js';
-import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
+import {
+  assertBytes,
+  casesOf,
+  type TransportCase,
+  type TransportTrial,
+  type TransportUnderTest,
+} from './transport-trial.js';
 
 const groupIdMax = 2 ** 32 - 1;
 const kibibyte = 1024;

@@ -2,7 +2,7 @@ import type { Transport, TransportHandler } from '@synod/core';
 import { MemoryNetwork } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import { transportCases } from './transport-suite.js';
-import type { TransportUnderTest } from './transport-under-test.js';
+import type { TransportUnderTest } from './transport-trial.js';
 
 type Bug = (inner: Transport) => Partial<Transport>;
 

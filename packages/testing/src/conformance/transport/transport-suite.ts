@@ -6,7 +6,7 @@ import { admissionCases } from './admission-cases.js';
 import { connectionCases } from './connection-cases.js';
 import { misuseCases } from './misuse-cases.js';
 import { payloadCases } from './payload-cases.js';
-import type { TransportCase, TransportUnderTest } from './transport-under-test.js';
+import type { TransportCase, TransportUnderTest } from './transport-trial.js';
 
 /**
  * Returns the test cases of the transport contract for one transport. Each case opens and closes its own cluster and is

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { allocators } from './allocation-profile.js';
+import { allocators } from './profilers.js';
 
 interface Quad {
   readonly first: number;
@@ -33,7 +33,7 @@ describe('allocators', () => {
     }, 5);
     const [greatest] = shares;
     expect(greatest?.name).toBe('makeQuads');
-    expect(greatest?.place).toMatch(/allocation-profile\.test\.ts:\d+$/);
+    expect(greatest?.place).toMatch(/profilers\.test\.ts:\d+$/);
     expect(greatest?.percent).toBeGreaterThan(90);
     expect((greatest?.amount ?? 0) / count).toBeGreaterThan(bytesOfQuad * 0.9);
     expect((greatest?.amount ?? 0) / count).toBeLessThan(bytesOfQuad * 1.2);

@@ -7,9 +7,9 @@ import { restoreMultiPaxosEngine } from '@synod/paxos';
 import { restoreRaftEngine } from '@synod/raft';
 import { drawScript, runScript } from '@synod/simulator';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { recordRun, traceHashes } from './command.js';
 import { paxosSubject } from './paxos-subject.js';
 import { raftSubject } from './raft-subject.js';
-import { recordRun } from './record-run.js';
 import type { SimulationSubject } from './simulation-subject.js';
 
 type Engine = ConsensusEngine<EngineMessage>;
@@ -89,3 +89,12 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
       if (other !== restore) expect(() => other(checkpoint)).toThrow(/a different engine/);
   });
 });
+
+/**
+ * All machines and versions of Node.js compare their results with the same file. It changes when the engine or the
+ * random draws change. Find the reason first, then update it with `vitest -u`.
+ */
+it('a seed gives the same run on every machine', async () => {
+  const lines = [...traceHashes(1, 4, { ticks: 150 })];
+  await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../trace-hashes.txt');
+}, 60_000);

@@ -1,5 +1,5 @@
-/** Timer of the host. All groups share it. */
-import type { Clock } from '@synod/core';
+/** The timer and the queue of deferred work, which all groups of a host share. */
+import type { Clock, Defer } from '@synod/core';
 
 /** Calls a function once per tick. */
 export class Ticker {
@@ -35,4 +35,23 @@ export class Ticker {
       this.#onTick();
     });
   }
+}
+
+/**
+ * Creates a {@link Defer} that collects callbacks and runs them together, in one call of the underlying `defer`, so
+ * that a thousand groups that tick at the same time do not schedule a thousand callbacks.
+ *
+ * @param defer - The underlying function. Callbacks must not throw.
+ */
+export function sharedTurns(defer: Defer): Defer {
+  let waiting: (() => void)[] = [];
+  return (callback) => {
+    waiting.push(callback);
+    if (waiting.length > 1) return;
+    defer(() => {
+      const turn = waiting;
+      waiting = [];
+      for (const each of turn) each();
+    });
+  };
 }
