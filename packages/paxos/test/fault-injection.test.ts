@@ -84,13 +84,13 @@ describe('fault injection runs', () => {
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length * 2);
   });
 
-  it('preserve safety with all of these at once', () => {
+  it('safety holds with all of these at once', () => {
     const results = runAll(fewer, { operator: { changes: true, transfers: true }, leases: true });
     expect(total(results, 'memberships')).toBeGreaterThan(fewer.length);
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length);
   });
 
-  it('preserve safety with small phase-2 and large phase-1 quorums', () => {
+  it('safety holds with small phase-2 and large phase-1 quorums', () => {
     const results = runAll(fewer, { operator: {}, smallPhase2: true });
     expect(total(results, 'commits')).toBeGreaterThan(fewer.length * 5);
     expect(total(results, 'leaderTerms')).toBeGreaterThan(fewer.length);

@@ -70,7 +70,7 @@ describe('fault injection runs', () => {
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length * 2);
   });
 
-  it('preserve safety with all of these at once', () => {
+  it('safety holds with all of these at once', () => {
     const results = runAll(fewer, { operator: { changes: true, transfers: true }, leases: true });
     expect(total(results, 'memberships')).toBeGreaterThan(fewer.length);
     expect(totalReads(results, 'lease')).toBeGreaterThan(fewer.length);
