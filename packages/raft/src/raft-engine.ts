@@ -216,7 +216,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
   }
 
   checkpoint(): Uint8Array {
-    return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined });
+    return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined }, this.logBytes());
   }
 
   logBytes(): number {

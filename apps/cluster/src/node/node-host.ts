@@ -414,12 +414,16 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const founders = this.#host?.status().founders ?? [];
     checkPeers(founders, engine.status().membership, this.#options);
     return (
-      this.#recording?.watch(engine, {
-        cluster: this.#options.cluster,
-        codec: this.#engine.codec,
-        commitIndexOf: this.#engine.commitIndexOf,
-        stateHash: () => this.#machine.digest(),
-      }) ?? engine
+      this.#recording?.watch(
+        engine,
+        {
+          cluster: this.#options.cluster,
+          codec: this.#engine.codec,
+          commitIndexOf: this.#engine.commitIndexOf,
+          stateHash: () => this.#machine.digest(),
+        },
+        this.#options.timing,
+      ) ?? engine
     );
   }
 

@@ -11,6 +11,7 @@ import type { ReplicaStatus } from '@synod/replica';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../http/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
+import { timingDefaults } from './node-options.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles } from './recording-files.js';
 import { recordingRoute } from './recording-route.js';
@@ -42,19 +43,23 @@ afterEach(async () => {
 /** Records a cluster of one node that by default keeps no applied entries in memory. */
 async function record(
   bytesMax = 1_000_000,
-  { cluster = 'test', retainedEntries = 0, incarnation = 'a1' } = {},
+  { cluster = 'test', retainedEntries = 0, incarnation = 'a1', timing = timingDefaults } = {},
 ) {
   const recording = await NodeRecording.open<RaftMessage>(
     { node: 'n1', incarnation },
     { directory, bytesMax },
     (event) => events.push(event),
   );
-  const engine = recording.watch(createRaftEngine({ ...start, retainedEntries }), {
-    cluster,
-    stateHash: () => cluster,
-    codec: raftMessageCodec,
-    commitIndexOf: (message) => ('entries' in message ? message.commitIndex : 0),
-  });
+  const engine = recording.watch(
+    createRaftEngine({ ...start, retainedEntries }),
+    {
+      cluster,
+      stateHash: () => cluster,
+      codec: raftMessageCodec,
+      commitIndexOf: (message) => ('entries' in message ? message.commitIndex : 0),
+    },
+    timing,
+  );
   engine.step({ type: 'campaign' });
   let proposal = 0;
   const wait = async (ms: number) => {
@@ -154,6 +159,19 @@ describe("a node's recording", () => {
     }
     await finish();
     expect(events).toMatchObject(pausedOnce(/in-memory log.*raise --record-bytes-max/));
+  });
+
+  it.each([
+    { entries: 1, bytes: 1_000, files: 2 },
+    { entries: 1, bytes: 300_000, files: 1 },
+    { entries: 600, bytes: 1, files: 1 },
+  ])('postpones only checkpoints that could cause an election: %o', async ({ entries, bytes, files }) => {
+    const timing = { tickMs: 1, electionTicks: 3, heartbeatTicks: 1 };
+    const { write, wait, finish } = await record(2 ** 30, { retainedEntries: entries, timing });
+    for (let count = 0; count < entries; count++) write(bytes);
+    await wait(301_000);
+    await finish();
+    expect(loadRecordings([directory]).size).toBe(files);
   });
 
   it('writes all blocks of a burst at once', async () => {

@@ -12,6 +12,7 @@ import {
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeError } from '../exit-codes.js';
 import type { EngineChoice } from './engine-choice.js';
+import type { NodeTiming } from './node-options.js';
 import {
   type RecordingFile,
   RecordingFiles,
@@ -33,12 +34,17 @@ const fileMsMax = 5 * 60_000;
  */
 const filesPerRing = 16;
 /**
- * Maximum size of the log in a checkpoint, as a share of the size limit. Encoding a checkpoint blocks the node. With the
- * default limit, this must exceed the 32 MiB of log that an engine retains after a snapshot.
+ * Maximum size of the log in a checkpoint, as a share of the size limit. With the default limit, this must exceed
+ * the 32 MiB of log that an engine retains after a snapshot.
  */
 const logShareMax = 1 / 5;
+/**
+ * Encoding a checkpoint blocks the node, which must not cause an election. So the log in a checkpoint is also limited
+ * to this much per millisecond by which a heartbeat may be late. Encoding takes about half of that time.
+ */
+const logPerMs = { bytes: 128 * 1024, entries: 250 };
 const largeLogReason =
-  'the in-memory log exceeds a fifth of --record-bytes-max: raise --record-bytes-max, or lower --snapshot-entries and --retained-entries';
+  'the in-memory log is too large for a checkpoint: raise --record-bytes-max and --election-ticks, or lower --snapshot-entries and --retained-entries';
 /** Minimum time until a failed or postponed checkpoint is retried. */
 const retryMsMin = 5_000;
 /** Maximum size of the records that wait for the disk. */
@@ -108,12 +114,15 @@ export class NodeRecording<Message extends EngineMessage> {
       ...options
     }: Pick<EngineChoice<Message>, 'commitIndexOf'> &
       Pick<RecorderOptions<Message>, 'cluster' | 'codec' | 'stateHash'>,
+    { tickMs, electionTicks, heartbeatTicks }: NodeTiming,
   ): ConsensusEngine<Message> {
+    const delayMsMax = (electionTicks - heartbeatTicks) * tickMs;
     const { timeOrigin } = performance;
     this.#recorder = new EngineRecorder(engine, {
       ...options,
       run: this.#files.run,
-      logBytesMax: Math.floor(this.#policy.bytesMax * logShareMax),
+      logBytesMax: Math.floor(Math.min(this.#policy.bytesMax * logShareMax, delayMsMax * logPerMs.bytes)),
+      logEntriesMax: delayMsMax * logPerMs.entries,
       nowUs: () => (timeOrigin + performance.now()) * 1_000,
       write: (block, isCheckpoint) => this.#write(block, isCheckpoint),
       onError: (error) => this.#report({ type: 'recordingStopped', reason: describeError(error) }),

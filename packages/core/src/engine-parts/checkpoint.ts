@@ -25,9 +25,16 @@ const sharedClasses: ValueClasses = [
   () => new ReadBarriers(),
 ];
 
-/** Encodes an engine's state. An object that the state refers to twice is decoded as two objects. */
-export function writeCheckpoint({ kind, classes }: CheckpointFormat, state: object): Uint8Array {
-  const writer = new ByteWriter();
+/**
+ * Encodes an engine's state. An object that the state refers to twice is decoded as two objects. The buffer is sized
+ * for a log of `logBytes`, because growing it would take longer than the encoding.
+ */
+export function writeCheckpoint(
+  { kind, classes }: CheckpointFormat,
+  state: object,
+  logBytes: number,
+): Uint8Array {
+  const writer = new ByteWriter(Math.ceil(1.25 * logBytes));
   writer.string(kind);
   new ValueWriter(writer, [...sharedClasses, ...classes]).value(state);
   return writer.take();

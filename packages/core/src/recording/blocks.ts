@@ -139,10 +139,11 @@ function readBlock(reader: ByteReader): Block {
  */
 function checksumOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let hash = ~bytes.length;
+  const { length } = bytes;
+  let hash = ~length;
   let at = 0;
-  for (; at + 4 <= bytes.length; at += 4) hash = mix(hash, view.getInt32(at, true));
-  for (; at < bytes.length; at++) hash = mix(hash, view.getUint8(at));
+  for (; at + 4 <= length; at += 4) hash = mix(hash, view.getInt32(at, true));
+  for (; at < length; at++) hash = mix(hash, view.getUint8(at));
   return hash >>> 0;
 }
 

@@ -32,6 +32,8 @@ export interface RecorderOptions<Message extends EngineMessage> {
   readonly checkEveryUs?: number;
   /** Size of the in-memory log above which no checkpoint is written, not even the first one. Default: no limit. */
   readonly logBytesMax?: number;
+  /** Like `logBytesMax`, but limits the number of entries. Default: no limit. */
+  readonly logEntriesMax?: number;
   /** Called if a step cannot be encoded or a callback throws. The recording ends, and the engine continues. */
   readonly onError?: (error: unknown) => void;
 }
@@ -66,6 +68,7 @@ export class EngineRecorder<Message extends EngineMessage> {
   readonly #run: number;
   readonly #checkEveryUs: number;
   readonly #logBytesMax: number;
+  readonly #logEntriesMax: number;
   readonly #startedUs: number;
   readonly #writer = new ByteWriter();
   /** Writes to the current block; `undefined` while there is none. */
@@ -97,6 +100,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.#run = parseInteger(options.run ?? 1, 'run', 1);
     this.#checkEveryUs = parseInteger(options.checkEveryUs ?? 1_000_000, 'checkEveryUs', 0);
     this.#logBytesMax = parseInteger(options.logBytesMax ?? Number.MAX_SAFE_INTEGER, 'logBytesMax', 0);
+    this.#logEntriesMax = parseInteger(options.logEntriesMax ?? Number.MAX_SAFE_INTEGER, 'logEntriesMax', 0);
     this.#startedUs = parseInteger(this.#nowUs(), 'the result of nowUs', 0);
     this.#lastUs = this.#startedUs;
     this.engine = wrapEngine(engine, {
@@ -109,10 +113,10 @@ export class EngineRecorder<Message extends EngineMessage> {
   /**
    * Writes the engine's complete state. Time and size are proportional to the engine's in-memory log.
    *
-   * @returns `false` if nothing was written because of the option `logBytesMax`.
+   * @returns `false` if nothing was written because of the option `logBytesMax` or `logEntriesMax`.
    */
   checkpoint(): boolean {
-    if (this.#logExceeds(this.#logBytesMax)) return false;
+    if (this.#hasTooManyEntries() || this.#logExceeds(this.#logBytesMax)) return false;
     this.#guarded(() => {
       this.#flush();
       const writer = new ByteWriter();
@@ -196,6 +200,12 @@ export class EngineRecorder<Message extends EngineMessage> {
       this.#add({ type: 'check', fingerprint: this.#inner.fingerprint() });
     if (this.#checkEveryUs === 0) return;
     this.#nextCheckUs = beganUs + Math.max(this.#checkEveryUs, checkPauseFactor * (this.#nowUs() - beganUs));
+  }
+
+  #hasTooManyEntries(): boolean {
+    if (this.#hasEnded || this.#options.logEntriesMax === undefined) return false;
+    const { firstIndex, lastIndex } = this.#inner.status();
+    return lastIndex - firstIndex + 1 > this.#logEntriesMax;
   }
 
   #logExceeds(bytes: number): boolean {

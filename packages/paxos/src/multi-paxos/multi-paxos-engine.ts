@@ -217,7 +217,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
   }
 
   checkpoint(): Uint8Array {
-    return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined });
+    return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined }, this.logBytes());
   }
 
   logBytes(): number {
