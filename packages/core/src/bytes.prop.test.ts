@@ -159,3 +159,11 @@ it('throws errors that say what was expected and that isSynodError recognizes', 
   }
   throw new Error('three bytes were read where none follow');
 });
+it.each([10, 5_000])('reads views into a source of %i bytes that starts inside its buffer', (length) => {
+  const whole = Uint8Array.from({ length: length + 6 }, (_, at) => at);
+  const reader = new ByteReader(whole.subarray(3, 3 + length));
+  const views = [reader.raw(2), reader.raw(length - 2)];
+  whole[3] = 99;
+  expect(views).toEqual([Uint8Array.of(99, 4), whole.slice(5, 3 + length)]);
+  expect(() => reader.raw(1)).toThrow('only 0 are left');
+});
