@@ -215,6 +215,7 @@ export interface StorageSpace {
   readonly reserveLeft?: number;
   /**
    * Checks whether there is space again, and resumes pending saves if so. Call it periodically while the disk is full.
+   * Rejects if the storage has failed.
    */
   retry(): Promise<void>;
 }

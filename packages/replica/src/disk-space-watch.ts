@@ -35,6 +35,7 @@ export class DiskSpaceWatch {
   readonly #storage: NodeStorage;
   readonly #users: ReadonlyMap<GroupId, DiskSpaceUser>;
   readonly #emit: (event: RuntimeEvent) => void;
+  readonly #failed: (cause: unknown) => void;
   readonly #retryTicks: number;
   #ticksFull = 0;
   #checks = 0;
@@ -46,16 +47,19 @@ export class DiskSpaceWatch {
    * @param users - The replicas that use it.
    * @param tickMs - Length of a tick in milliseconds.
    * @param emit - Receives an event when the disk is full, and when there is space again.
+   * @param failed - Called when the storage fails while the disk is full.
    */
   constructor(
     storage: NodeStorage,
     users: ReadonlyMap<GroupId, DiskSpaceUser>,
     tickMs: number,
     emit: (event: RuntimeEvent) => void,
+    failed: (cause: unknown) => void,
   ) {
     this.#storage = storage;
     this.#users = users;
     this.#emit = emit;
+    this.#failed = failed;
     this.#retryTicks = Math.max(1, Math.round(retryMs / tickMs));
   }
 
@@ -67,8 +71,8 @@ export class DiskSpaceWatch {
     const ticks = this.#ticksFull++;
     if (ticks % this.#retryTicks !== 0) return;
     this.#checks++;
-    // Ignore the error here. A failed storage also rejects its saves, and that reports the failure.
-    space.retry().catch(() => undefined);
+    // A node with a full disk avoids saves, so this may be the only call that reveals a failure of the storage.
+    space.retry().catch(this.#failed);
     for (const user of this.#users.values()) {
       user.shortenLog();
       if (user.isLeader) this.#transferIfDue(user);

@@ -184,8 +184,12 @@ class Host implements ReplicaHost, TransportHandler {
     this.#defer = options.defer ?? systemDefer;
     this.#tickMs = parseInteger(options.tickMs ?? 50, 'tickMs', 1, 60_000);
     this.#rate = new SendRate((bytesPerSecond(options) * this.#tickMs) / 1000);
-    this.#diskSpaceWatch = new DiskSpaceWatch(storage, this.#groups, this.#tickMs, (event) =>
-      this.#emit(event),
+    this.#diskSpaceWatch = new DiskSpaceWatch(
+      storage,
+      this.#groups,
+      this.#tickMs,
+      (event) => this.#emit(event),
+      (cause) => this.#fail(cause),
     );
     this.#turns = sharedTurns(this.#defer);
     this.#quiesceAfterTicks = parseInteger(options.quiesceAfterTicks ?? 0, 'quiesceAfterTicks', 0, 100_000);
@@ -567,7 +571,9 @@ class Host implements ReplicaHost, TransportHandler {
 
   #replicaStopped(what: 'storage' | 'replica', error: ReplicaFailedError): void {
     this.#rejectFailed(error);
-    if (what === 'storage') this.#fail(error);
+    // Writing or reading a snapshot can also reveal that the storage, which all groups share, has failed.
+    if (what === 'storage' || (isSynodError(error.cause) && error.cause.code === 'STORAGE_FAILED'))
+      this.#fail(error);
   }
 
   /** Stops the whole host, because the node has lost its storage or may not take part. */

@@ -27,7 +27,13 @@ async function transferTimes(...groups: readonly ((second: number) => boolean)[]
     spaceAvailable: () => undefined,
   }));
   Object.assign(storage, { space: fullSpace() });
-  const watch = new DiskSpaceWatch(storage, new Map(users.entries()), 1000, () => undefined);
+  const watch = new DiskSpaceWatch(
+    storage,
+    new Map(users.entries()),
+    1000,
+    () => undefined,
+    () => undefined,
+  );
   for (; second < 100; second++) watch.tick();
   return users.map(({ times }) => times);
 }

@@ -1,4 +1,4 @@
-import { ByteWriter, createMembership, InvariantViolation } from '@synod/core';
+import { ByteWriter, createMembership, InvariantViolation, SynodError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -15,6 +15,25 @@ function payloadOf(...texts: readonly string[]): Uint8Array {
   for (const text of texts) noteCodec.encode({ from: 'n2', to: 'n1', text }, writer);
   return writer.take();
 }
+
+describe('a storage failure that no save reveals', () => {
+  const fail = () => Promise.reject(new SynodError({ code: 'STORAGE_FAILED', message: 'the disk failed' }));
+
+  it('stops the host when a snapshot reveals it', async () => {
+    const { host, replica, storage, tick } = await openSolo({ group: { snapshotEveryEntries: 1 } });
+    storage.group(0).beginSnapshot = fail;
+    await replica.propose(add(1));
+    await tick(5);
+    expect(host.status().state).toBe('failed');
+  });
+
+  it('stops the host while the disk is full', async () => {
+    const { host, storage, tick } = await openSolo();
+    Object.defineProperty(storage, 'space', { value: { isFull: true, retry: fail } });
+    await tick();
+    expect(host.status().state).toBe('failed');
+  });
+});
 
 describe('a failing replica', () => {
   it('because of its storage ends all calls, sends nothing more, and stops the whole host', async () => {

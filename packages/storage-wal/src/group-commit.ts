@@ -115,10 +115,12 @@ export class GroupCommit {
 
   /** See {@link StorageSpace.retry}. */
   async retry(): Promise<void> {
-    if (!this.isFull || this.#closed || this.#failure !== undefined) return;
-    this.#isRetryRequested = true;
-    this.#flushing ??= this.#flush();
-    await this.#flushing;
+    if (this.isFull && !this.#closed && this.#failure === undefined) {
+      this.#isRetryRequested = true;
+      this.#flushing ??= this.#flush();
+      await this.#flushing;
+    }
+    if (this.#failure !== undefined) throw this.#failure;
   }
 
   /**

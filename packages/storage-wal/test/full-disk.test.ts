@@ -67,6 +67,16 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     expect(indexesOf((await openOn(disk)).group(0))).toEqual([1, 2, 3, 4, 5]);
   });
 
+  it('rejects retry() when the disk fails', async () => {
+    const disk = newDrive();
+    const { storage } = await openListened(disk, {});
+    fill(disk);
+    expect(await isSettled(storage.group(0).save(writeOf([entryOf(1, 1, 900)])))).toBe(false);
+    empty(disk);
+    disk.failFrom('dataSync', 1, 'EIO');
+    await expect(storage.space.retry()).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+  });
+
   it('recovers without retry() at the next save', async () => {
     const disk = newDrive();
     const { storage, events } = await openListened(disk, {});

@@ -197,7 +197,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
   inRuntime('free-space-not-checked', 'does not notice that a full disk has space again', {
     file: 'replica/disk-space-watch.ts',
-    from: 'space.retry().catch(() => undefined);',
+    from: 'space.retry().catch(this.#failed);',
     to: '',
   }),
   inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {

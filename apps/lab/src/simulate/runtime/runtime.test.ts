@@ -84,8 +84,11 @@ describe('the real runtime in virtual time', () => {
     expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
   });
 
-  it('recovers if a new member first meets a node that runs on an empty disk', async () => {
-    const script = drawRuntimeScript(104_308, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+  it.each([
+    ['a new member first meets a node that runs on an empty disk', 104_308],
+    ['a full disk fails while its log is compacted', 101_108],
+  ])('recovers if %s', async (_, seed) => {
+    const script = drawRuntimeScript(seed, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
     expect((await runRuntimeOn(script, 'raft')).finding).toBeUndefined();
   });
 
