@@ -29,7 +29,10 @@ export class EndpointView {
     return this.#table.capacity;
   }
 
-  /** Changes whenever the set or a weight changes, but not when a request excludes endpoints. */
+  /**
+   * A number that changes with the set of endpoints or their weights. Excluding endpoints from one request does not
+   * change it.
+   */
   get version(): number {
     return this.#table.version;
   }

@@ -9,7 +9,7 @@ import { decodeUtf8, encodeUtf8, shortTextMax, writeAscii } from './utf8.js';
 
 const empty = new Uint8Array(0);
 
-/** A source of at least this length probably contains many byte strings. */
+/** Input size from which `ByteReader.raw` expects to create many views, and therefore caches the `ArrayBuffer`. */
 const manyViewsBytesMin = 1024;
 
 /**

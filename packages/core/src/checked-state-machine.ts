@@ -1,6 +1,6 @@
 /**
- * Calls a state machine and checks its results. The checks prevent an invalid result from causing the runtime to store
- * or discard data. Used by every runtime, in production and in simulation.
+ * Calls a state machine and checks its results. Without the checks, the runtime could store an invalid snapshot and
+ * then discard the log entries that it covers. Used by every runtime, in production and in simulation.
  */
 
 import { isBytes } from './arguments.js';

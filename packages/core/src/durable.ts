@@ -28,8 +28,9 @@ export interface GroupIdentity {
   /** Protocol that wrote the log. Never changes. */
   readonly engine: EngineKind;
   /**
-   * Longest time in milliseconds for which this node promises a leader not to vote for another node; 0 without leases.
-   * A node that restarts with other settings waits this long before it takes part.
+   * How long this node refuses to vote after it hears from a leader, in milliseconds. This protects the leader's lease;
+   * 0 without leases. If the node restarts with a shorter duration, it waits for the recorded duration before it takes
+   * part.
    */
   readonly promisedMs: number;
   /** Settings of the state machine that applies the log, as text; absent if it has none. */
@@ -209,8 +210,8 @@ export interface StorageSpace {
   /** Whether the disk is full. Saves may still succeed by using the space that the storage has reserved. */
   readonly isFull: boolean;
   /**
-   * While the disk is full, the remaining share of the reserved space, from 0 to 1. If absent, only essential writes,
-   * such as votes, may be saved.
+   * While the disk is full, the remaining share of the reserved space, from 0 to 1. An absent value counts as 0, which
+   * allows only essential writes, such as votes.
    */
   readonly reserveLeft?: number;
   /**

@@ -35,7 +35,7 @@ const leaseBytes = 128;
 /** Number of bytes that one reclaim step reads. This takes a few tens of milliseconds. */
 export const reclaimStepBytes = 4 * 1024 * 1024;
 
-/** The state of a state machine, except for its sessions. */
+/** Holds all data of a `KvStateMachine` except the client sessions. */
 export class KeyValueStore {
   readonly keys: VersionedKeys;
   readonly leases = new LeaseTable();

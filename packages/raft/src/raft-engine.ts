@@ -374,8 +374,8 @@ function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { ty
 
 /**
  * Answers a message of an earlier term, so that its sender learns the higher term and steps down. This answer may be
- * the only way for a stale leader to learn the term. It would not learn the term from this node's vote requests,
- * because a leader and its followers refuse vote requests without adopting the candidate's term.
+ * the only way for a stale leader to learn the term. Vote requests do not have this effect: a leader and its followers
+ * refuse them without adopting the candidate's term.
  */
 function answerStale(state: RaftState, message: RaftMessage): void {
   const { term } = state;

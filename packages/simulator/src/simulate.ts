@@ -69,9 +69,9 @@ export interface SimulationReport {
 }
 
 /**
- * Runs a state machine on the real runtime in virtual time: the production code under crashes, lost writes, full and
- * failing disks, partitions, pauses, restarts and membership changes. Stops at the first run that violates a rule, and
- * reduces that run to a minimal script.
+ * Runs a state machine on the real runtime in virtual time. The production code is subjected to crashes, lost writes,
+ * full and failing disks, partitions, pauses, restarts and membership changes. Stops at the first run that violates a
+ * rule, and reduces that run to a minimal script.
  *
  * @param options - Engine, state machine, seeds and faults.
  * @throws InvalidArgumentError when the range of seeds or the script is invalid.

@@ -92,7 +92,8 @@ function expired({ id, status, incoming }: Member, view: ClusterView): Cause | u
 
 /**
  * Decides which side of a refused handshake is misconfigured. Reports this node if its handshakes with several peers
- * were refused. If only one peer is involved, reports this node only if that peer has a working link to a third node.
+ * were refused. A refusal between just two nodes could be the fault of either. In that case, this node is reported if
+ * the peer has a working link to a third node.
  */
 function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefined {
   const refused = links.filter(

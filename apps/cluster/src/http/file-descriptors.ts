@@ -1,7 +1,7 @@
 /**
- * Divides the process' file descriptors between its parts. The log needs a descriptor for each new segment or snapshot,
- * and the node must stop if it gets none. So descriptors are reserved for the log and the peers first, and other
- * connections may use only the rest.
+ * Divides the available file descriptors between the log, peer connections and client connections. The log needs a
+ * descriptor for each new segment or snapshot, and the node must stop if it gets none. So descriptors are reserved for
+ * the log and the peers first, and other connections may use only the rest.
  */
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';

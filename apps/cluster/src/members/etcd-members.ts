@@ -40,8 +40,8 @@ export interface ClusterMembersParts {
 }
 
 /**
- * Metadata of a member. The URLs in a list are separated by spaces. `awaitsVote` is present until a new voter is
- * promoted.
+ * Metadata of a member. The URLs in a list are separated by spaces. `awaitsVote` marks a member that was added as a
+ * voter and is waiting for its promotion from learner.
  */
 const fields = ['name', 'peerURLs', 'clientURLs', 'awaitsVote'] as const;
 type Field = (typeof fields)[number];

@@ -30,7 +30,8 @@ export class RunTracer {
   #lastStep: Step | undefined;
   /** The step that requested each pending save. */
   readonly #causes = new WeakMap<object, Step>();
-  // The recording contains all inputs, so the executor only determines at which step a message leaves the node.
+  // The executor is used only to find the step at which each message is sent. The inputs that it generates are ignored,
+  // because the recording already contains them.
   readonly #executor: EffectExecutor<Message> = new EffectExecutor({
     send: (messages) => {
       for (const message of messages) this.#send(message);
@@ -93,7 +94,8 @@ export class RunTracer {
     );
     if (save === undefined) return;
     this.#executor.saved(save);
-    // These messages leave now, and can arrive before this node takes its next effects.
+    // These messages leave now, so they get their own step: a peer may receive them before this node next calls
+    // `takeEffects`.
     const sent = this.#builder.sent.splice(0);
     if (sent.length > 0) this.#insertStep(place, { inputs: ['saved'], sent, cause: this.#causes.get(save) });
   }

@@ -15,7 +15,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
   readonly cluster?: string;
   /** Run number, starting at 1. Use a higher number each time the node starts. Default 1. */
   readonly run?: number;
-  /** Returns the time in microseconds. If it decreases, the recording keeps the latest time. */
+  /** Returns the time in microseconds. If the clock goes backwards, the highest time so far is recorded. */
   readonly nowUs: () => number;
   /**
    * Receives each block of the recording and may keep it. A replay can begin at any checkpoint, so the blocks before a
@@ -25,9 +25,9 @@ export interface RecorderOptions<Message extends EngineMessage> {
   /** Returns a hash of the state machine, for `findDivergence`. Called at every `applied` input, so it must be cheap. */
   readonly stateHash?: () => string;
   /**
-   * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if fingerprints would take
-   * more than 0.25 % of the time, and there are none while the in-memory log exceeds 8 MiB. With 0, every step gets a
-   * fingerprint regardless of the cost. Default 1 s.
+   * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if computing fingerprints
+   * would take more than 0.25 % of the elapsed time. No fingerprints are computed while the in-memory log exceeds
+   * 8 MiB. With 0, every step gets a fingerprint regardless of the cost. Default 1 s.
    */
   readonly checkEveryUs?: number;
   /** Size of the in-memory log above which no checkpoint is written, not even the first one. Default: no limit. */
@@ -149,7 +149,8 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.#guarded(() => {
       this.#add({ type: 'step', input });
       const { stateHash } = this.#options;
-      // After an install, the runtime may have restored a newer snapshot, so the index of the state is unknown.
+      // Record no hash for an installed snapshot: the runtime may have restored a newer one, so the hash could belong
+      // to a later index than `input.through`.
       if (input.type === 'applied' && input.through > this.#installedIndex && stateHash !== undefined)
         this.#add({ type: 'state', index: input.through, hash: stateHash() });
     });

@@ -1,7 +1,7 @@
 /**
  * Leader election. A node that no longer hears from its leader first sends a probe, which is like Raft's pre-vote: it
  * asks whether a phase-1 quorum would promise, without changing anyone's state. Nodes that still hear from a leader
- * answer no, so while a phase-2 quorum hears from the leader, no other node can replace it, whichever links fail. Any
+ * answer no. Broken links therefore cannot depose a leader as long as a phase-2 quorum hears from it. Any
  * node can be elected if it reaches enough nodes that have lost their leader. It does not need the latest votes,
  * because the promises report them. This gives the same guarantees as the ballot leader election of OmniPaxos (EuroSys
  * 2023, §5), but exchanges messages only when a leader is missing. The node with the most complete log is preferred: a

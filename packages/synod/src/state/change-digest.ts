@@ -7,7 +7,7 @@ import { isContainer, type Key } from './container.js';
 /** Number of elements at each end of a changed array that are included in the digest. */
 const elementsMax = 16;
 
-/** Length above which a text is encoded first, because reading four bytes at a time is then faster. */
+/** Longer strings are encoded as UTF-8 and hashed four bytes at a time, which is faster than hashing each character. */
 const shortTextMax = 32;
 /** Number of characters that are encoded at a time. Each takes at most three bytes. */
 const sliceLength = 4096;

@@ -35,7 +35,7 @@ const promises: readonly PlantedBug[] = [
   ),
   inPaxos(
     'ballot-reused',
-    'after a restart, derives its next ballot from the last one that it voted in, not from the last one that it used',
+    'after a restart, derives its next ballot only from its stored votes, and so may reuse a ballot',
     change('start.ts', 'promised: hardState.promised,', 'promised: 0,'),
     change('start.ts', 'Math.max(hardState.promised, snapshot?.term ?? 0)', 'snapshot?.term ?? 0'),
   ),
@@ -95,7 +95,7 @@ const votes: readonly PlantedBug[] = [
   ),
   inPaxos(
     'votes-again-unsaved',
-    'after a restart, forgets that it voted for an adopted value in a later ballot',
+    'after a restart, forgets that it voted for the same value again in a higher ballot',
     change('multi-paxos-engine.ts', 'votesAgain: slots.votesAgain(decided)', 'votesAgain: []'),
   ),
   inPaxos(

@@ -1,4 +1,7 @@
-/** Types of the transport conformance suite, nodes that record their callbacks, and functions that wait for events. */
+/**
+ * Helpers for the transport conformance suite: its types, a node that records callbacks, and functions that wait for
+ * events.
+ */
 import type {
   GroupId,
   HelloRefusal,
@@ -11,7 +14,7 @@ import type {
 } from '@synod/core';
 import { assert } from '../contract-check.js';
 
-/** A cluster of nodes that know each other. Clusters of different cases are not connected. */
+/** A cluster of nodes that know each other. Each test case has its own isolated cluster. */
 export interface TransportClusterUnderTest {
   /**
    * Creates and starts the transport of one node. All nodes of the cluster must find each other, including nodes that
