@@ -28,7 +28,7 @@ export interface Heartbeat {
 export const heartbeatEveryMs = 1000;
 
 const baseline: NetworkConditions = {
-  name: 'baseline',
+  name: 'calm',
   jitterMs: 20,
   loss: 0,
   pauseEveryMs: Number.POSITIVE_INFINITY,
