@@ -23,6 +23,8 @@ const onBothEngines = isLong
   ? 'cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,telemetry'
   : 'faults,graceful-stop';
 const dashboardOnBothEngines = ['apps/dashboard/test/{faults,members,real-cluster}.test.ts'];
+/** Simulations allocate many short-lived objects, so they run faster with fewer garbage collections. */
+const largeYoungGeneration = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 /** Settings of all projects that start processes. */
 const processes = {
   testTimeout: 120_000,
@@ -61,6 +63,7 @@ export default defineConfig({
           testTimeout: 60_000,
           hookTimeout: 60_000,
           maxWorkers: 2,
+          execArgv: largeYoungGeneration,
           // Test files share a process, because reloading and JIT-compiling the packages for each file would take
           // longer than running its tests.
           isolate: false,
@@ -76,6 +79,7 @@ export default defineConfig({
           server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
           testTimeout: 60_000,
           maxWorkers: 2,
+          execArgv: largeYoungGeneration,
           isolate: false,
           include: simulations,
         },
