@@ -9,6 +9,5 @@ allowBuilds:
   esbuild: true
   bufferutil: false
   protobufjs: false
-  leveldown: false
   lmdb: false
   msgpackr-extract: false

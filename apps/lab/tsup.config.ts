@@ -4,8 +4,6 @@ export default library({
   entry: {
     main: 'src/main.ts',
     // These programs run as separate processes. They are next to each other in dist, so that the benchmarks find them.
-    'liferaft-process': 'src/bench/liferaft-process.ts',
-    'idle-groups-process': 'src/bench/idle-groups-process.ts',
     'transport-process': 'src/bench/transport-process.ts',
     'simulate-worker': 'src/simulate/worker.ts',
     'simulate-runtime-worker': 'src/simulate/runtime/runtime-worker.ts',

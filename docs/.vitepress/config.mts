@@ -98,8 +98,6 @@ export default defineConfig({
           page('Write-ahead log', '/guide/storage'),
           page('Raft scenarios', '/guide/raft-scenarios'),
           page('Multi-Paxos scenarios', '/guide/paxos-scenarios'),
-          page('Election time', '/guide/elections'),
-          page('Network partitions of real clusters', '/guide/networks'),
           page('Simulator', '/guide/simulation'),
           page('Simulator coverage', '/guide/simulation-coverage'),
           {

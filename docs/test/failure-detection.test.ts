@@ -1,16 +1,6 @@
-/**
- * Checks the guide "Failure detection": a small run matches its stored output, and the UDP example works.
- * Update the output with `vitest -u` after a change of the detectors or their use of random numbers.
- */
+/** Runs the UDP example of the guide "Failure detection". */
 import { expect, it } from 'vitest';
 import { runProgram } from './run-program.js';
-
-it('a small run matches the stored output', async () => {
-  const command = new URL('../../apps/lab/dist/main.js', import.meta.url);
-  const { code, output } = await runProgram(command, ['detection', '--small']);
-  expect(code).toBe(0);
-  await expect(output).toMatchFileSnapshot('../generated/failure-detection-small.md');
-});
 
 it('five members over UDP find the one that crashed, and the one that left', async () => {
   const { code, output } = await runProgram(new URL('../examples/udp-members.js', import.meta.url));

@@ -1,4 +1,4 @@
-/** Parsers of flags that several experiments share. */
+/** Parsers of flags that several subcommands share. */
 import { InvalidArgumentError } from 'commander';
 
 /**

@@ -1,25 +1,7 @@
-/** CPU time and statistics that several experiments share. */
+/** Measurements: CPU time, quantiles, and tables of results in Markdown, which can be copied into a document. */
 
-/**
- * Returns the median of some values. For an even number of values this is the upper of the two middle ones; for an
- * empty list it is 0.
- *
- * @param values - The values, in any order.
- */
-export function median(values: readonly number[]): number {
-  return quantile(values, 0.5);
-}
-
-/**
- * Returns a quantile of some values; 0 for an empty list.
- *
- * @param values - The values, in any order.
- * @param share - The fraction of values below the quantile, from 0 to 1.
- */
-export function quantile(values: readonly number[], share: number): number {
-  const sorted = [...values].sort((left, right) => left - right);
-  return sorted[Math.min(Math.floor(sorted.length * share), sorted.length - 1)] ?? 0;
-}
+/** One row of {@link alignedTable}, by column name. */
+export type Row = Readonly<Record<string, string | number>>;
 
 /**
  * Returns the CPU time of this process in seconds, summed over all threads.
@@ -31,12 +13,51 @@ export function cpuSeconds(since?: NodeJS.CpuUsage): number {
   return (user + system) / 1_000_000;
 }
 
-/** Returns `part / whole`, or 0 if `whole` is 0. */
-export function ratio(part: number, whole: number): number {
-  return whole === 0 ? 0 : part / whole;
+/** Returns the median. For an even number of values this is the upper of the two middle ones; for none it is 0. */
+export function median(values: readonly number[]): number {
+  return quantile(values, 0.5);
 }
 
-/** Returns {@link cpuSeconds} in milliseconds. */
-export function processorMs(since?: NodeJS.CpuUsage): number {
-  return cpuSeconds(since) * 1000;
+/**
+ * Returns a quantile of some values in any order; 0 for an empty list.
+ *
+ * @param share - The fraction of values below the quantile, from 0 to 1.
+ */
+export function quantile(values: readonly number[], share: number): number {
+  const sorted = [...values].sort((left, right) => left - right);
+  return sorted[Math.min(Math.floor(sorted.length * share), sorted.length - 1)] ?? 0;
+}
+
+/** Formats a ratio, such as `1.25x`. */
+export function times(ratio: number): string {
+  return `${show(ratio)}x`;
+}
+
+/**
+ * Returns a table that is easy to read in a terminal: the cells of a column are padded to equal width.
+ *
+ * @param rows - The rows; the first one names the columns.
+ * @returns Markdown without a line break at its end.
+ */
+export function alignedTable(rows: readonly Row[]): string {
+  const columns = Object.keys(rows[0] ?? {});
+  const cells = [
+    columns,
+    columns.map(() => '---'),
+    ...rows.map((row) => columns.map((name) => show(row[name]))),
+  ];
+  const widths = columns.map((_, column) => Math.max(...cells.map((line) => (line[column] ?? '').length)));
+  return cells
+    .map((line) => `| ${line.map((cell, column) => pad(cell, widths[column] ?? 0)).join(' | ')} |`)
+    .join('\n');
+}
+
+function pad(cell: string, width: number): string {
+  return cell === '---' ? '-'.repeat(width) : cell.padEnd(width);
+}
+
+function show(value: string | number | undefined): string {
+  if (typeof value !== 'number') return value ?? '';
+  if (value >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString('en-US');
+  return value.toFixed(value >= 10 ? 1 : 2);
 }

@@ -1,27 +1,185 @@
-/** One of the two processes of a transport benchmark. Prints its port, or its results as JSON. */
+/**
+ * One of the two processes of the transport benchmark. The receiver sends its port to the parent process, and the
+ * sender its results.
+ */
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ByteReader, ByteWriter, Random } from '@synod/core';
+import { createWebSocketTransport } from '@synod/transport-ws';
+import { WebSocket, WebSocketServer } from 'ws';
+import { cpuSeconds } from '../measuring.js';
 
-import { listenForBeats, measureBeats } from './transport-beats.js';
-import { LoadClient, listenForLoad, wireKinds } from './transport-load.js';
+/** The measured transports. */
+export type WireName = '@synod/transport-ws' | 'ws with batching';
 
-const [role = '', name = '', port = '0', durationMs = '1000'] = process.argv.slice(2);
-const kind = wireKinds[name];
-
-async function answer(): Promise<unknown> {
-  if (role === 'beats-listen') return listenForBeats();
-  if (role === 'beats') return measureBeats(Number(port));
-  if (kind === undefined) throw new Error(`unknown transport ${name}`);
-  if (role === 'listen') return listenForLoad(kind);
-  const client = await LoadClient.dial(kind, Number(port));
-  if (role === 'large') return client.flood(Number(durationMs), 64 * 1024, 16);
-  await client.flood(Number(durationMs) / 4, 100, 512);
-  if (role === 'flood') return client.flood(Number(durationMs), 100, 512);
-  const flood = await client.flood(Number(durationMs), 100, 512);
-  const single = await client.flood(Number(durationMs), 100, 1);
-  const alone = await client.echo(Number(durationMs) / 2, 100, 1);
-  const loaded = await client.echo(Number(durationMs), 100, 256);
-  return { flood, single, alone, loaded };
+/** The load that the sender creates. */
+export interface Flood {
+  readonly port: number;
+  readonly durationMs: number;
+  readonly messageBytes: number;
+  /** Messages per turn of the event loop. */
+  readonly burst: number;
 }
 
-process.stdout.write(`${JSON.stringify(await answer())}\n`, () => {
-  if (!role.endsWith('listen')) process.exit(0);
-});
+/** Results of the sender. */
+export interface FloodFigures {
+  readonly messagesPerSecond: number;
+  /** Processor time of both processes per message, in microseconds. */
+  readonly processorUsPerMessage: number;
+}
+
+/** One end of a connection. */
+interface Wire {
+  /** Sends a message, and returns whether there is room for more. If not, await {@link room}. */
+  send(message: Uint8Array): boolean;
+  room(): Promise<void>;
+}
+
+type OnMessage = (message: Uint8Array, wire: Wire) => void;
+
+interface WireKind {
+  /** Listens on a free port of the loopback interface, and returns the port. */
+  listen(onMessage: OnMessage): Promise<number>;
+  connect(port: number, onMessage: OnMessage): Promise<Wire>;
+}
+
+/** Asks the receiver for its processor time. All other messages are longer. */
+const question = new Uint8Array(1);
+/** Number of bytes buffered in a raw socket above which the sender waits. */
+const socketBytesMax = 1024 * 1024;
+const batchBytesMax = 256 * 1024;
+
+const wireKinds: Readonly<Record<WireName, WireKind>> = {
+  '@synod/transport-ws': {
+    listen: async (onMessage) => (await startNode('b', 'a', 1, onMessage)).port,
+    connect: async (port, onMessage) => (await startNode('a', 'b', port, onMessage)).connected,
+  },
+  'ws with batching': {
+    async listen(onMessage) {
+      const server = new WebSocketServer({ host: '127.0.0.1', port: 0, perMessageDeflate: false });
+      server.on('connection', (socket) => batchingWire(socket, onMessage));
+      await once(server, 'listening');
+      return (server.address() as AddressInfo).port;
+    },
+    async connect(port, onMessage) {
+      const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false });
+      await once(socket, 'open');
+      return batchingWire(socket, onMessage);
+    },
+  },
+};
+
+const task: { readonly wire: WireName; readonly flood?: Flood } = JSON.parse(process.argv[2] ?? '');
+const kind = wireKinds[task.wire];
+process.on('disconnect', () => process.exit());
+process.send?.(task.flood === undefined ? await kind.listen(answerQuestion) : await measure(task.flood));
+
+function answerQuestion(message: Uint8Array, wire: Wire): void {
+  if (message.length === question.length) wire.send(Buffer.from(String(cpuSeconds())));
+}
+
+async function measure({ port, durationMs, messageBytes, burst }: Flood): Promise<FloodFigures> {
+  let onAnswer = (_seconds: number): void => {};
+  const wire = await kind.connect(port, (answer) => onAnswer(Number(Buffer.from(answer).toString())));
+  // Messages arrive in order, so the answer also shows that all earlier messages have arrived.
+  const cpuSecondsOfBoth = () =>
+    new Promise<number>((resolve) => {
+      onAnswer = (receiverSeconds) => resolve(receiverSeconds + cpuSeconds());
+      if (!wire.send(question)) void wire.room();
+    });
+  const message = new Uint8Array(messageBytes).fill(7);
+  await sendBursts(wire, message, burst, durationMs / 4);
+  const before = await cpuSecondsOfBoth();
+  const began = performance.now();
+  const sent = await sendBursts(wire, message, burst, durationMs);
+  const after = await cpuSecondsOfBoth();
+  return {
+    messagesPerSecond: (sent * 1000) / (performance.now() - began),
+    processorUsPerMessage: ((after - before) * 1e6) / sent,
+  };
+}
+
+/** Sends as many messages as the transport accepts, one burst per turn of the event loop. Returns their number. */
+async function sendBursts(
+  wire: Wire,
+  message: Uint8Array,
+  burst: number,
+  durationMs: number,
+): Promise<number> {
+  let sent = 0;
+  for (const until = performance.now() + durationMs; performance.now() < until; await nextTurn()) {
+    let hasRoom = true;
+    for (let left = burst; left > 0 && hasRoom; left--, sent++) hasRoom = wire.send(message);
+    if (!hasRoom) await wire.room();
+  }
+  return sent;
+}
+
+/** Starts one of two nodes of `@synod/transport-ws`, with the default settings. */
+async function startNode(id: string, peer: string, peerPort: number, onMessage: OnMessage) {
+  const transport = createWebSocketTransport({
+    clusterId: 'bench',
+    id,
+    listen: { port: 0 },
+    peers: [{ id: peer, address: `ws://127.0.0.1:${peerPort}` }],
+    random: new Random(id),
+  });
+  // A refused message is sent again when there is room, so that only delivered messages are counted.
+  let refused: Uint8Array | undefined;
+  const wire: Wire = {
+    send(message) {
+      refused = transport.send(peer, 0, message) ? undefined : message;
+      return refused === undefined;
+    },
+    async room() {
+      do await transport.ready(peer);
+      while (refused !== undefined && !wire.send(refused));
+    },
+  };
+  let onPeerUp = (): void => {};
+  const connected = new Promise<Wire>((resolve) => {
+    onPeerUp = () => resolve(wire);
+  });
+  const handler = {
+    admit: () => Promise.resolve(undefined),
+    onPeerUp,
+    onPeerDown() {},
+    onRefused() {},
+    onPayload: (_from: string, _group: number, payload: Uint8Array) => onMessage(payload, wire),
+  };
+  await transport.start(handler, id.repeat(32));
+  return { port: transport.address?.port ?? 0, connected };
+}
+
+/** Packs all messages of one turn of the event loop into one WebSocket message, each with its length. */
+function batchingWire(socket: WebSocket, onMessage: OnMessage): Wire {
+  let batch: ByteWriter | undefined;
+  let capacity = 512;
+  let onRoom = (): void => {};
+  const hasRoom = () => socket.bufferedAmount < socketBytesMax;
+  const flush = (): void => {
+    if (batch === undefined) return;
+    capacity = Math.max(512, Math.min(batch.length + (batch.length >> 2), 2 * batchBytesMax));
+    socket.send(batch.take(), () => hasRoom() && onRoom());
+    batch = undefined;
+  };
+  const wire: Wire = {
+    send(message) {
+      if (batch === undefined) setImmediate(flush);
+      batch ??= new ByteWriter(capacity);
+      batch.bytes(message);
+      if (batch.length >= batchBytesMax) flush();
+      return hasRoom();
+    },
+    room: () =>
+      new Promise((resolve) => {
+        onRoom = resolve;
+        if (hasRoom()) resolve();
+      }),
+  };
+  socket.on('message', (data: Buffer) => {
+    for (const reader = new ByteReader(data); reader.remaining > 0; ) onMessage(reader.bytes(), wire);
+  });
+  return wire;
+}

@@ -1,6 +1,5 @@
 /** Collects measurements of several servers, and shows their medians side by side. */
-import { median } from '../measuring.js';
-import { alignedTable, type Row } from '../output/table.js';
+import { alignedTable, median, type Row } from '../measuring.js';
 import type { ServerKind } from './etcd-cluster.js';
 
 /** A table with one row per measurement and one column per server. */

@@ -1,0 +1,111 @@
+/**
+ * Measures Synod embedded in a process: three replicas, each with its own log on the real disk and real WebSocket
+ * connections to the others. Shows how many entries share one fdatasync and one frame.
+ */
+import { open } from 'node:fs/promises';
+import * as path from 'node:path';
+import { Random } from '@synod/core';
+import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
+import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
+import { type Row, times } from '../measuring.js';
+import { type BenchOptions, type LoadResult, measureWrites, takeTurns, type WriteResult } from './harness.js';
+import { type MeasuredEngine, measuredEngines } from './measured-engines.js';
+
+interface Node {
+  readonly host: ReplicaHost;
+  readonly replica: Replica<number>;
+  readonly storage: WalStorage;
+  readonly transport: WebSocketTransport;
+}
+
+const rounds = 24;
+const command = new Uint8Array(256).fill(0x78);
+
+/** Measures several numbers of clients, one after the other. Each engine has its own cluster. */
+export async function measureEmbedded({ directory, durationMs }: BenchOptions): Promise<Row[]> {
+  const diskSyncs = await measureDisk(directory, durationMs);
+  const clusters: { readonly name: string; readonly nodes: readonly Node[] }[] = [];
+  try {
+    for (const engine of measuredEngines)
+      clusters.push({
+        name: engine.name,
+        nodes: await startNodes(path.join(directory, engine.name), engine),
+      });
+    const rows: Row[] = [];
+    const rate = (round: LoadResult) => round.perSecond;
+    for (const clients of [1, 64, 256]) {
+      const results = await takeTurns(clusters, rounds, ({ nodes }) =>
+        measureRound(nodes, clients, durationMs / rounds),
+      );
+      for (const { candidate, median, ofFirst } of results)
+        rows.push({
+          engine: candidate.name,
+          clients,
+          'commits/s': median(rate),
+          '/ Raft': times(ofFirst(rate)),
+          quartiles: [0.25, 0.75].map((share) => ofFirst(rate, share).toFixed(2)).join(' to '),
+          'median ms': median((round) => round.medianMs),
+          'p99 ms': median((round) => round.p99Ms),
+          'entries/fdatasync': median((round) => round.entriesPerSync),
+          'entries/frame': median((round) => round.entriesPerFrame),
+          'bare disk, syncs/s': diskSyncs,
+        });
+    }
+    return rows;
+  } finally {
+    for (const { nodes } of clusters) for (const node of nodes) await node.host.close();
+  }
+}
+
+/** Returns how often per second the disk completes an append of 2 KiB that is followed by fdatasync. */
+async function measureDisk(directory: string, durationMs: number): Promise<number> {
+  const file = await open(path.join(directory, 'bare-disk'), 'w');
+  const block = Buffer.alloc(2048, 0x78);
+  const began = performance.now();
+  try {
+    let syncs = 0;
+    for (; performance.now() - began < durationMs; syncs++) {
+      await file.write(block, 0, block.length, syncs * block.length);
+      await file.datasync();
+    }
+    return (syncs * 1000) / (performance.now() - began);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Starts three connected replicas with their logs in a folder. */
+async function startNodes(folder: string, engine: MeasuredEngine): Promise<readonly Node[]> {
+  const ids = ['n1', 'n2', 'n3'];
+  const nodes = await Promise.all(
+    ids.map(async (id) => {
+      const storage = await openWalDirectory(path.join(folder, id));
+      const transport = createWebSocketTransport({
+        clusterId: 'bench',
+        id,
+        listen: { port: 0 },
+        peers: [],
+        random: new Random(id),
+      });
+      const host = await openReplicaHost({ id, membershipIds: ids, storage, transport });
+      const replica = engine.openGroup(host);
+      return { host, replica, storage, transport };
+    }),
+  );
+  const peers = nodes.map(({ host, transport }) => ({ id: host.id, address: transport.address?.url ?? '' }));
+  for (const { transport } of nodes) transport.updatePeers(peers);
+  return nodes;
+}
+
+async function measureRound(
+  nodes: readonly Node[],
+  clients: number,
+  durationMs: number,
+): Promise<WriteResult> {
+  const leaderId = await nodes[0]?.replica.waitForLeader();
+  const leader = nodes.find(({ replica }) => replica.id === leaderId);
+  if (leader === undefined) throw new Error('the embedded cluster has no leader');
+  const counts = () => ({ ...leader.storage.stats(), frames: leader.transport.stats().framesSent });
+  return await measureWrites(clients, durationMs, () => leader.replica.propose(command), counts);
+}

@@ -1,0 +1,78 @@
+/**
+ * Measures the commits per second of an engine alone: three nodes in one thread, without a disk, with every message
+ * encoded and decoded as on the wire. Includes only the protocol and its codec.
+ */
+import { cpuSeconds, type Row, times } from '../measuring.js';
+import { type BenchOptions, takeTurns } from './harness.js';
+import { type DrivenCluster, measuredEngines } from './measured-engines.js';
+
+interface Round {
+  readonly perSecond: number;
+  /** Commits per second of processor time of the whole process, including its garbage collector. */
+  readonly perProcessorSecond: number;
+  readonly messageBytesPerCommit: number;
+  readonly messagesPerCommit: number;
+  readonly entriesPerSave: number;
+}
+
+const rounds = 10;
+const command = new Uint8Array(64).fill(0x78);
+
+/** Commands between two snapshots, as in the defaults of `@synod/replica`. */
+const snapshotCommands = 10_000;
+
+/** Measures both engines with several numbers of commands in flight. Each round has a new cluster and a warm-up. */
+export async function measureEngines({ durationMs }: BenchOptions): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const inFlight of [1, 64, 256, 1024]) {
+    const results = await takeTurns(measuredEngines, rounds, (engine) => {
+      const cluster = engine.newCluster();
+      run(cluster, inFlight, durationMs / rounds / 4);
+      return run(cluster, inFlight, durationMs / rounds);
+    });
+    for (const { candidate, median, ofFirst } of results)
+      rows.push({
+        engine: candidate.name,
+        'in flight': inFlight,
+        'commits/s': median((round) => round.perSecond),
+        'commits/CPU s': median((round) => round.perProcessorSecond),
+        '/ Raft': times(ofFirst((round) => round.perProcessorSecond)),
+        'message B/commit': median((round) => round.messageBytesPerCommit),
+        'messages/commit': median((round) => round.messagesPerCommit),
+        'entries/save': median((round) => round.entriesPerSave),
+      });
+  }
+  return rows;
+}
+
+/** Keeps commands in flight for some time. At the end, all proposed commands are committed on all nodes. */
+function run(cluster: DrivenCluster, inFlight: number, durationMs: number): Round {
+  const commands = Array.from({ length: inFlight }, (_, proposal) => ({ proposal, data: command }));
+  const { committed, messages, messageBytes, saves, savedEntries } = cluster;
+  let untilSnapshot = snapshotCommands;
+  const processorBefore = process.cpuUsage();
+  const began = performance.now();
+  let commits = 0;
+  while (performance.now() - began < durationMs) {
+    // Reading the clock is expensive compared with a commit, so the clock is read only every 16 turns.
+    for (let turn = 0; turn < 16; turn++) {
+      cluster.propose(commands);
+      cluster.settle();
+      commits += inFlight;
+      untilSnapshot -= inFlight;
+      if (untilSnapshot > 0) continue;
+      cluster.compact();
+      untilSnapshot = snapshotCommands;
+    }
+    if (cluster.committed !== committed + commits) throw new Error('a command was not committed');
+  }
+  if (cluster.committedEverywhere !== committed + commits)
+    throw new Error('a command was not committed on every node');
+  return {
+    perSecond: (commits * 1000) / (performance.now() - began),
+    perProcessorSecond: commits / cpuSeconds(processorBefore),
+    messageBytesPerCommit: (cluster.messageBytes - messageBytes) / commits,
+    messagesPerCommit: (cluster.messages - messages) / commits,
+    entriesPerSave: (cluster.savedEntries - savedEntries) / (cluster.saves - saves),
+  };
+}

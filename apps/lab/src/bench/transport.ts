@@ -1,0 +1,60 @@
+/**
+ * Measures messages in one direction between two processes. The peer is raw `ws` with batching, but without checksums,
+ * queues, limits or heartbeats. It is much faster than `ws` without batching, socket.io and gRPC.
+ */
+import { fork } from 'node:child_process';
+import { type Row, times } from '../measuring.js';
+import { type BenchOptions, takeTurns } from './harness.js';
+import type { Flood, FloodFigures, WireName } from './transport-process.js';
+
+const rounds = 5;
+const wires: readonly WireName[] = ['ws with batching', '@synod/transport-ws'];
+const loads = [
+  { messageBytes: 100, burst: 512 },
+  { messageBytes: 100, burst: 1 },
+  { messageBytes: 64 * 1024, burst: 16 },
+];
+
+/** Measures both transports with small and large messages. */
+export async function measureTransport({ durationMs }: BenchOptions): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const load of loads) {
+    const results = await takeTurns(wires, rounds, (wire) =>
+      inProcess(wire, undefined, (port: number) =>
+        inProcess(
+          wire,
+          { port, durationMs: durationMs / rounds, ...load },
+          (figures: FloodFigures) => figures,
+        ),
+      ),
+    );
+    for (const { candidate, median, ofFirst } of results)
+      rows.push({
+        bytes: load.messageBytes,
+        'messages per event loop turn': load.burst,
+        transport: candidate,
+        'messages/s': median((round) => round.messagesPerSecond),
+        '/ peer': times(ofFirst((round) => round.messagesPerSecond)),
+        'CPU µs/message': median((round) => round.processorUsPerMessage),
+      });
+  }
+  return rows;
+}
+
+/** Starts a sender, or without `flood` a receiver. Passes its answer to `use`, and kills the process afterwards. */
+async function inProcess<Answer, Result>(
+  wire: WireName,
+  flood: Flood | undefined,
+  use: (answer: Answer) => Promise<Result> | Result,
+): Promise<Result> {
+  const child = fork(new URL('./transport-process.js', import.meta.url), [JSON.stringify({ wire, flood })]);
+  try {
+    const answer = await new Promise<Answer>((resolve, reject) => {
+      child.once('message', resolve).once('error', reject);
+      child.once('exit', (code) => reject(new Error(`a benchmark process exited with code ${code}`)));
+    });
+    return await use(answer);
+  } finally {
+    child.kill('SIGKILL');
+  }
+}
