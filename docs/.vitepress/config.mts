@@ -51,7 +51,7 @@ export default defineConfig({
           page('Failure detection', '/guide/failure-detection'),
           page('Reliable delivery', '/guide/ack-retry'),
           page('Checksums', '/guide/checksums'),
-          page('Single-decree Paxos and registers', '/guide/synod-and-registers'),
+          page('Single-decree Paxos', '/guide/single-decree-paxos'),
         ],
       },
       {

@@ -1,7 +1,7 @@
 /**
- * The Paxos family as pure, deterministic state machines: ballots, flexible quorums, and three protocols based on them:
- * single-decree Synod, leaderless registers (CASPaxos), and Multi-Paxos behind the `ConsensusEngine` contract of
- * `@synod/core`. None of them uses a clock, socket, file, promise or random source; the runtime executes their effects.
+ * The Paxos family as pure, deterministic state machines: ballots, flexible quorums, and two protocols based on them:
+ * single-decree Synod, and Multi-Paxos behind the `ConsensusEngine` contract of `@synod/core`. Neither uses a clock,
+ * socket, file, promise or random source; the runtime executes their effects.
  *
  * @packageDocumentation
  */
@@ -40,34 +40,6 @@ export { createMultiPaxosEngine, restoreMultiPaxosEngine } from './multi-paxos/m
 export type { MultiPaxosLimits, MultiPaxosOptions } from './multi-paxos/options.js';
 export type { SlotRange } from './multi-paxos/slot-ranges.js';
 export { DisjointQuorumsError, type QuorumRule, QuorumSystem, weightMax } from './quorum-system.js';
-export {
-  compareAndSetRegister,
-  type RegisterChange,
-  readRegister,
-  writeRegister,
-} from './register/changes.js';
-export { registerMessageCodec } from './register/codec.js';
-export type {
-  ChangeId,
-  RecoveredRegisters,
-  RegisterAnswer,
-  RegisterEffects,
-  RegisterInput,
-  RegisterRecord,
-  RegisterSave,
-  RegisterStatus,
-} from './register/effects.js';
-export type {
-  RegisterAccept,
-  RegisterAccepted,
-  RegisterMessage,
-  RegisterPrepare,
-  RegisterPromise,
-  RegisterRefused,
-  RegisterVote,
-} from './register/messages.js';
-export type { RegisterLimits, RegisterOptions } from './register/options.js';
-export { RegisterNode } from './register/register-node.js';
 export { synodMessageCodec } from './synod/codec.js';
 export type { SynodEffects, SynodInput, SynodOutcome, SynodSave, SynodStatus } from './synod/effects.js';
 export type {

@@ -38,17 +38,12 @@ export class ProposerClock {
     this.#ticksLeft = this.#timing.resendTicks;
   }
 
-  /** Starts a random backoff. Its upper limit doubles with each consecutive preemption. */
+  /** Starts a random backoff. Its upper limit doubles with each preemption. */
   backOff(random: Random): void {
     const { backOffTicks, backOffTicksMax } = this.#timing;
     const longest = Math.min(backOffTicks * 2 ** Math.min(this.#preemptions, 30), backOffTicksMax);
     this.#preemptions++;
     this.#ticksLeft = random.integer(1, longest + 1);
-  }
-
-  /** Resets the backoff after a success. */
-  succeeded(): void {
-    this.#preemptions = 0;
   }
 
   /** Counts one tick. Returns whether the timer has expired. */

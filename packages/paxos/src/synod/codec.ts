@@ -93,7 +93,7 @@ export function readVote(reader: ByteReader): SynodVote | undefined {
  *
  * @throws DecodeError when the number is not a ballot.
  */
-export function readBallot(reader: ByteReader): Term {
+function readBallot(reader: ByteReader): Term {
   return checkedBallot(reader.varint());
 }
 

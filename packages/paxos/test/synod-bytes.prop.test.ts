@@ -11,9 +11,6 @@ import { describe, expect, it } from 'vitest';
 import {
   ballotOf,
   decodeSynodRecord,
-  type RegisterMessage,
-  RegisterNode,
-  registerMessageCodec,
   roundMax,
   type SynodMessage,
   SynodNode,
@@ -39,22 +36,6 @@ const synodMessage: fc.Arbitrary<SynodMessage> = fc
     fc.record({ type: kind('accepted'), ballot }),
     fc.record({ type: kind('refused'), ballot, promised: ballot }),
     fc.record({ type: kind('decided'), value }),
-  )
-  .map((body) => ({ ...address, ...body }));
-
-const key = fc.string({ unit: 'binary', maxLength: 20 });
-const registerMessage: fc.Arbitrary<RegisterMessage> = fc
-  .oneof(
-    fc.record({ type: kind('prepare'), key, ballot }),
-    fc.record({
-      type: kind('promise'),
-      key,
-      ballot,
-      vote: maybe(fc.record({ ballot, value: maybe(value) })),
-    }),
-    fc.record({ type: kind('accept'), key, ballot, value: maybe(value), next: ballot }),
-    fc.record({ type: kind('accepted'), key, ballot }),
-    fc.record({ type: kind('refused'), key, ballot, promised: ballot }),
   )
   .map((body) => ({ ...address, ...body }));
 
@@ -114,8 +95,6 @@ const membership = createMembership(['n1', 'n2', 'n3']);
 describe('encoded messages', () => {
   it('of a Synod are decoded unchanged', () => comesBack(synodMessageCodec, synodMessage));
 
-  it('of registers are decoded unchanged', () => comesBack(registerMessageCodec, registerMessage));
-
   it('that are malicious are rejected or processed by a Synod, which continues to work', () => {
     const node = new SynodNode({ id: 'n2', membership, seed: 1, valueBytesMax: 20 });
     node.step({ type: 'propose', value: Uint8Array.of(1) });
@@ -135,24 +114,5 @@ describe('encoded messages', () => {
       { numRuns: 3000 },
     );
     expect(heeded).toBeGreaterThan(0);
-  });
-
-  it('that are malicious are rejected or processed by registers, which continue to work', () => {
-    const node = new RegisterNode({ id: 'n2', membership, seed: 1, valueBytesMax: 20, registersMax: 50 });
-    let changes = 0;
-    fc.assert(
-      fc.property(hostile(registerMessageCodec, registerMessage), (bytes) => {
-        const message = decoded(registerMessageCodec, bytes);
-        if (message === undefined) return;
-        node.step({ type: 'receive', message });
-        if (message.key.length > 0)
-          node.step({ type: 'change', id: ++changes, key: message.key, change: (now) => now });
-        node.step({ type: 'tick' });
-        for (const { state } of node.takeEffects()?.save?.records ?? [])
-          expect(state.length).toBeLessThan(50);
-      }),
-      { numRuns: 3000 },
-    );
-    expect(changes).toBeGreaterThan(100);
   });
 });
