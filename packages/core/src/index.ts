@@ -60,7 +60,6 @@ export {
   type EffectHandlers,
   type PendingSave,
 } from './effect-executor.js';
-export { ElectionJournal, type LeadershipExplanation } from './election-journal.js';
 export type {
   ConsensusEngine,
   Effects,

@@ -1,92 +1,78 @@
-import { ElectionJournal } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { TestCluster, type TestClusterOptions } from './test-cluster.js';
+import { TestCluster } from './test-cluster.js';
 
-/** Runs a test on a cluster and returns the explanation by its running nodes. */
-function explain(happen: (cluster: TestCluster) => void, options: TestClusterOptions = {}) {
-  const cluster = new TestCluster(options);
-  const journal = new ElectionJournal();
-  happen(cluster);
-  // A campaign must be recorded before the answers to it.
-  const told = [...cluster.nodes.values()].flatMap(({ id, events }) =>
-    events.map((event) => ({ id, event })),
-  );
-  for (const { id, event } of told) if (event.type !== 'voteAnswered') journal.record(id, event);
-  for (const { id, event } of told) if (event.type === 'voteAnswered') journal.record(id, event);
-  const running = [...cluster.nodes.values()].filter(({ id }) => !cluster.down.has(id));
-  return journal.explain(running.map(({ engine }) => engine.status()));
+/** Returns a cluster whose leader is n1. */
+function ledByN1(): TestCluster {
+  const cluster = new TestCluster();
+  cluster.elect('n1');
+  return cluster;
 }
 
-describe('ElectionJournal explains', () => {
-  it('nothing if a leader makes progress', () => {
-    const answer = explain((cluster) => {
-      cluster.elect('n1');
-      cluster.tick(3);
-    });
-    expect(answer).toEqual({ leader: 'n1', reasons: [] });
+function statusOf(cluster: TestCluster, id: string) {
+  return cluster.node(id).engine.status();
+}
+
+function eventsOf(cluster: TestCluster, id: string, type: string) {
+  return cluster.node(id).events.filter((event) => event.type === type);
+}
+
+describe('the events and the status of an engine report', () => {
+  it('that a leader is followed and has committed everything', () => {
+    const cluster = ledByN1();
+    cluster.tick(3);
+    const { role, term, commitIndex, lastIndex } = statusOf(cluster, 'n1');
+    expect({ role, commitIndex }).toEqual({ role: 'leader', commitIndex: lastIndex });
+    for (const id of ['n2', 'n3']) expect(statusOf(cluster, id)).toMatchObject({ leader: 'n1', term });
   });
 
-  it('that too few nodes can be reached', () => {
-    const { leader, reasons } = explain((cluster) => {
-      cluster.elect('n1');
-      cluster.crash('n1');
-      cluster.crash('n3');
-      cluster.tick(30);
+  it('a campaign that no other node answers', () => {
+    const cluster = ledByN1();
+    cluster.crash('n1');
+    cluster.crash('n3');
+    cluster.tick(30);
+    expect(statusOf(cluster, 'n2').role).not.toBe('leader');
+    expect(eventsOf(cluster, 'n2', 'campaignStarted').at(-1)).toMatchObject({ term: 2, preVote: true });
+    for (const id of ['n1', 'n3'])
+      expect(eventsOf(cluster, id, 'voteAnswered')).not.toContainEqual(
+        expect.objectContaining({ candidate: 'n2' }),
+      );
+  });
+
+  it('that a candidate has an outdated log', () => {
+    const cluster = ledByN1();
+    cluster.isolate('n3');
+    cluster.propose('n1', 'x');
+    cluster.deliverAll();
+    cluster.crash('n1');
+    cluster.heal();
+    for (let ticks = 0; ticks < 12; ticks++) cluster.step('n2', { type: 'tick' });
+    cluster.cut('n2', 'n3');
+    for (let ticks = 0; ticks < 30; ticks++) cluster.step('n3', { type: 'tick' });
+    cluster.deliverAll();
+    expect(eventsOf(cluster, 'n3', 'campaignStarted').at(-1)).toMatchObject({ term: 2, preVote: true });
+    expect(eventsOf(cluster, 'n2', 'voteAnswered').at(-1)).toMatchObject({
+      candidate: 'n3',
+      term: 2,
+      preVote: true,
+      granted: false,
+      reason: expect.stringMatching(/^its log ends at index 1 of term 1, this node.s log at index 2/),
     });
-    expect(leader).toBeUndefined();
-    expect(reasons[0]).toBe('only 1 of 3 voters can be reached, but 2 are needed. Unreachable: n1, n3');
-    expect(reasons).toContainEqual(
-      expect.stringMatching(/^n2 requested pre-votes for term 2 \(.*\): granted by no other node$/),
+  });
+
+  it('why a leader stepped down', () => {
+    const cluster = ledByN1();
+    for (const id of ['n2', 'n3']) cluster.crash(id);
+    cluster.tick(30);
+    expect(eventsOf(cluster, 'n1', 'roleChanged')).toContainEqual(
+      expect.objectContaining({ from: 'leader', term: 1, reason: expect.stringMatching(/\w/) }),
     );
-  });
-
-  it('that the reachable candidate has an outdated log', () => {
-    const { reasons } = explain((cluster) => {
-      cluster.elect('n1');
-      cluster.isolate('n3');
-      cluster.propose('n1', 'x');
-      cluster.deliverAll();
-      cluster.crash('n1');
-      cluster.heal();
-      for (let ticks = 0; ticks < 12; ticks++) cluster.step('n2', { type: 'tick' });
-      cluster.node('n2').events = [];
-      cluster.cut('n2', 'n3');
-      for (let ticks = 0; ticks < 30; ticks++) cluster.step('n3', { type: 'tick' });
-      cluster.deliverAll();
-    });
-    expect(reasons).toContainEqual(
-      expect.stringMatching(
-        /n3 requested pre-votes .*; n2 refused: its log ends at index 1 of term 1, this node.s log at index 2/,
-      ),
-    );
-  });
-
-  it('why the last leader stepped down', () => {
-    const { reasons } = explain((cluster) => {
-      cluster.elect('n1');
-      for (const id of ['n2', 'n3']) cluster.crash(id);
-      cluster.tick(30);
-    });
-    expect(reasons).toContainEqual(expect.stringMatching(/^n1 was the last leader, until term 1: /));
   });
 
   it('which followers delay the commit of an entry', () => {
-    const { leader, reasons } = explain((cluster) => {
-      cluster.elect('n1');
-      cluster.propose('n1', 'x');
-    });
-    expect(leader).toBe('n1');
-    expect(reasons).toEqual([
-      expect.stringMatching(/^n1 leads, but entry 2 is not committed: n2 has the log up to index 1/),
-    ]);
-  });
-
-  it('that a disk has lost data', () => {
-    const journal = new ElectionJournal();
-    journal.record('n2', { type: 'dataLossFound', reason: 'its log ends before what it acknowledged' });
-    expect(journal.explain([]).reasons).toEqual([
-      'no node can be reached',
-      'n2 no longer takes part: its log ends before what it acknowledged',
-    ]);
+    const cluster = ledByN1();
+    cluster.propose('n1', 'x');
+    const status = statusOf(cluster, 'n1');
+    expect(status).toMatchObject({ role: 'leader', commitIndex: 1, lastIndex: 2, durableIndex: 2 });
+    expect(status.peers).toContainEqual(expect.objectContaining({ id: 'n2', matchIndex: 1 }));
   });
 });
