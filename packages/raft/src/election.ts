@@ -31,9 +31,9 @@ export function tickElection(state: RaftState): void {
 }
 
 /**
- * Handles one tick of a removed node. It does not campaign, because that would disrupt the group and prevent
- * quiescence. But the node must forget a silent leader: the node may have been added again without knowing it, and then
- * candidates need its vote.
+ * Handles one tick of a removed node. It does not campaign, because that would disrupt the group. But the node
+ * must forget a silent leader: the node may have been added again without knowing it, and then candidates need its
+ * vote.
  */
 function tickRemoved(state: RaftState): void {
   if (state.leader === undefined) return;

@@ -133,16 +133,6 @@ export class ApplyLoop<Result> {
     return this.#restoring !== undefined;
   }
 
-  /** Whether there is nothing to apply. */
-  get isIdle(): boolean {
-    return this.#restoring === undefined && this.#queue.length === 0;
-  }
-
-  /** Resolves when no restore is in progress. */
-  async idle(): Promise<void> {
-    await this.#restoring;
-  }
-
   /**
    * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
    *

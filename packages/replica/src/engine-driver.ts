@@ -112,11 +112,6 @@ export class EngineDriver<Message extends EngineMessage> {
     return this.#savesInFlight;
   }
 
-  /** Whether all inputs have been processed and all saves are durable. */
-  get isQuiet(): boolean {
-    return !this.#isScheduled && this.#savesInFlight === 0;
-  }
-
   /** Whether inputs are passed to the engine. */
   get isRunning(): boolean {
     return this.#state === 'running';

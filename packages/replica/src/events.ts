@@ -78,10 +78,6 @@ export type RuntimeEvent =
   | { readonly type: 'storageFull' }
   /** There is disk space again. */
   | { readonly type: 'storageHasSpace' }
-  /** The group became quiescent: it gets no ticks until something happens. `at` is its last entry. */
-  | { readonly type: 'quiesced'; readonly leader: NodeId; readonly at: LogPosition }
-  /** The group is no longer quiescent and gets ticks again. */
-  | { readonly type: 'unquiesced'; readonly reason: string }
   /** A payload from a peer was dropped. */
   | { readonly type: 'payloadDropped'; readonly peer: NodeId; readonly reason: string }
   /** A connection to a peer was opened. */

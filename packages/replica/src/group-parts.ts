@@ -60,8 +60,6 @@ export interface GroupParts<Message extends EngineMessage, Result> {
   readonly admissionGap: () => string;
   /** Called when the replica has stopped because of an error. A `storage` error affects the whole node. */
   readonly stopped: (what: 'storage' | 'replica', error: ReplicaFailedError) => void;
-  /** Wakes the replica if it is quiescent or becoming quiescent. `causedBy` is the peer that caused the wake-up. */
-  readonly wakeFor: (reason: string, causedBy?: NodeId) => void;
   /** Sends a state comparison message to the replica on another node. */
   readonly sendState: (to: NodeId, message: StateMessage) => void;
   /** Called when the replica stops taking part. */

@@ -27,12 +27,6 @@ import {
 import type { HostEventListener, RuntimeEvent } from './events.js';
 import type { GroupParts } from './group-parts.js';
 import type { StateMessage } from './host-payload.js';
-import {
-  type IdlePosition,
-  idlePositionOf,
-  type PausableReplica,
-  type QuiescenceState,
-} from './idle-position.js';
 import { LeaderWatch } from './leader-watch.js';
 import { copyMembership } from './member-plan.js';
 import { PayloadIntake } from './payload-intake.js';
@@ -74,7 +68,7 @@ const overdueFactorMax = 10;
 const transferRetryTicks = 20;
 
 /** The replica of one group on one node. */
-export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result>, PausableReplica {
+export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result> {
   readonly id: NodeId;
   readonly group: GroupId;
   readonly failed: Promise<never>;
@@ -92,15 +86,12 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   readonly #receiver: SnapshotReceiver<Message>;
   readonly #intake: PayloadIntake<Message>;
   #state: ReplicaState = 'waitingForAdmission';
-  #quiescence: QuiescenceState = 'active';
   #currentMembership: CurrentMembership;
   #diverged: StateDivergedError | undefined;
   /** Number of ticks for which this replica has been a diverged leader. */
   #divergedLeaderTicks = 0;
   #isAdmitted = false;
   #ticksToWait: number;
-  #idleTicks = 0;
-  #quiescences = 0;
   #failure: ReplicaFailedError | undefined;
   #rejectFailed: (error: ReplicaFailedError) => void = () => undefined;
   #closing: Promise<void> | undefined;
@@ -202,11 +193,11 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       const reason = `the log has reached its maximum size without a snapshot, and snapshots fail: ${failure}`;
       return Promise.reject(new OverloadedError(reason));
     }
-    return this.#take('a command was proposed', () => this.#proposals.propose(command, options));
+    return this.#take(() => this.#proposals.propose(command, options));
   }
 
   read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
-    return this.#take('a read was requested', () => this.#reads.read(query, options));
+    return this.#take(() => this.#reads.read(query, options));
   }
 
   readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
@@ -214,7 +205,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (refusal !== undefined) return Promise.reject(refusal);
     const answer = this.#reads.readBounded(query, options, this.#applyLoop);
     // The engine is needed only if the read requires a barrier.
-    if (this.#reads.isQueued) this.#askForTurn('a read was requested');
+    if (this.#reads.isQueued) this.#driver.schedule();
     return answer;
   }
 
@@ -229,19 +220,14 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`),
       );
     const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
-    return this.#take('a leadership transfer was requested', () =>
-      this.#leader.transfer(options, () => this.#driver.step(input)),
-    );
+    return this.#take(() => this.#leader.transfer(options, () => this.#driver.step(input)));
   }
 
   changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
-    return this.#take('a membership change was requested', () =>
-      this.#proposals.changeMembership(target, options),
-    );
+    return this.#take(() => this.#proposals.changeMembership(target, options));
   }
 
   campaign(): void {
-    this.#wakeFor('a campaign was requested');
     this.#driver.step({ type: 'campaign' });
   }
 
@@ -250,7 +236,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   requestSnapshot(): void {
-    this.#wakeFor('a snapshot was requested');
     this.#driver.step({ type: 'requestSnapshot' });
   }
 
@@ -279,7 +264,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       ...this.#applyLoop.progress,
       diverged: this.#diverged !== undefined,
       snapshotFailure: this.#taker.failure,
-      quiescent: this.#quiescence === 'quiescent',
       pendingProposals: this.#proposals.pending,
       pendingReads: this.#reads.pending,
       savesInFlight: this.#driver.savesInFlight,
@@ -298,7 +282,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       messagesReceived: this.#intake.messages,
       payloadsDropped: this.#intake.dropped,
       entriesApplied: this.#applyLoop.entries,
-      quiescences: this.#quiescences,
       snapshotsSaved: this.#taker.saved,
       snapshotsSent: this.#sender.sent,
       snapshotsReceived: this.#receiver.received,
@@ -340,7 +323,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#leader.tick();
     if (this.#ticksToWait > 0 && --this.#ticksToWait === 0 && this.#isAdmitted) this.start();
     if (!this.#driver.isRunning) return;
-    this.#idleTicks++;
     this.#check.tick();
     this.#transferIfDiverged();
     this.#sender.tick();
@@ -349,37 +331,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     // Retry a failed snapshot, or start one that became due while the previous one was being written.
     this.#snapshotIfDue();
     this.#driver.tick();
-  }
-
-  /**
-   * Returns whether this node is the leader and the group has exchanged only heartbeats for at least `ticks` ticks. If
-   * so, also resets the count of idle ticks.
-   */
-  hasIdled(ticks: number): boolean {
-    if (this.#idleTicks < ticks || !this.isLeader) return false;
-    this.#idleTicks = 0;
-    return true;
-  }
-
-  /** Returns the position at which the group is idle, or `undefined` when anything is pending. */
-  idlePosition(): IdlePosition | undefined {
-    if (this.#state !== 'running' || !this.#driver.isQuiet || !this.#applyLoop.isIdle) return undefined;
-    const calls = this.#proposals.pending + this.#reads.pending + this.#leader.pending;
-    // A failed snapshot counts as pending work only if a snapshot is due, because only then is it retried.
-    const isRetryDue = this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);
-    const isSnapshotOpen = this.#taker.isBusy || isRetryDue;
-    const isMoving = isSnapshotOpen || this.#sender.isBusy || !this.#receiver.isIdle;
-    return calls > 0 || isMoving
-      ? undefined
-      : idlePositionOf(this.#parts.engine.status(), this.#applyLoop.index);
-  }
-
-  /** Sets the quiescence state. A quiescent replica is woken before it handles any call or message. */
-  setQuiescence(quiescence: QuiescenceState): void {
-    this.#quiescence = quiescence;
-    this.#idleTicks = 0;
-    if (quiescence === 'quiescent') this.#quiescences++;
-    else if (quiescence === 'active') this.#reads.distrustLease();
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. */
@@ -399,9 +350,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
 
   /** Processes a payload from a peer. The bytes are valid only during the call. */
   receive(from: NodeId, payload: Uint8Array): void {
-    // While the leader waits for the members to agree to quiesce, responses to its earlier messages can still arrive.
-    // These responses must not wake the replica.
-    if (this.#quiescence === 'quiescent') this.#wakeFor(`${from} sent a message`, from);
     this.#intake.receive(from, payload);
   }
 
@@ -429,21 +377,11 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   /** Accepts a call, or rejects it if this replica is not running or has diverged. */
-  #take<Value>(reason: string, call: () => Promise<Value>): Promise<Value> {
+  #take<Value>(call: () => Promise<Value>): Promise<Value> {
     const refusal = this.#refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
-    this.#askForTurn(reason);
-    return call();
-  }
-
-  #askForTurn(reason: string): void {
-    this.#wakeFor(reason);
     this.#driver.schedule();
-  }
-
-  #wakeFor(reason: string, causedBy?: NodeId): void {
-    this.#idleTicks = 0;
-    if (this.#quiescence !== 'active') this.#parts.wakeFor(reason, causedBy);
+    return call();
   }
 
   #turnHooks(): TurnHooks<Message> {
@@ -473,9 +411,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     };
   }
 
-  #report({ save, events, refused, snapshots, committed, reads }: Effects<Message>): void {
-    const size = events.length + refused.length + snapshots.length + committed.length + reads.length;
-    if (size > 0 || save !== undefined) this.#idleTicks = 0;
+  #report({ events, refused }: Effects<Message>): void {
     for (const event of events) {
       if (event.type === 'leaderChanged') this.#leader.changed(event.leader);
       else if (event.type === 'membershipChanged') this.#currentMembership = event;

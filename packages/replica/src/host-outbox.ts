@@ -29,10 +29,7 @@ export class HostOutbox {
     if (writer.length >= payloadBytesGoal) this.#send(to, writer);
   }
 
-  /**
-   * Sends all pending messages. Messages that the transport does not accept are lost; the heartbeats between hosts
-   * reveal the loss later.
-   */
+  /** Sends all pending messages. Messages that the transport does not accept are lost. */
   flush(): void {
     for (const [peer, writer] of this.#writers.all()) {
       if (writer.length > 0) this.#send(peer, writer);

@@ -1,5 +1,5 @@
 /**
- * Messages that hosts exchange about identities, quiescence and heartbeats. They are separate from the payloads of the
+ * Messages that hosts exchange about identities and state comparisons. They are separate from the payloads of the
  * groups. All messages to one peer in one turn share a payload, regardless of the number of groups. Each message starts
  * with a byte for its type.
  */
@@ -13,38 +13,11 @@ import {
   membersMax,
   type NodeId,
   readNodeId,
-  type Term,
   unreachable,
 } from '@synod/core';
 
 /** Reserved group number that marks messages between hosts. No real group can use it. */
 export const hostGroup = 0xffff_ffff;
-
-/** Position at which a group is idle. */
-export interface GroupPosition {
-  /** The group. */
-  readonly group: GroupId;
-  /** Term of its leader. */
-  readonly term: Term;
-  /** Its last entry, which is committed and applied on all members. */
-  readonly index: LogIndex;
-}
-
-/** A quiescent group and the term of its leader. */
-export interface QuiescentGroup {
-  /** The group. */
-  readonly group: GroupId;
-  /** The term. */
-  readonly term: Term;
-}
-
-/** Summary of a set of quiescent groups, which lets two hosts check whether they have the same set. */
-export interface GroupsSummary {
-  /** Number of groups. */
-  readonly count: number;
-  /** Sum of their digests, modulo 2^32. */
-  readonly sum: number;
-}
 
 /** Settings that must be the same on all replicas of a group, by name. */
 export type SharedSettings = Readonly<Record<string, string>>;
@@ -87,41 +60,10 @@ export type HostMessage =
    */
   | { readonly type: 'copied' }
   /** A state comparison message from a replica. */
-  | { readonly type: 'state'; readonly group: GroupId; readonly content: StateMessage }
-  /**
-   * Heartbeat between hosts. Carries a summary of the quiescent groups in which the sender is the leader and the
-   * receiver is a member.
-   */
-  | { readonly type: 'pulse'; readonly led: GroupsSummary }
-  /** The leader's host proposes that a group becomes quiescent. */
-  | ({ readonly type: 'offer' } & GroupPosition)
-  /** Accepts an offer: the sender's replica is idle at the offered position and is now quiescent. */
-  | ({ readonly type: 'agree' } & GroupPosition)
-  /** The group is active on the sender, so the receiver must wake its replica too. */
-  | { readonly type: 'wake'; readonly group: GroupId }
-  /**
-   * Lists the groups that are quiescent on the sender and led by the receiver, within a range of group numbers. Sent
-   * when the summaries of the two hosts differ.
-   */
-  | {
-      readonly type: 'rollCall';
-      readonly from: GroupId;
-      readonly through: GroupId;
-      readonly groups: readonly QuiescentGroup[];
-    };
+  | { readonly type: 'state'; readonly group: GroupId; readonly content: StateMessage };
 
-/** Messages about quiescent groups. */
-export type QuiescenceMessage = Extract<
-  HostMessage,
-  { type: 'pulse' | 'offer' | 'agree' | 'wake' | 'rollCall' }
->;
-
+/** Wire numbers of the message types. Numbers 1 to 5 are reserved. */
 const tags = {
-  pulse: 1,
-  offer: 2,
-  agree: 3,
-  wake: 4,
-  rollCall: 5,
   node: 6,
   groups: 7,
   ask: 8,
@@ -138,25 +80,6 @@ const settingsMax = 100;
 export function writeHostMessage(writer: ByteWriter, message: HostMessage): void {
   writer.u8(tags[message.type]);
   switch (message.type) {
-    case 'pulse':
-      writer.varint(message.led.count);
-      return writer.u32(message.led.sum);
-    case 'offer':
-    case 'agree':
-      writer.varint(message.group);
-      writer.varint(message.term);
-      return writer.varint(message.index);
-    case 'wake':
-      return writer.varint(message.group);
-    case 'rollCall':
-      writer.varint(message.from);
-      writer.varint(message.through);
-      writer.varint(message.groups.length);
-      for (const { group, term } of message.groups) {
-        writer.varint(group);
-        writer.varint(term);
-      }
-      return;
     case 'node':
       writer.varint(message.version);
       writer.varint(message.process);
@@ -221,16 +144,6 @@ export function readHostMessages(reader: ByteReader): readonly HostMessage[] {
 function readHostMessage(reader: ByteReader): HostMessage {
   const tag = reader.u8();
   switch (tag) {
-    case tags.pulse:
-      return { type: 'pulse', led: { count: reader.varint(), sum: reader.u32() } };
-    case tags.offer:
-      return { type: 'offer', group: reader.varint(), term: reader.varint(), index: reader.varint() };
-    case tags.agree:
-      return { type: 'agree', group: reader.varint(), term: reader.varint(), index: reader.varint() };
-    case tags.wake:
-      return { type: 'wake', group: reader.varint() };
-    case tags.rollCall:
-      return readRollCall(reader);
     case tags.node:
       return {
         type: 'node',
@@ -275,15 +188,4 @@ function readGroups(reader: ByteReader): HostMessage {
     groups.push(group);
   }
   return { type: 'groups', settings: Object.fromEntries(settings), groups };
-}
-
-function readRollCall(reader: ByteReader): HostMessage {
-  const from = reader.varint();
-  const through = reader.varint();
-  // A group and its term take at least two bytes.
-  const count = reader.count(reader.remaining / 2, 'quiescent groups');
-  const groups: QuiescentGroup[] = [];
-  for (let position = 0; position < count; position++)
-    groups.push({ group: reader.varint(), term: reader.varint() });
-  return { type: 'rollCall', from, through, groups };
 }

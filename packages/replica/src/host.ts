@@ -40,13 +40,6 @@ export interface HostOptions {
   /** Length of a tick in milliseconds. Must be the same on all nodes if leases are enabled. Default 50. */
   readonly tickMs?: number;
   /**
-   * A group becomes quiescent after this many ticks in which it has exchanged only heartbeats. Its engine then gets no
-   * ticks, and so sends no heartbeats, until a call or message wakes it. This removes almost all of the cost of idle
-   * groups and is useful with a few dozen groups or more. All members must be reachable and agree, so set the same
-   * value on all nodes. At most 100 000. Default 0: never.
-   */
-  readonly quiesceAfterTicks?: number;
-  /**
    * Maximum rate at which this node sends snapshots, in bytes per second, for all groups and peers together. The limit
    * keeps a lagging peer from slowing down the others. Chunks are sent whole, so the rate can be exceeded for the
    * duration of one chunk. Default: limited only by the transport and the peers.
@@ -89,8 +82,6 @@ export interface HostStatus {
   readonly mismatches: readonly PeerMismatch[];
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
-  /** Number of quiescent groups. */
-  readonly quiescent: number;
   /** Open groups. */
   readonly groups: readonly GroupId[];
 }

@@ -30,11 +30,6 @@ export class LeaderWatch {
     return this.#leader;
   }
 
-  /** Number of pending calls. */
-  get pending(): number {
-    return this.#calls.size;
-  }
-
   wait(options: CallOptions): Promise<NodeId> {
     if (this.#leader !== undefined) return Promise.resolve(this.#leader);
     return this.#wait('the wait for a leader', false, options, () => undefined);

@@ -65,11 +65,6 @@ export class Reads {
   #lastContext = 0;
   /** The local state contains everything that was committed up to this time. */
   #freshMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The last barrier that was requested before `distrustLease` was called. Leases are not used until a later barrier is
-   * confirmed, which resets this field to `undefined`.
-   */
-  #distrustedSince: ReadContext | undefined;
   /** Number of reads accepted so far. */
   #count = 0;
   /** Number of barriers requested. */
@@ -155,18 +150,6 @@ export class Reads {
     return this.#queued.lease.length > 0;
   }
 
-  /**
-   * Makes reads of mode `lease` fall back to the read index until a new read barrier is confirmed.
-   *
-   * A lease is measured in ticks, and this engine got no ticks while it was quiescent. By the engine's tick count, an
-   * old lease may still be valid although other nodes elected a new leader long ago. Once a new read barrier is
-   * confirmed, a quorum has confirmed this leader and renewed its lease. The renewed lease is reliable, because no tick
-   * was missed since it began.
-   */
-  distrustLease(): void {
-    this.#distrustedSince = this.#lastContext;
-  }
-
   /** Whether a read waits for its barrier to be requested. */
   get isQueued(): boolean {
     return modes.some((mode) => this.#queued[mode].length > 0);
@@ -182,7 +165,7 @@ export class Reads {
       const context = ++this.#lastContext;
       this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode], index: undefined });
       this.#barrierCount++;
-      step({ type: 'read', context, mode: this.#distrustedSince === undefined ? mode : 'index' });
+      step({ type: 'read', context, mode });
     }
   }
 
@@ -190,8 +173,6 @@ export class Reads {
   ready({ context, index }: ReadReady): void {
     const barrier = this.#barriers.get(context);
     if (barrier !== undefined) barrier.index = index;
-    if (this.#distrustedSince !== undefined && context > this.#distrustedSince)
-      this.#distrustedSince = undefined;
   }
 
   /** Answers the reads whose barrier the state machine has reached. */

@@ -64,12 +64,10 @@ import {
 } from './host-payload.js';
 import { sharedTurns, Ticker } from './host-scheduling.js';
 import { checkSettingsFit } from './identity-sizes.js';
-import type { PausableReplica } from './idle-position.js';
 import { IncarnationCorrections } from './incarnation-corrections.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from './limits.js';
 import { PeerIdentities } from './peer-identities.js';
 import { PayloadWriters } from './peer-outbox.js';
-import { Quiescence } from './quiescence.js';
 import type { GroupOptions, Replica } from './replica.js';
 import { SendRate } from './send-rate.js';
 import { sharedSizes } from './shared-sizes.js';
@@ -98,16 +96,11 @@ export async function openReplicaHost(options: HostOptions): Promise<ReplicaHost
 }
 
 /** Methods that the host calls on a replica, independent of its engine and state machine. */
-interface HostedReplica extends PausableReplica, DiskSpaceUser {
+interface HostedReplica extends DiskSpaceUser {
   /** The current members, and the index of the entry that contains them. */
   readonly currentMembership: CurrentMembership;
   start(): void;
   tick(): void;
-  /**
-   * Returns whether this node is the leader and the group has exchanged only heartbeats for at least `ticks` ticks. If
-   * so, also resets the count of idle ticks.
-   */
-  hasIdled(ticks: number): boolean;
   receive(from: NodeId, payload: Uint8Array): void;
   receiveState(from: NodeId, message: StateMessage): void;
   peerDown(peer: NodeId): void;
@@ -137,10 +130,8 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
   readonly #groups = new Map<GroupId, HostedReplica>();
-  /** Groups that get ticks. */
+  /** Groups that get ticks: those that have neither failed nor begun to close. */
   readonly #ticking = new Set<HostedReplica>();
-  readonly #quiesceAfterTicks: number;
-  readonly #quiescence: Quiescence;
   readonly #writers = new PayloadWriters();
   readonly #outbox: HostOutbox;
   readonly #rate: SendRate;
@@ -192,7 +183,6 @@ class Host implements ReplicaHost, TransportHandler {
       (cause) => this.#fail(cause),
     );
     this.#turns = sharedTurns(this.#defer);
-    this.#quiesceAfterTicks = parseInteger(options.quiesceAfterTicks ?? 0, 'quiesceAfterTicks', 0, 100_000);
     this.#seed = options.seed ?? storage.incarnations.own;
     this.#events = new EventStream(this.id, this.#clock);
     if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
@@ -207,14 +197,6 @@ class Host implements ReplicaHost, TransportHandler {
       introduced: (_, { founders: theirs, voters, index }) => this.#learn(theirs, voters, index),
       matched: (peer) => this.#acceptedBy(peer),
       refused: ({ peer, group, refusal }) => this.#events.emit(group, { type: 'peerRefused', peer, refusal }),
-    });
-    this.#quiescence = new Quiescence({
-      id: this.id,
-      transport,
-      defer: this.#defer,
-      events: this.#events,
-      replicaOf: (group) => this.#groups.get(group),
-      setTicking: (group, isTicking) => this.#setTicking(group, isTicking),
     });
     this.#ticker = new Ticker(this.#clock, this.#tickMs, () => this.#tick());
     this.admitted = new Promise((resolve, reject) => {
@@ -270,7 +252,7 @@ class Host implements ReplicaHost, TransportHandler {
     const sizes = sharedSizes(limits, settings, longestRecovered);
     const shared = this.#shared(sharedSettings(engine.status(), this.#tickMs, options.stateMachine, sizes));
     checkSettingsFit(shared, externalLimits.payloadBytesMax);
-    const replica = new GroupReplica<Message, Result>({
+    const replica: GroupReplica<Message, Result> = new GroupReplica({
       id: this.id,
       group,
       engine,
@@ -295,12 +277,11 @@ class Host implements ReplicaHost, TransportHandler {
       events: this.#events,
       admissionGap: () => this.#admissionGap(),
       stopped: (what, error) => this.#replicaStopped(what, error),
-      wakeFor: (reason, causedBy) => this.#quiescence.wakeFor(group, reason, causedBy),
       sendState: (to, content) => {
         this.#outbox.add(to, { type: 'state', group, content });
         this.#outbox.flush();
       },
-      ended: () => this.#ended(group),
+      ended: () => this.#ticking.delete(replica),
       closed: () => {
         this.#groups.delete(group);
         this.#identities.closed(group);
@@ -309,7 +290,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#groups.set(group, replica);
     this.#ticking.add(replica);
     this.#identities.opened(group, shared);
-    if (this.#admission.admitted) this.#start(replica);
+    if (this.#admission.admitted) replica.start();
     return replica;
   }
 
@@ -322,7 +303,6 @@ class Host implements ReplicaHost, TransportHandler {
       admission: this.#admission.status(),
       mismatches: this.#identities.mismatches,
       connected: this.#transport.connected(),
-      quiescent: this.#quiescence.quiescent,
       groups: [...this.#groups.keys()].sort((left, right) => left - right),
     };
   }
@@ -377,15 +357,12 @@ class Host implements ReplicaHost, TransportHandler {
   onPeerUp(peer: NodeId): void {
     if (this.#state !== 'running') return;
     this.#emit({ type: 'peerUp', peer });
-    this.#quiescence.peerUp(peer);
     this.#identities.peerUp(peer);
   }
 
   onPeerDown(peer: NodeId, reason: string): void {
     this.#emit({ type: 'peerDown', peer, reason });
     this.#identities.peerDown(peer);
-    this.#quiescence.peerDown(peer);
-    // Quiescent replicas have nothing in flight to the peer. They notice the loss when they next send.
     for (const replica of [...this.#ticking]) replica.peerDown(peer);
   }
 
@@ -412,12 +389,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#diskSpaceWatch.tick();
     this.#admitIfAccepted();
     this.#identities.tick();
-    const idleTicks = this.#quiesceAfterTicks;
-    for (const replica of this.#ticking) {
-      replica.tick();
-      if (idleTicks > 0 && replica.hasIdled(idleTicks)) this.#quiescence.offerQuiescence(replica);
-    }
-    if (idleTicks > 0 && this.#admission.admitted) this.#quiescence.tick();
+    for (const replica of this.#ticking) replica.tick();
   }
 
   #receiveHostPayload(from: NodeId, payload: Uint8Array): void {
@@ -446,8 +418,6 @@ class Host implements ReplicaHost, TransportHandler {
       if (this.#identities.accepts(from, message.group))
         this.#groups.get(message.group)?.receiveState(from, message.content);
     }
-    // Ignored if quiescence is disabled. Such a host sends no host heartbeats, so peers never ask it to quiesce.
-    else if (this.#quiesceAfterTicks > 0 && this.#admission.admitted) this.#quiescence.receive(from, message);
   }
 
   /**
@@ -517,24 +487,6 @@ class Host implements ReplicaHost, TransportHandler {
     return settings;
   }
 
-  #setTicking(group: GroupId, isTicking: boolean): void {
-    const replica = this.#groups.get(group);
-    if (replica === undefined) return;
-    if (isTicking) this.#ticking.add(replica);
-    else this.#ticking.delete(replica);
-  }
-
-  #start(replica: HostedReplica): void {
-    replica.start();
-    if (this.#quiesceAfterTicks > 0) this.#quiescence.started(replica.group);
-  }
-
-  /** Stops the ticks of a replica that no longer takes part. */
-  #ended(group: GroupId): void {
-    this.#quiescence.ended(group);
-    this.#setTicking(group, false);
-  }
-
   #admitIfAccepted(): void {
     if (this.#isAdmitting || this.#admission.admitted || !this.#admission.hasEnoughAcceptances) return;
     if (this.#founding === undefined) return;
@@ -554,7 +506,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#admission.admit();
     this.#emit({ type: 'admitted' });
     this.#resolveAdmitted();
-    for (const replica of this.#groups.values()) this.#start(replica);
+    for (const replica of this.#groups.values()) replica.start();
   }
 
   #admissionGap(): string {
@@ -583,7 +535,6 @@ class Host implements ReplicaHost, TransportHandler {
     const error = isSynodError(cause) ? cause : new ReplicaFailedError(String(cause), 'none', cause);
     this.#failure = error;
     this.#ticker.stop();
-    this.#quiescence.stop();
     this.#emit({ type: 'failed', reason: error.message, cause: error });
     this.#rejectAdmitted(error);
     this.#rejectFounders(error);
@@ -596,7 +547,6 @@ class Host implements ReplicaHost, TransportHandler {
   async #close(): Promise<void> {
     if (this.#state === 'running') this.#state = 'closed';
     this.#ticker.stop();
-    this.#quiescence.stop();
     this.#rejectAdmitted(new ClosedError(`host ${this.id}`));
     this.#rejectFounders(new ClosedError(`host ${this.id}`));
     const closed = Promise.all([...this.#groups.values()].map((replica) => replica.close()));

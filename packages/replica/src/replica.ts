@@ -158,8 +158,6 @@ export interface ReplicaStatus {
   readonly diverged: boolean;
   /** Why the latest snapshot failed, if it did. */
   readonly snapshotFailure?: string | undefined;
-  /** Whether the group is quiescent here: nothing is pending, and its engine gets no ticks until something happens. */
-  readonly quiescent: boolean;
   /** Number of proposals without an outcome. */
   readonly pendingProposals: number;
   /** Number of pending reads. */
@@ -208,8 +206,6 @@ export interface ReplicaMetrics {
   readonly payloadsDropped: number;
   /** Entries processed, including those without a command. */
   readonly entriesApplied: number;
-  /** Number of times that the group became quiescent here. */
-  readonly quiescences: number;
   /** Snapshots of the state machine that became durable. */
   readonly snapshotsSaved: number;
   /** Snapshots that became durable at a peer. */

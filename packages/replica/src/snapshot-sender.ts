@@ -103,11 +103,6 @@ export class SnapshotSender<Message extends EngineMessage> {
     return [...this.#offers.keys()].sort();
   }
 
-  /** Whether any snapshot is being sent. */
-  get isBusy(): boolean {
-    return this.#offers.size > 0;
-  }
-
   /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
   send(offer: SnapshotOffer<Message>): void {
     this.#drop(offer.to);

@@ -72,14 +72,10 @@ export class SnapshotTaker {
     this.#hooks = hooks;
   }
 
-  /** Whether a snapshot is in progress. */
-  get isBusy(): boolean {
-    return this.#inProgress !== undefined;
-  }
-
   /** Returns whether a snapshot through this index can be started now and would be newer than the stored one. */
-  isFreeFor(index: LogIndex): boolean {
-    return !this.isBusy && index > this.#store.newestIndex && this.#clock.now() >= this.#retryAtMs;
+  #isFreeFor(index: LogIndex): boolean {
+    if (this.#inProgress !== undefined) return false;
+    return index > this.#store.newestIndex && this.#clock.now() >= this.#retryAtMs;
   }
 
   /**
@@ -129,7 +125,7 @@ export class SnapshotTaker {
    * @param applied - Current state, and whether it can be read.
    */
   takeNewest({ state, isReadable }: { readonly state: SnapshotMeta; readonly isReadable: boolean }): void {
-    if (isReadable && this.isFreeFor(state.index)) this.take(state);
+    if (isReadable && this.#isFreeFor(state.index)) this.take(state);
   }
 
   /** Calls `ended` when the snapshot in progress has ended. Does nothing if none is in progress. */

@@ -19,7 +19,6 @@ export interface ManyNode {
 /** Options of a test. */
 export interface ManyOptions {
   readonly groups?: number;
-  readonly quiesceAfterTicks?: number;
   readonly raft?: RaftLimits;
   /** Seed of the random numbers of the engines. */
   readonly seed?: number;
@@ -42,8 +41,6 @@ export class ManyGroups {
   readonly nodes = new Map<NodeId, ManyNode>();
   /** Returns whether to lose a payload. */
   loses: (payload: OnItsWay) => boolean = () => false;
-  /** Number of sent payloads. */
-  payloads = 0;
   readonly #options: ManyOptions;
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
 
@@ -61,12 +58,7 @@ export class ManyGroups {
     const before = this.#storages.get(id);
     const storage = before?.reopen() ?? new MemoryNodeStorage(`${position + 1}`.repeat(32));
     this.#storages.set(id, storage);
-    const {
-      groups = 1,
-      quiesceAfterTicks = 5,
-      raft = { lease: { driftTicks: 3 } },
-      seed = 1,
-    } = this.#options;
+    const { groups = 1, raft = { lease: { driftTicks: 3 } }, seed = 1 } = this.#options;
     const host = await openReplicaHost({
       id,
       membershipIds: this.ids,
@@ -74,7 +66,6 @@ export class ManyGroups {
       transport: this.#lossy(this.network.transport(id)),
       clock: this.clock,
       tickMs,
-      quiesceAfterTicks,
       seed: `${seed}/${id}`,
       onEvent: (event) => this.events.push(event),
     });
@@ -128,10 +119,13 @@ export class ManyGroups {
     return replica;
   }
 
-  /** Returns whether every running replica of every group is quiescent. */
-  get allQuiescent(): boolean {
-    return [...this.nodes.values()].every(
-      ({ host, replicas }) => host.status().quiescent === replicas.length,
+  /** Whether every group has a leader, and all running replicas have applied its whole log. */
+  get allCaughtUp(): boolean {
+    return [...this.nodes.values()].every(({ replicas }) =>
+      replicas.every((replica, group) => {
+        const leader = this.leaderOf(group)?.replicas[group];
+        return replica.metrics().appliedIndex === leader?.status().engine.lastIndex;
+      }),
     );
   }
 
@@ -151,13 +145,6 @@ export class ManyGroups {
     throw new Error(`condition not reached in ${ticksMax} ticks: ${holds}`);
   }
 
-  /** Returns the reasons why replicas of a group resumed, in order. */
-  wakesOf(group: GroupId): readonly string[] {
-    return this.events.flatMap(({ node, group: of, event }) =>
-      of === group && event.type === 'unquiesced' ? [`${node}: ${event.reason}`] : [],
-    );
-  }
-
   #lossy(transport: Transport): Transport {
     return {
       local: transport.local,
@@ -166,7 +153,6 @@ export class ManyGroups {
       connected: () => transport.connected(),
       close: () => transport.close(),
       send: (to, group, payload, lane) => {
-        this.payloads++;
         if (this.loses({ from: transport.local, to, group, payload })) return true;
         return transport.send(to, group, payload, lane);
       },

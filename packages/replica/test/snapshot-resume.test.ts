@@ -81,7 +81,7 @@ describe('a snapshot whose transfer was interrupted', () => {
     expect(receiver.isIdle).toBe(true);
   });
 
-  it('is discarded when the log has reached its index, so that the group can become quiescent', async () => {
+  it('is discarded when the log has reached its index', async () => {
     const { receiver, applied } = await cutHalfWay();
     applied.index = 9;
     receiver.tick();

@@ -20,7 +20,6 @@ export interface ClusterOptions {
   /** Number of clients of each group. */
   readonly clients: number;
   readonly tickMs: number;
-  readonly quiesceAfterTicks: number;
   /** Timing of the engines. Operators can change it by restarting one node after the other. */
   timing: ClusterTiming;
   readonly network: NetworkPace;
@@ -36,13 +35,16 @@ export function drawClusterOptions(random: Random, nodes?: number): ClusterOptio
   const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
   const hasLeases = random.chance(0.4);
   const tickMs = pick(random, [10, 50, 50]);
+  const groups = nodes === undefined ? pick(random, [1, 1, 1, 2, 3]) : 1;
+  const clients = random.integer(1, 5);
+  // These draws are unused. Without them, the seeds of regression tests would give different clusters.
+  if (random.chance(0.4)) random.integer(5, 40);
   return {
     founders: Array.from({ length: size }, (_, position) => `n${position + 1}`),
     spares: Array.from({ length: 2 }, (_, position) => `n${size + position + 1}`),
-    groups: nodes === undefined ? pick(random, [1, 1, 1, 2, 3]) : 1,
-    clients: random.integer(1, 5),
+    groups,
+    clients,
     tickMs,
-    quiesceAfterTicks: random.chance(0.4) ? random.integer(5, 40) : 0,
     timing: drawTiming(random, tickMs, hasLeases),
     network: {
       delayUs: pick(random, [100, 500, 500, 3000, (tickMs * 1000) / 4]),

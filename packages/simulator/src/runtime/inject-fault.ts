@@ -109,7 +109,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   silence: async ({ cluster, group, random, durationMs }) => {
     cluster.quietUntilMs = Math.max(cluster.quietUntilMs, cluster.world.nowMs + durationMs);
     if (random.chance(0.5)) return;
-    // Isolate the leader, which may be quiescent by then, while the others elect a new one.
+    // Isolate the idle leader while the others elect a new one.
     await cluster.pause(durationMs / 2);
     const leader = cluster.node(cluster.leaderOf(group)?.replica.id ?? '');
     if (leader !== undefined) await isolate(cluster, leader, durationMs);

@@ -1,6 +1,4 @@
-/**
- * The checks that run after all faults have ended: all replicas reach the same state, and idle groups become quiescent.
- */
+/** The checks that run after all faults have ended: all replicas reach the same state, and all nodes close. */
 import type { GroupId } from '@synod/core';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';
@@ -79,23 +77,6 @@ function whyGroupNotRecovered(cluster: RuntimeCluster, group: GroupId): string |
   return undefined;
 }
 
-/** Describes the status of every replica, for the error message. */
-function describeMembers({ nodes }: RuntimeCluster): string {
-  const lines: string[] = [];
-  for (const { groups } of nodes) {
-    for (const { replica } of groups.values()) {
-      const { engine, explanation, applied: _, ...rest } = replica.status();
-      const { role, term, commitIndex, lastIndex, durableIndex, membership, peers } = engine;
-      const members = membership.members.map(({ id }) => id);
-      const progress = { role, term, commitIndex, lastIndex, durableIndex, members, peers };
-      lines.push(
-        `${replica.id} group ${replica.group}: ${explanation} ${JSON.stringify({ ...rest, ...progress })}`,
-      );
-    }
-  }
-  return `\n${lines.join('\n')}`;
-}
-
 /** Checks that all members of a group have the same state as the leader. */
 function checkStates(cluster: RuntimeCluster): void {
   const { world } = cluster;
@@ -112,34 +93,4 @@ function checkStates(cluster: RuntimeCluster): void {
         );
     }
   });
-}
-
-/**
- * Waits until all groups are quiescent, if quiescence is enabled.
- *
- * @param cluster - The cluster after its recovery, without clients.
- */
-export async function checkQuiescence(cluster: RuntimeCluster): Promise<void> {
-  const { world, options } = cluster;
-  const { quiesceAfterTicks, tickMs, groups } = options;
-  if (quiesceAfterTicks === 0) return;
-  const whyActive = () => {
-    for (let group = 0; group < groups; group++) {
-      const leader = cluster.leaderOf(group)?.replica;
-      if (leader === undefined) return `group ${group} has no leader`;
-      if (!leader.status().quiescent) return `group ${group} is not quiescent on its leader ${leader.id}`;
-    }
-    return undefined;
-  };
-  // A failed snapshot is retried after up to 10 s, and its group cannot become quiescent until then.
-  const timeoutMs = 15_000 + 20 * quiesceAfterTicks * tickMs;
-  for (let waitedMs = 0; whyActive() !== undefined; waitedMs += pollIntervalMs) {
-    if (waitedMs > timeoutMs)
-      return world.fail(
-        'idle groups quiesce',
-        `${timeoutMs} ms after the last command, ${whyActive()}: ${describeMembers(cluster)}`,
-      );
-    await world.pause(pollIntervalMs);
-  }
-  world.reach('all groups quiescent');
 }

@@ -2,7 +2,7 @@
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { promiseSettler } from '../storage/settle-promises.js';
 import { injectFault } from './inject-fault.js';
-import { checkQuiescence, closeAll, recover } from './recovery.js';
+import { closeAll, recover } from './recovery.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
 import type { RuntimeSubject } from './runtime-subject.js';
@@ -112,7 +112,6 @@ class RuntimeRun {
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
-    await checkQuiescence(this.#cluster);
     await closeAll(this.#cluster);
     this.#checkHistories();
   }

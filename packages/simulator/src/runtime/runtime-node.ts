@@ -343,7 +343,6 @@ export class RuntimeNode {
       clock: machine.clock,
       defer: machine.defer,
       tickMs: options.tickMs,
-      quiesceAfterTicks: options.quiesceAfterTicks,
       seed: random.uint32(),
       onEvent: (event) => this.#onEvent(event),
     });

@@ -40,7 +40,7 @@ export const runtimeFaultKinds = [
   'closeGroup',
   /** A node is started with an empty disk, so its peers must refuse it. It is then restarted with its original disk. */
   'emptyDisk',
-  /** Clients send no requests, so that idle groups become quiescent. */
+  /** Clients send no requests, so that groups are idle. */
   'silence',
   /** The state machine throws on a command: on all nodes, or once on one node. */
   'throwingCommand',

@@ -44,9 +44,7 @@ export type RuntimeRule =
   /** Every call of the public interface settles. */
   | 'calls settle'
   /** Every `close()` resolves. */
-  | 'closes end'
-  /** Idle groups become quiescent, if quiescence is enabled. */
-  | 'idle groups quiesce';
+  | 'closes end';
 
 /** Receives one line of the log of a run. */
 export type LogListener = (line: string) => void;

@@ -96,14 +96,6 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'if (askedMs > this.#freshMs) this.#freshMs = askedMs;',
     to: 'if (askedMs > this.#freshMs) this.#freshMs = this.#clock.now() + 50;',
   }),
-  atRecovery(
-    ['kill', 'isolate', 'pause', 'slowDisk'],
-    inRuntime('quiesces-with-one', 'makes a leader quiescent once one member has agreed', {
-      file: 'replica/quiescence.ts',
-      from: 'if (pause.awaited.size > 0) return;',
-      to: '',
-    }),
-  ),
   inRuntime('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
     file: 'replica/admission.ts',
     from: "if (known === hello.incarnation) return 'accept';",
@@ -131,50 +123,6 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     from: 'this.#hooks.ended(peer, delivered);',
     to: 'if (delivered) this.#hooks.ended(peer, delivered);',
   }),
-  atRecovery(
-    ['fullDisk', 'fullDisks'],
-    inRuntime(
-      'failed-snapshot-prevents-quiescence',
-      'keeps a group active after a snapshot failed on a full disk',
-      {
-        file: 'replica/group-replica.ts',
-        from: 'this.#taker.failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts);',
-        to: 'this.#taker.failure !== undefined;',
-      },
-      {
-        file: 'replica/group-replica.ts',
-        from: 'if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;',
-        to: '',
-      },
-    ),
-  ),
-  {
-    ...atRecovery(
-      ['brokenSnapshot'],
-      inRuntime(
-        'kept-part-prevents-quiescence',
-        'keeps the received part of a snapshot that is never offered again',
-        {
-          file: 'replica/snapshot-receiver.ts',
-          from: 'const isObsolete = Math.max(this.#store.newestIndex, this.#hooks.appliedIndex()) >= part.meta.index;',
-          to: 'const isObsolete = false;',
-        },
-      ),
-    ),
-    engine: 'paxos',
-  },
-  {
-    ...inRuntime(
-      'lone-vote-prevents-quiescence',
-      'keeps a group active while a follower has a vote that no other node has',
-      {
-        file: 'replica/idle-position.ts',
-        from: "if (role === 'follower' || role === 'learner')",
-        to: "if ((role === 'follower' || role === 'learner') && lastIndex === index)",
-      },
-    ),
-    engine: 'paxos',
-  },
   inRuntime('restored-after-close', 'finishes a restore although the replica was closed', {
     file: 'replica/snapshot-store.ts',
     from: 'if (isWanted()) restore.finish();',

@@ -1,6 +1,6 @@
 /**
- * Groups become quiescent and resume while nodes are partitioned, restarted and lose messages. The results of clients
- * must be linearizable.
+ * Several groups share hosts that are partitioned, restarted and lose messages. The results of clients must be
+ * linearizable.
  */
 import { isSynodError, type NodeId, Random } from '@synod/core';
 import { checkHistory, History, register } from '@synod/linearizability';
@@ -16,7 +16,7 @@ function newHistory() {
   return History.for(model);
 }
 
-class QuiescenceTrial {
+class Trial {
   readonly many: ManyGroups;
   readonly histories: readonly Calls[] = Array.from({ length: groups }, newHistory);
   answered = 0;
@@ -27,11 +27,11 @@ class QuiescenceTrial {
   #value = 0;
 
   constructor(seed: number) {
-    this.#random = new Random(`sleepy/${seed}`);
-    this.many = new ManyGroups({ groups, seed, quiesceAfterTicks: 3 });
+    this.#random = new Random(`groups/${seed}`);
+    this.many = new ManyGroups({ groups, seed });
   }
 
-  /** There are long periods without a call, so that groups become quiescent, then one or two calls or a fault. */
+  /** Alternates between periods with and without calls. Faults occur in both. */
   async run(ticks: number): Promise<void> {
     await this.many.startAll();
     for (let tick = 0; tick < ticks; tick++) {
@@ -43,7 +43,7 @@ class QuiescenceTrial {
     this.many.network.heal();
     this.many.loses = () => false;
     for (const id of this.many.ids) if (!this.many.nodes.has(id)) await this.many.start(id);
-    await this.many.until(() => this.many.allQuiescent, 400);
+    await this.many.until(() => this.many.allCaughtUp, 400);
     await Promise.all(this.#under);
   }
 
@@ -112,13 +112,12 @@ class QuiescenceTrial {
   }
 }
 
-describe('groups that are quiescent between calls', () => {
+describe('groups on the same hosts', () => {
   it.each([1, 2, 3, 4, 5, 6])('return linearizable results under all faults (seed %i)', async (seed) => {
-    const trial = new QuiescenceTrial(seed);
+    const trial = new Trial(seed);
     try {
       await trial.run(600);
       expect(trial.answered).toBeGreaterThan(20);
-      expect(trial.many.events.filter(({ event }) => event.type === 'quiesced').length).toBeGreaterThan(30);
       for (const history of trial.histories) {
         const result = checkHistory(model, history.operations());
         expect(result.verdict).toBe('linearizable');

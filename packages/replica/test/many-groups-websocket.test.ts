@@ -1,4 +1,4 @@
-/** Quiescent groups with real sockets, real time and a real log. */
+/** Many groups with real sockets, real time and a real log. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
@@ -23,10 +23,10 @@ let folder: string;
 const nodes = new Map<NodeId, Node>();
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'synod-sleep-'));
+  folder = await mkdtemp(path.join(tmpdir(), 'synod-groups-'));
   const transports = ids.map((id) =>
     createWebSocketTransport({
-      clusterId: 'sleep',
+      clusterId: 'groups',
       id,
       listen: { port: 0 },
       peers: [],
@@ -42,8 +42,6 @@ beforeEach(async () => {
       membershipIds: ids,
       storage,
       transport,
-      tickMs: 20,
-      quiesceAfterTicks: 10,
     });
     const replicas = Array.from({ length: groups }, (_, group) =>
       host.openGroup({
@@ -57,7 +55,7 @@ beforeEach(async () => {
   }
   const peers = ids.map((id, position) => ({ id, address: transports[position]?.address?.url ?? '' }));
   for (const transport of transports) transport.updatePeers(peers);
-  await eventually(() => allQuiescent());
+  await eventually(allHaveLeaders);
 });
 
 afterEach(async () => {
@@ -66,8 +64,8 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-function allQuiescent(): boolean {
-  return [...nodes.values()].every(({ host }) => host.status().quiescent === groups);
+function allHaveLeaders(): boolean {
+  return Array.from({ length: groups }, (_, group) => leaderOf(group)).every(Boolean);
 }
 
 function leaderOf(group: number): Replica<Count> | undefined {
@@ -78,19 +76,19 @@ function leaderOf(group: number): Replica<Count> | undefined {
   );
 }
 
-describe('fifty quiescent groups over WebSockets', () => {
-  it('resume for commands, and after the failure of a node that leads some of them', async () => {
+describe('fifty groups over WebSockets', () => {
+  it('commit commands, also after the failure of a node that leads some of them', async () => {
     const totals = await Promise.all(
       Array.from({ length: groups }, (_, group) => leaderOf(group)?.propose(add(group % 7))),
     );
     expect(totals.map((applied) => applied?.result.total)).toEqual(
       Array.from({ length: groups }, (_, group) => group % 7),
     );
-    await eventually(() => allQuiescent());
+    await eventually(allHaveLeaders);
     const dead = leaderOf(0)?.id ?? '';
     await nodes.get(dead)?.host.close();
     nodes.delete(dead);
-    await eventually(() => Array.from({ length: groups }, (_, group) => leaderOf(group)).every(Boolean));
+    await eventually(allHaveLeaders);
     const results = await Promise.all(
       Array.from({ length: groups }, (_, group) => leaderOf(group)?.propose(add(1))),
     );
