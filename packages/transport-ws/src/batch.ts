@@ -32,7 +32,7 @@ export function writeBatchItem(writer: ByteWriter, group: GroupId, payload: Uint
 /** Reads the payloads of a received batch one at a time, without copying them. */
 export class BatchReader {
   readonly #reader: ByteReader;
-  /** Kind of the frame: a batch of payloads or of exchange items (calls and streams). Both have the same layout. */
+  /** Kind of the frame: a batch of payloads or of exchange items (calls). Both have the same layout. */
   readonly kind: number;
   /** Group of the payload that {@link next} returned last. */
   group: GroupId = 0;

@@ -56,7 +56,7 @@ export class Callbacks {
   }
 }
 
-/** Declares only the part that is used. Undefined in browsers. */
+/** Declares only the part that is used. Undefined outside of Node.js. */
 declare const process:
   | { readonly emitWarning?: (message: string, options: { readonly type: string }) => void }
   | undefined;

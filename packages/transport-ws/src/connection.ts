@@ -17,11 +17,11 @@ import { type CloseMode, closeCode, closeReason, describe, describeClose } from 
 import type { RejectReason } from './events.js';
 import { Exchange } from './exchange.js';
 import { indefiniteFailure } from './exchange-error.js';
-import type { ExchangeHandlers } from './exchange-handlers.js';
 import { type ExchangeItem, exchangeFrameKind } from './exchange-items.js';
 import type { ExchangeLink } from './exchange-link.js';
 import type { Handshake, HandshakeRole, HandshakeStep } from './handshake.js';
 import { Heartbeat, silentPeriodsMax } from './heartbeat.js';
+import type { CallHandler } from './incoming-calls.js';
 import type { PushResult } from './lane-queue.js';
 import type { TransportSettings } from './options.js';
 import { Outbox, type OutboxLane } from './outbox.js';
@@ -62,10 +62,10 @@ export interface ConnectionInit {
   readonly owner: ConnectionOwner;
   /** Limits and clock. */
   readonly settings: TransportSettings;
-  /** Platform-specific functions, for Node.js or a browser. */
+  /** Platform-specific functions. */
   readonly platform: Platform;
-  /** Handlers of calls and streams. */
-  readonly handlers: ExchangeHandlers;
+  /** Handlers of calls. */
+  readonly handlers: ReadonlyMap<string, CallHandler>;
   /** Counters to update. */
   readonly counters: TransportCounters;
 }
@@ -95,7 +95,7 @@ export class Connection implements ExchangeLink {
   readonly #settings: TransportSettings;
   readonly #counters: TransportCounters;
   readonly #outbox: Outbox;
-  readonly #handlers: ExchangeHandlers;
+  readonly #handlers: ReadonlyMap<string, CallHandler>;
   #exchange: Exchange | undefined;
   #messageBytes = 0;
   #state: 'handshake' | 'up' | 'ended' | 'closed' = 'handshake';
@@ -129,7 +129,7 @@ export class Connection implements ExchangeLink {
     return this.#peer;
   }
 
-  /** Calls and streams. `undefined` until the handshake has completed. */
+  /** Calls. `undefined` until the handshake has completed. */
   get exchange(): Exchange | undefined {
     return this.#exchange;
   }
@@ -174,7 +174,7 @@ export class Connection implements ExchangeLink {
   }
 
   /**
-   * Queues an item of a call or stream. See {@link ExchangeLink.push}.
+   * Queues an item of a call. See {@link ExchangeLink.push}.
    *
    * @param item - The item.
    * @param bound - Whether the item may be refused.
@@ -185,11 +185,6 @@ export class Connection implements ExchangeLink {
     if (result !== 'queued' && bound === 'forced')
       this.end('the peer sends requests but does not read the answers', 'cut');
     return result;
-  }
-
-  /** Schedules sending, because a stream has data to send. */
-  wakeStreams(): void {
-    this.#outbox.flushSoon();
   }
 
   /** Sends as much of the queued data as the socket has room for. Called just before the connection is closed. */
@@ -334,18 +329,15 @@ export class Connection implements ExchangeLink {
       clock,
       limits: this.#settings.limits,
       handlers: this.#handlers,
-      dialer: this.role === 'dialer',
       guard: this.#settings.callbacks.guard,
     });
     this.#outbox.tcp = this.tcp;
-    this.#outbox.streams = this.#exchange.streams;
     this.#owner.onUp(this, peer);
   }
 
-  /** Sends a heartbeat. Browser pages can neither send pings nor observe received ones, so they use `beat` items. */
+  /** Sends a heartbeat. Sockets that cannot send pings use `beat` items. */
   #beat(): void {
-    if (this.#socket.ping === undefined || this.#settings.clients.has(this.#peer))
-      this.push({ type: 'beat' }, 'bounded');
+    if (this.#socket.ping === undefined) this.push({ type: 'beat' }, 'bounded');
     else this.#socket.ping();
   }
 

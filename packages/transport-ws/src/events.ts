@@ -17,7 +17,7 @@ export const rejectReasons = [
   'MALFORMED_HTTP',
   /** The client sent an HTTP request without an upgrade to WebSocket. */
   'NOT_WEBSOCKET',
-  /** The request came from a web page whose origin is not listed. */
+  /** The request came from a web page. */
   'ORIGIN',
   /** The client sent more bytes than a handshake needs. */
   'TOO_MANY_BYTES',

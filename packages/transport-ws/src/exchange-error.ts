@@ -1,4 +1,4 @@
-/** The error of failed calls and streams. Its `effect` tells whether the other side may have executed the request. */
+/** The error of failed calls. Its `effect` tells whether the other side may have executed the request. */
 import { describeThrown, isSynodError, type NodeId, SynodError } from '@synod/core';
 import type { Failure } from './exchange-items.js';
 
@@ -7,12 +7,12 @@ import type { Failure } from './exchange-items.js';
  *
  * - `NOT_CONNECTED`: no connection to the peer is up. Nothing was sent.
  * - `LANE_FULL`: the peer receives more slowly than this node sends. Nothing was sent; see `ready`.
- * - `TOO_LARGE`: the payload does not fit into a frame: use a stream. If the reply was too large, the handler has run.
- * - `TOO_MANY_CALLS`, `TOO_MANY_STREAMS`: too many are open, here or at the peer. Nothing was started.
- * - `NO_SUCH_METHOD`, `NO_SUCH_STREAM`: the peer has no handler of this name. Nothing was started.
+ * - `TOO_LARGE`: the payload does not fit into a frame. If the reply was too large, the handler has run.
+ * - `TOO_MANY_CALLS`: too many are open, here or at the peer. Nothing was started.
+ * - `NO_SUCH_METHOD`: the peer has no handler of this name. Nothing was started.
  * - `DRAINING`: the peer or this node is about to close and accepts nothing new.
  * - `DEADLINE_EXCEEDED`: no answer arrived in time.
- * - `CANCELLED`: the caller's signal was aborted, or one side cancelled the stream.
+ * - `CANCELLED`: the caller's signal was aborted.
  * - `PEER_LOST`: the connection ended before the answer.
  * - `CLOSED`: this transport was closed before the answer.
  * - `HANDLER_FAILED`: the handler threw something other than a `SynodError`, or returned something other than bytes. It
@@ -23,9 +23,7 @@ export type ExchangeErrorCode =
   | 'LANE_FULL'
   | 'TOO_LARGE'
   | 'TOO_MANY_CALLS'
-  | 'TOO_MANY_STREAMS'
   | 'NO_SUCH_METHOD'
-  | 'NO_SUCH_STREAM'
   | 'DRAINING'
   | 'DEADLINE_EXCEEDED'
   | 'CANCELLED'
@@ -34,7 +32,7 @@ export type ExchangeErrorCode =
   | 'HANDLER_FAILED';
 
 /**
- * Error of a failed call or stream.
+ * Error of a failed call.
  *
  * @remarks `effect` is `none` when the handler certainly did not run, and `unknown` when it may have run. `code` is an
  * {@link ExchangeErrorCode}, or the code of the `SynodError` that the peer's handler threw.
@@ -42,14 +40,14 @@ export type ExchangeErrorCode =
 export class ExchangeError extends SynodError {
   /** The peer. */
   readonly peer: NodeId;
-  /** Name of the method or stream. */
+  /** Name of the method. */
   readonly method: string;
   /** Whether the peer reported the failure. Otherwise this side detected it. */
   readonly remote: boolean;
 
   /**
    * @param peer - The peer.
-   * @param method - Name of the method or stream.
+   * @param method - Name of the method.
    * @param failure - The failure.
    * @param details - Whether the peer reported the failure, and its cause.
    */
@@ -70,7 +68,6 @@ export class ExchangeError extends SynodError {
 const permanentCodes: ReadonlySet<string> = new Set<ExchangeErrorCode>([
   'TOO_LARGE',
   'NO_SUCH_METHOD',
-  'NO_SUCH_STREAM',
   'CANCELLED',
   'HANDLER_FAILED',
   'CLOSED',

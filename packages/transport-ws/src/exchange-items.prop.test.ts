@@ -17,12 +17,8 @@ const failure = fc.record({
 const item: fc.Arbitrary<ExchangeItem> = fc.oneof(
   fc.record({ type: fc.constant('call' as const), id, method: name, remainingMs: id, payload }),
   fc.record({ type: fc.constant('reply' as const), id, payload }),
-  fc.record({ type: fc.constantFrom('failure' as const, 'reset' as const), id, failure }),
-  fc.record({ type: fc.constantFrom('cancel' as const, 'end' as const), id }),
-  fc.record({ type: fc.constant('open' as const), id, name, window: id, payload }),
-  fc.record({ type: fc.constant('accept' as const), id, window: id }),
-  fc.record({ type: fc.constant('chunk' as const), id, payload }),
-  fc.record({ type: fc.constant('credit' as const), id, bytes: id }),
+  fc.record({ type: fc.constant('failure' as const), id, failure }),
+  fc.record({ type: fc.constant('cancel' as const), id }),
   fc.record({ type: fc.constantFrom('draining' as const, 'beat' as const) }),
 );
 
@@ -32,7 +28,7 @@ function bodyOf(one: ExchangeItem): Uint8Array {
   return writer.take();
 }
 
-describe('encoding of calls and streams', () => {
+describe('encoding of calls', () => {
   it('decodes every item to its original value', () => {
     fc.assert(
       fc.property(item, (one) => {
@@ -65,12 +61,6 @@ describe('encoding of calls and streams', () => {
       written({ type: 'reply', id: 300, payload: bytes }),
       written({ type: 'failure', id: 1, failure: refused }),
       written({ type: 'cancel', id: 1 }),
-      written({ type: 'open', id: 3, name: 'copy', window: 262144, payload: bytes }),
-      written({ type: 'accept', id: 3, window: 262144 }),
-      written({ type: 'chunk', id: 3, payload: bytes }),
-      written({ type: 'end', id: 3 }),
-      written({ type: 'credit', id: 3, bytes: 131072 }),
-      written({ type: 'reset', id: 3, failure: refused }),
       written({ type: 'draining' }),
       written({ type: 'beat' }),
     ]).toMatchInlineSnapshot(`
@@ -79,12 +69,6 @@ describe('encoding of calls and streams', () => {
         "2 ac02aabb",
         "3 01010001410162",
         "4 01",
-        "5 0304636f7079808010aabb",
-        "6 03808010",
-        "7 03aabb",
-        "8 03",
-        "9 03808008",
-        "10 03010001410162",
         "11 ",
         "12 ",
       ]

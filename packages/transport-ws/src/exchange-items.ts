@@ -1,5 +1,5 @@
 /**
- * Wire format of calls and streams. Each message is an item of a sealed (checksummed) frame whose first payload byte is
+ * Wire format of calls. Each message is an item of a sealed (checksummed) frame whose first payload byte is
  * 16. Items are laid out like those of a batch: varint tag, varint length, body.
  *
  * ```text
@@ -7,20 +7,14 @@
  *  2 reply     varint id, payload
  *  3 failure   varint id, failure
  *  4 cancel    varint id
- *  5 open      varint id, string name, varint window, payload
- *  6 accept    varint id, varint window
- *  7 chunk     varint id, payload
- *  8 end       varint id
- *  9 credit    varint id, varint bytes
- * 10 reset     varint id, failure
  * 11 draining
  * 12 beat
  *
  * failure: boolean unknown effect, boolean retryable, string code, string message
  * ```
  *
- * The caller chooses the id of a call. Both sides of a connection open streams and share one range of ids: the dialer
- * uses odd ones, the listener even ones. Items with unknown tags are ignored, because a later version may send them.
+ * The caller chooses the id of a call. Tags 5 to 10 are reserved. Items with unknown tags are ignored, because a later
+ * version may send them.
  */
 import { ByteReader, type ByteWriter, DecodeError, decodeUtf8, type Effect } from '@synod/core';
 import { printable } from './handshake-frames.js';
@@ -28,14 +22,14 @@ import { printable } from './handshake-frames.js';
 /** First payload byte of a frame with exchange items. */
 export const exchangeFrameKind = 16;
 
-/** Maximum length of the name of a method or stream in UTF-8, in bytes. */
+/** Maximum length of the name of a method in UTF-8, in bytes. */
 export const methodNameBytesMax = 128;
 
 /** Maximum length of a failure's message, sent or received, in UTF-16 code units. Longer ones are truncated. */
 const messageUnitsMax = 250;
 const codePattern = /^[A-Z][A-Z0-9_]{0,63}$/;
 
-/** Why a call or a stream failed, as it is sent on the wire. */
+/** Why a call failed, as it is sent on the wire. */
 export interface Failure {
   /** Stable code. */
   readonly code: string;
@@ -59,18 +53,6 @@ export type ExchangeItem =
   | { readonly type: 'reply'; readonly id: number; readonly payload: Uint8Array }
   | { readonly type: 'failure'; readonly id: number; readonly failure: Failure }
   | { readonly type: 'cancel'; readonly id: number }
-  | {
-      readonly type: 'open';
-      readonly id: number;
-      readonly name: string;
-      readonly window: number;
-      readonly payload: Uint8Array;
-    }
-  | { readonly type: 'accept'; readonly id: number; readonly window: number }
-  | { readonly type: 'chunk'; readonly id: number; readonly payload: Uint8Array }
-  | { readonly type: 'end'; readonly id: number }
-  | { readonly type: 'credit'; readonly id: number; readonly bytes: number }
-  | { readonly type: 'reset'; readonly id: number; readonly failure: Failure }
   | { readonly type: 'draining' }
   | { readonly type: 'beat' };
 
@@ -80,12 +62,6 @@ export const itemTag: Readonly<Record<ExchangeItem['type'], number>> = {
   reply: 2,
   failure: 3,
   cancel: 4,
-  open: 5,
-  accept: 6,
-  chunk: 7,
-  end: 8,
-  credit: 9,
-  reset: 10,
   draining: 11,
   beat: 12,
 };
@@ -108,24 +84,11 @@ export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Arra
       writer.varint(item.remainingMs);
       return item.payload;
     case 'reply':
-    case 'chunk':
       return item.payload;
-    case 'open':
-      writer.string(item.name);
-      writer.varint(item.window);
-      return item.payload;
-    case 'accept':
-      writer.varint(item.window);
-      return nothing;
-    case 'credit':
-      writer.varint(item.bytes);
-      return nothing;
     case 'failure':
-    case 'reset':
       writeFailure(writer, item.failure);
       return nothing;
     case 'cancel':
-    case 'end':
       return nothing;
   }
 }
@@ -139,9 +102,9 @@ export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Arra
  * @throws DecodeError when the body is not valid for the tag.
  */
 export function readItem(tag: number, body: Uint8Array): ExchangeItem | undefined {
-  if (tag < itemTag.call || tag > itemTag.beat) return undefined;
   if (tag === itemTag.draining) return { type: 'draining' };
   if (tag === itemTag.beat) return { type: 'beat' };
+  if (tag < itemTag.call || tag > itemTag.cancel) return undefined;
   const reader = new ByteReader(body);
   const id = reader.varint();
   const item = readBody(tag, id, reader);
@@ -160,23 +123,8 @@ function readBody(tag: number, id: number, reader: ByteReader): ExchangeItem {
       return { type: 'reply', id, payload: rest(reader) };
     case itemTag.failure:
       return { type: 'failure', id, failure: readFailure(reader) };
-    case itemTag.cancel:
-      return { type: 'cancel', id };
-    case itemTag.open: {
-      const name = readName(reader);
-      const window = reader.varint();
-      return { type: 'open', id, name, window, payload: rest(reader) };
-    }
-    case itemTag.accept:
-      return { type: 'accept', id, window: reader.varint() };
-    case itemTag.chunk:
-      return { type: 'chunk', id, payload: rest(reader) };
-    case itemTag.end:
-      return { type: 'end', id };
-    case itemTag.credit:
-      return { type: 'credit', id, bytes: reader.varint() };
     default:
-      return { type: 'reset', id, failure: readFailure(reader) };
+      return { type: 'cancel', id };
   }
 }
 

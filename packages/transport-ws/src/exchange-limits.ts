@@ -1,7 +1,7 @@
-/** Limits on calls and streams, for each peer. */
+/** Limits on calls, for each peer. */
 import { parseInteger } from '@synod/core';
 
-/** Limits on calls and streams. Each applies to one peer. */
+/** Limits on calls. Each applies to one peer. */
 export interface ExchangeLimits {
   /** Maximum number of open calls between this node and a peer, in each direction. 1 to 2^20. Default 1024. */
   readonly callsOpenMax: number;
@@ -11,16 +11,6 @@ export interface ExchangeLimits {
   readonly callTimeoutMs: number;
   /** Maximum size of the send queue for calls and answers, in bytes; at least `frameBytesMax`. Default 8 MiB. */
   readonly callLaneBytesMax: number;
-  /** Maximum number of open streams between this node and a peer, in each direction. 1 to 65536. Default 64. */
-  readonly streamsOpenMax: number;
-  /**
-   * Bytes that a peer may send on a stream before the reader has read them. This bounds the memory that a stuck reader
-   * holds. It also bounds how much stream data an urgent message may have to wait behind. A stream transfers at most
-   * this much per round trip. 4096 to 2^30. Default 64 KiB.
-   */
-  readonly streamWindowBytes: number;
-  /** Maximum size of a stream chunk in bytes. A chunk must also fit into a frame. 256 to 2^20. Default 16 KiB. */
-  readonly streamChunkBytes: number;
 }
 
 /** Default limits. */
@@ -29,13 +19,10 @@ export const defaultExchangeLimits: ExchangeLimits = {
   callBytesMax: 16 * 1024 * 1024,
   callTimeoutMs: 10_000,
   callLaneBytesMax: 8 * 1024 * 1024,
-  streamsOpenMax: 64,
-  streamWindowBytes: 64 * 1024,
-  streamChunkBytes: 16 * 1024,
 };
 
 /**
- * Checks the limits on calls and streams.
+ * Checks the limits on calls.
  *
  * @param limits - The limits.
  * @param frameBytesMax - Maximum size of a frame, in bytes.
@@ -46,7 +33,4 @@ export function checkExchangeLimits(limits: ExchangeLimits, frameBytesMax: numbe
   parseInteger(limits.callBytesMax, 'limits.callBytesMax', frameBytesMax, 2 ** 40);
   parseInteger(limits.callTimeoutMs, 'limits.callTimeoutMs', 1, 2 ** 31 - 1);
   parseInteger(limits.callLaneBytesMax, 'limits.callLaneBytesMax', frameBytesMax, 2 ** 30);
-  parseInteger(limits.streamsOpenMax, 'limits.streamsOpenMax', 1, 65536);
-  parseInteger(limits.streamWindowBytes, 'limits.streamWindowBytes', 4096, 2 ** 30);
-  parseInteger(limits.streamChunkBytes, 'limits.streamChunkBytes', 256, 2 ** 20);
 }

@@ -1,9 +1,9 @@
-/** The interface between a connection and its calls and streams. */
+/** The interface between a connection and its calls. */
 import type { NodeId } from '@synod/core';
 import type { ExchangeItem } from './exchange-items.js';
 import type { PushResult } from './lane-queue.js';
 
-/** The connection that calls and streams use. */
+/** The connection that calls use. */
 export interface ExchangeLink {
   /** The peer. */
   readonly peer: NodeId;
@@ -18,6 +18,4 @@ export interface ExchangeLink {
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult;
   /** Resolves with `true` once the lane `calls` has room, or with `false` when the connection ends. */
   room(): Promise<boolean>;
-  /** Schedules sending, because a stream has data to send. */
-  wakeStreams(): void;
 }

@@ -1,19 +1,15 @@
-/** Dispatches the items of one established connection to its calls and streams. */
+/** Dispatches the items of one established connection to its calls. */
 import { type CallbackGuard, type Clock, DecodeError } from '@synod/core';
-import type { ExchangeHandlers } from './exchange-handlers.js';
 import { type Failure, readItem } from './exchange-items.js';
 import type { ExchangeLink } from './exchange-link.js';
-import { IncomingCalls } from './incoming-calls.js';
+import { type CallHandler, IncomingCalls } from './incoming-calls.js';
 import type { TransportLimits } from './options.js';
 import { OutgoingCalls } from './outgoing-calls.js';
-import { StreamTable } from './stream-table.js';
 
-/** Open calls and streams between this node and one peer. */
+/** Open calls between this node and one peer. */
 export class Exchange {
   /** Calls made by this side. */
   readonly outgoing: OutgoingCalls;
-  /** Streams in both directions. */
-  readonly streams: StreamTable;
   /** Whether the peer announced that it is draining and accepts nothing new. */
   isPeerDraining = false;
   readonly #incoming: IncomingCalls;
@@ -22,26 +18,23 @@ export class Exchange {
 
   /**
    * @param link - The connection.
-   * @param parts - Clock, limits, handlers, their guard, and whether this side is the dialer.
+   * @param parts - Clock, limits, handlers and their guard.
    */
   constructor(
     link: ExchangeLink,
     parts: {
       readonly clock: Clock;
       readonly limits: TransportLimits;
-      readonly handlers: ExchangeHandlers;
-      readonly dialer: boolean;
+      readonly handlers: ReadonlyMap<string, CallHandler>;
       readonly guard: CallbackGuard;
     },
   ) {
-    const { clock, limits, handlers, dialer, guard } = parts;
+    const { clock, limits, handlers, guard } = parts;
     this.#link = link;
     this.outgoing = new OutgoingCalls(link, clock, limits.callsOpenMax);
-    this.#incoming = new IncomingCalls(link, clock, limits, handlers.calls, guard);
-    this.streams = new StreamTable(link, clock, limits, handlers.streams, dialer);
+    this.#incoming = new IncomingCalls(link, clock, limits, handlers, guard);
     this.outgoing.onEnded = () => this.#notifyIfIdle();
     this.#incoming.onEnded = () => this.#notifyIfIdle();
-    this.streams.onEnded = () => this.#notifyIfIdle();
   }
 
   /**
@@ -71,17 +64,12 @@ export class Exchange {
       case 'draining':
         this.isPeerDraining = true;
         return;
-      default:
-        this.streams.receive(item);
     }
   }
 
-  /**
-   * Stops accepting new calls and streams, and notifies the peer. Resolves when all open ones have ended.
-   */
+  /** Stops accepting new calls, and notifies the peer. Resolves when all open ones have ended. */
   drain(): Promise<void> {
     this.#incoming.draining = true;
-    this.streams.draining = true;
     this.#link.push({ type: 'draining' }, 'forced');
     return new Promise((resolve) => {
       this.#onIdle = resolve;
@@ -90,18 +78,17 @@ export class Exchange {
   }
 
   /**
-   * Fails all open calls and streams, because the connection ended.
+   * Fails all open calls, because the connection ended.
    *
    * @param failure - Why.
    */
   end(failure: Failure): void {
     this.outgoing.end(failure);
     this.#incoming.end(failure);
-    this.streams.end(failure);
     this.#onIdle?.();
   }
 
   #notifyIfIdle(): void {
-    if (this.outgoing.size + this.#incoming.size + this.streams.size === 0) this.#onIdle?.();
+    if (this.outgoing.size + this.#incoming.size === 0) this.#onIdle?.();
   }
 }

@@ -158,7 +158,7 @@ export class IncomingCalls {
       if (result === 'too-large') {
         const failure = indefiniteFailure(
           'TOO_LARGE',
-          'the answer does not fit into one frame: use a stream',
+          'the answer does not fit into one frame: return less data, or raise frameBytesMax',
         );
         this.#answer({ type: 'failure', id: idOf(answer), failure });
         return;

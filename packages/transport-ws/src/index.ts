@@ -1,5 +1,5 @@
 /**
- * Transport for messages, calls and streams between the nodes of a cluster, over WebSocket. Each pair of nodes shares
+ * Transport for messages and calls between the nodes of a cluster, over WebSocket. Each pair of nodes shares
  * one connection, opened by the node with the smaller id. Both sides identify themselves and admit each other before
  * any payload is sent. Everything sent in one turn of the event loop leaves in one checksummed frame. Queues are
  * bounded. Dead connections are detected and reopened.
@@ -33,7 +33,6 @@ export type { HandshakeRateLimits } from './handshake-rate.js';
 export type { CallHandler, IncomingCall } from './incoming-calls.js';
 export { TransportListenError } from './listen-error.js';
 export type { NodeExchange } from './node-exchange.js';
-export type { NodeStream } from './node-stream.js';
 export { createWebSocketTransport } from './node-transport.js';
 export {
   defaultTransportLimits,
@@ -45,7 +44,6 @@ export {
 } from './options.js';
 export type { CallOptions } from './outgoing-calls.js';
 export type { RefusalReason } from './refusals.js';
-export type { StreamHandler, StreamOptions } from './stream-table.js';
 export type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
 export type { PeerStats, TransportStats } from './transport-stats.js';
 export type { Pem, TransportTls } from './transport-tls.js';

@@ -1,8 +1,7 @@
 /**
  * Accepts connections, with a minimal HTTP server (HTTPS if the transport has a certificate) for the upgrade to
- * WebSocket. Other requests get status 426, unless the user's code answers them. Browsers send the origin of a page.
- * The connection is refused unless that origin is listed, so that a web site cannot access a node on a visitor's
- * machine.
+ * WebSocket. Other requests get status 426, unless the user's code answers them. Requests from web pages are refused,
+ * so that a web site cannot access a node on a visitor's machine.
  */
 import {
   createServer,
@@ -157,7 +156,7 @@ export class Listener implements TransportListener {
 
   #respond(request: IncomingMessage, response: ServerResponse): void {
     const { onRequest, callbacks } = this.#settings;
-    if (!this.#isAllowed(request)) {
+    if (isFromWebPage(request)) {
       this.#reject('ORIGIN', request.socket);
       response.writeHead(403, { Connection: 'close' }).end();
       return;
@@ -182,7 +181,7 @@ export class Listener implements TransportListener {
 
   #upgrade(request: IncomingMessage, head: Buffer): void {
     const tcp = request.socket;
-    if (!this.#isAllowed(request)) {
+    if (isFromWebPage(request)) {
       this.#reject('ORIGIN', tcp);
       tcp.on('error', () => tcp.destroy());
       tcp.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
@@ -195,13 +194,6 @@ export class Listener implements TransportListener {
     });
   }
 
-  /**
-   * Whether a request may connect: its origin is listed, or it has no origin because it does not come from a browser.
-   */
-  #isAllowed({ headers }: IncomingMessage): boolean {
-    return headers.origin === undefined || this.#settings.listen.origins.includes(headers.origin);
-  }
-
   #namedBy(tcp: Socket): ((id: NodeId) => boolean) | undefined {
     return this.#tls?.mutual === true && tcp instanceof TLSSocket ? this.#tls.namedBy(tcp) : undefined;
   }
@@ -209,6 +201,11 @@ export class Listener implements TransportListener {
   #reject(reason: RejectReason, socket: Socket): void {
     this.#owner.onRejected(reason, remoteOf(socket));
   }
+}
+
+/** Only browsers send the header `Origin`. */
+function isFromWebPage({ headers }: IncomingMessage): boolean {
+  return headers.origin !== undefined;
 }
 
 function actualAddress(

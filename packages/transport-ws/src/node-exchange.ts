@@ -1,13 +1,12 @@
-/**
- * Public interface for calls and streams. Peers are addressed by id, and each call or stream uses the peer's current
- * connection.
- */
+/** Public interface for calls. Peers are addressed by id, and each call uses the peer's current connection. */
 import {
   type Clock,
   describeValue,
+  encodeUtf8,
   InvalidArgumentError,
   type NodeId,
   parseBytes,
+  parseFunction,
   parseInteger,
   parseNodeId,
   parseObject,
@@ -15,15 +14,12 @@ import {
 } from '@synod/core';
 import type { Connection } from './connection.js';
 import { definiteFailure, ExchangeError } from './exchange-error.js';
-import { checkMethodName, ExchangeHandlers } from './exchange-handlers.js';
-import type { Failure } from './exchange-items.js';
+import { type Failure, methodNameBytesMax } from './exchange-items.js';
 import { checkSignal } from './guarded-signal.js';
 import type { CallHandler } from './incoming-calls.js';
-import type { NodeStream } from './node-stream.js';
 import { type CallOptions, deadlineOf, notConnected } from './outgoing-calls.js';
-import type { StreamHandler, StreamOptions } from './stream-table.js';
 
-/** Calls and streams between nodes. */
+/** Calls between nodes. */
 export interface NodeExchange {
   /**
    * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
@@ -53,53 +49,22 @@ export interface NodeExchange {
    * @throws InvalidArgumentError when the name is invalid or already has a handler.
    */
   handle(method: string, handler: CallHandler): () => void;
-  /**
-   * Opens a bidirectional byte stream to a peer.
-   *
-   * @param peer - The peer.
-   * @param name - Name of the peer's handler, 1 to 128 bytes of UTF-8.
-   * @param options - Header, timeout and abort signal.
-   * @returns The stream, once the peer accepted it.
-   * @throws ExchangeError (as a rejection) when it was not accepted.
-   * @throws InvalidArgumentError (as a rejection) when the name or an option is invalid.
-   *
-   * @example
-   * ```ts
-   * b.handleStream('backup', async (stream) => {
-   *   for await (const chunk of stream) await file.write(chunk);
-   * });
-   * const stream = await a.openStream('b', 'backup');
-   * for (const part of parts) await stream.write(part); // waits while b does not read
-   * await stream.finish();
-   * await stream.closed; // b has read all
-   * ```
-   */
-  openStream(peer: NodeId, name: string, options?: StreamOptions): Promise<NodeStream>;
-  /**
-   * Registers the handler for the streams that peers open under the given name.
-   *
-   * @param name - Its name, 1 to 128 bytes of UTF-8.
-   * @param handler - The handler.
-   * @returns A function that removes the handler.
-   * @throws InvalidArgumentError when the name is invalid or already has a handler.
-   */
-  handleStream(name: string, handler: StreamHandler): () => void;
 }
 
-/** The interface between a transport and its calls and streams. */
+/** The interface between a transport and its calls. */
 export interface TransportExchangeOwner {
   /** Returns the established connection to a peer, if there is one. */
   connectionTo(peer: NodeId): Connection | undefined;
   /** Returns why the latest connection or connection attempt to a peer ended. */
   lastFailure(peer: NodeId): string | undefined;
-  /** Returns why new calls and streams are refused, or `undefined` if they are allowed. */
+  /** Returns why new calls are refused, or `undefined` if they are allowed. */
   refusal(): Failure | undefined;
 }
 
-/** Implements the calls and streams of a transport. */
+/** Implements the calls of a transport. */
 export class TransportExchange implements NodeExchange {
-  /** The registered handlers. */
-  readonly handlers = new ExchangeHandlers();
+  /** The handlers by method name. Stored in a map and not in an object, because `__proto__` is a valid name. */
+  readonly handlers = new Map<string, CallHandler>();
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #owner: TransportExchangeOwner;
@@ -128,18 +93,14 @@ export class TransportExchange implements NodeExchange {
   }
 
   handle(method: string, handler: CallHandler): () => void {
-    return this.handlers.add(this.handlers.calls, method, handler);
-  }
-
-  async openStream(peer: NodeId, name: string, options: StreamOptions = {}): Promise<NodeStream> {
-    checkMethodName(name);
-    const deadlineMs = this.#deadlineOf(options);
-    if (options.header !== undefined) parseBytes(options.header, 'header');
-    return this.#exchangeWith(peer, name).streams.open(name, options, deadlineMs);
-  }
-
-  handleStream(name: string, handler: StreamHandler): () => void {
-    return this.handlers.add(this.handlers.streams, name, handler);
+    checkMethodName(method);
+    parseFunction(handler, 'handler');
+    if (this.handlers.has(method))
+      throw new InvalidArgumentError(`${JSON.stringify(method)} already has a handler: remove it first`);
+    this.handlers.set(method, handler);
+    return () => {
+      if (this.handlers.get(method) === handler) this.handlers.delete(method);
+    };
   }
 
   #deadlineOf(options: CallOptions): number {
@@ -170,4 +131,12 @@ export class TransportExchange implements NodeExchange {
     }
     return exchange;
   }
+}
+
+function checkMethodName(name: string): void {
+  const bytes = typeof name === 'string' && name.length <= methodNameBytesMax ? encodeUtf8(name).length : 0;
+  if (bytes >= 1 && bytes <= methodNameBytesMax) return;
+  throw new InvalidArgumentError(
+    `the method name has ${typeof name === 'string' ? `${name.length} characters` : `type ${typeof name}`}: it must be a string of 1 to ${methodNameBytesMax} bytes`,
+  );
 }

@@ -75,11 +75,6 @@ export interface ListenOptions {
   readonly host?: string;
   /** TCP port, 0 to 65535; 0 selects a free one. */
   readonly port: number;
-  /**
-   * Origins of the web pages that may connect, as browsers send them, such as `https://example.org`. All other browser
-   * connections are refused. Default: none.
-   */
-  readonly origins?: readonly string[];
   /** Further addresses to listen on, for a machine in several networks. Default: none. */
   readonly additional?: readonly { readonly host: string; readonly port: number }[];
 }
@@ -123,11 +118,6 @@ export interface WebSocketTransportOptions {
    * nodes may connect. This node itself may be listed and is ignored.
    */
   readonly peers: readonly PeerAddress[];
-  /**
-   * Nodes that connect to this one but do not listen, such as browser pages. Their ids must sort before this node's id
-   * as strings, because the node with the smaller id opens the connection. Default: none.
-   */
-  readonly clients?: readonly NodeId[];
   /**
    * The cluster's shared secret. Both ends of a connection prove that they hold the secret before either admits the
    * other. The secret itself is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without
@@ -175,8 +165,6 @@ export interface TransportSettings {
   readonly id: NodeId;
   /** Address on which the transport listens. */
   readonly listen: Required<ListenOptions>;
-  /** Nodes that connect to this one but do not listen. */
-  readonly clients: ReadonlySet<NodeId>;
   /** Source of the reconnection jitter. */
   readonly random: Random;
   /** The clock. */
@@ -224,7 +212,6 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     clusterId: parseClusterId(options.clusterId),
     id: parseNodeId(options.id, 'id'),
     listen: parseListen(listen),
-    clients: parseClients(options.clients ?? [], options.id),
     random: parseFunctions(random, 'random', ['fork', 'float']),
     clock: clock === undefined ? platformClock : guardClock(clock, callbacks),
     limits: parseLimits(parseObject(limits, 'limits')),
@@ -263,34 +250,17 @@ export function parsePeers(
 }
 
 function parseListen(listen: ListenOptions): Required<ListenOptions> {
-  const { host = '127.0.0.1', port, origins = [], additional = [] } = parseObject(listen, 'listen');
+  const { host = '127.0.0.1', port, additional = [] } = parseObject(listen, 'listen');
   // Node.js would listen on every address of the machine if the host were empty.
   if (typeof host !== 'string' || host === '')
     throw new InvalidArgumentError(
       `listen.host is ${describeValue(host)}: it must be a host name or an address, such as 127.0.0.1`,
     );
-  for (const origin of parseArray(origins, 'listen.origins'))
-    if (typeof origin !== 'string')
-      throw new InvalidArgumentError(
-        `listen.origins contains ${describeValue(origin)}: use origins such as https://example.org`,
-      );
   return {
     host,
     port: parseInteger(port, 'listen.port', 0, 65535),
-    origins,
     additional: parseArray(additional, 'listen.additional').map(parseListen),
   };
-}
-
-function parseClients(clients: readonly NodeId[], self: NodeId): ReadonlySet<NodeId> {
-  for (const client of parseArray(clients, 'clients')) {
-    parseNodeId(client, 'client id');
-    if (client >= self)
-      throw new InvalidArgumentError(
-        `client id ${client} must be smaller than ${self}: the node with the smaller id opens the connection`,
-      );
-  }
-  return new Set(clients);
 }
 
 function parseClusterId(clusterId: string): string {

@@ -1,8 +1,7 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
  * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
- * limits no longer apply to data in the socket. Protocol messages are sent first, then calls. Snapshot payloads and
- * streams come last and alternate.
+ * limits no longer apply to data in the socket. Protocol messages are sent first, then calls, then snapshot payloads.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
  * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
@@ -19,14 +18,6 @@ import type { TransportCounters } from './transport-stats.js';
 /** The lanes of the transport contract and the internal lane `calls`. */
 export type OutboxLane = Lane | 'calls';
 
-/** Source of stream frames. */
-export interface StreamSource {
-  /** Whether any stream can send. */
-  readonly sendable: boolean;
-  /** Returns the next frame. */
-  takeFrame(): Uint8Array | undefined;
-}
-
 /**
  * A snapshot frame is written only while the socket buffers less than this fraction of its limit, so that more urgent
  * frames are not delayed much.
@@ -38,9 +29,7 @@ const forcedBytesMax = 1024 * 1024;
 
 /** The outgoing lanes of a connection. */
 export class Outbox {
-  /** Streams, once the connection is up. */
-  streams: StreamSource | undefined;
-  /** The TCP socket, once the connection is up. Not available in browsers. */
+  /** The TCP socket, once the connection is up. */
   tcp: { cork(): void; uncork(): void } | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
@@ -60,7 +49,6 @@ export class Outbox {
   };
   #flushes = false;
   #waitsForRoom = false;
-  #isStreamsTurn = false;
   #closed = false;
 
   /**
@@ -100,7 +88,7 @@ export class Outbox {
    */
   push(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
     const result = this.#lanes[lane].push(group, payload);
-    if (result === 'queued') this.flushSoon();
+    if (result === 'queued') this.#flushSoon();
     return result;
   }
 
@@ -115,7 +103,7 @@ export class Outbox {
     const payload = writeItemHead(this.#itemHead, item);
     const head = this.#itemHead.view();
     const result = this.#lanes.calls.pushItem(itemTag[item.type], head, payload, forced ? forcedBytesMax : 0);
-    if (result === 'queued') this.flushSoon();
+    if (result === 'queued') this.#flushSoon();
     return result;
   }
 
@@ -130,7 +118,7 @@ export class Outbox {
   }
 
   /** Sends the queued data at the end of this turn of the event loop. */
-  flushSoon(): void {
+  #flushSoon(): void {
     if (this.#flushes) return;
     this.#flushes = true;
     this.#platform.afterTurn(this.#onTurnEnd);
@@ -154,7 +142,7 @@ export class Outbox {
     corked?.cork();
     const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
     corked?.uncork();
-    this.#waitsForRoom = !(urgentSent && this.#pumpBulk());
+    this.#waitsForRoom = !(urgentSent && this.#pumpSnapshot());
     this.#notifyWaiting();
   }
 
@@ -177,19 +165,15 @@ export class Outbox {
   }
 
   /**
-   * Like `#pumpLane`, but for snapshot payloads and streams, which alternate frame by frame. Sends only one frame per
-   * turn of the event loop, so that more urgent frames can go in between.
+   * Like `#pumpLane`, but for snapshot payloads. Sends only one frame per turn of the event loop, so that more urgent
+   * frames can go in between.
    */
-  #pumpBulk(): boolean {
+  #pumpSnapshot(): boolean {
     const { snapshot } = this.#lanes;
-    const streams = this.streams?.sendable === true ? this.streams : undefined;
-    if (snapshot.empty && streams === undefined) return true;
+    if (snapshot.empty) return true;
     if (this.#socket.bufferedAmount >= this.#socketBytesMax * snapshotShare) return false;
-    this.#isStreamsTurn = streams !== undefined && (snapshot.empty || !this.#isStreamsTurn);
-    const frame = this.#isStreamsTurn ? streams?.takeFrame() : undefined;
-    if (frame !== undefined) this.#send(frame);
-    else if (!this.#isStreamsTurn) this.#sendFrom(snapshot);
-    if (!snapshot.empty || this.streams?.sendable === true) this.flushSoon();
+    this.#sendFrom(snapshot);
+    if (!snapshot.empty) this.#flushSoon();
     return true;
   }
 
@@ -197,13 +181,9 @@ export class Outbox {
     const batch = lane.take();
     if (batch === undefined) return;
     if (lane !== this.#lanes.calls) this.#counters.payloadsSent += batch.payloads;
-    this.#send(batch.frame);
-  }
-
-  #send(frame: Uint8Array): void {
     this.#counters.framesSent++;
-    this.#counters.bytesSent += frame.length;
-    this.#socket.send(frame, this.#onAccepted);
+    this.#counters.bytesSent += batch.frame.length;
+    this.#socket.send(batch.frame, this.#onAccepted);
   }
 
   #notifyWaiting(): void {

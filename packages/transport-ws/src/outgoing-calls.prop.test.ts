@@ -25,8 +25,6 @@ class RecordingLink implements ExchangeLink {
   room(): Promise<boolean> {
     return Promise.resolve(true);
   }
-
-  wakeStreams(): void {}
 }
 
 const event = fc.oneof(

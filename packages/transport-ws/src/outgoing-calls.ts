@@ -137,7 +137,7 @@ export class OutgoingCalls {
       case 'too-large':
         return definiteFailure(
           'TOO_LARGE',
-          `${call.payload.length} bytes do not fit into one call: use a stream`,
+          `${call.payload.length} bytes do not fit into one call: split the data, or raise frameBytesMax`,
         );
       case 'lane-full':
         return definiteFailure('LANE_FULL', 'too many bytes are queued for the peer: retry later');
@@ -166,7 +166,7 @@ function immediateFailure(remainingMs: number, signal: AbortSignal | undefined):
 }
 
 /**
- * Returns the deadline for a call, or for opening a stream.
+ * Returns the deadline for a call.
  *
  * @param options - The caller's options.
  * @param now - The current time of the clock.

@@ -251,7 +251,7 @@ export class PeerLink {
 /**
  * Returns the expiry time of the certificate that a peer presented, in milliseconds since 1970.
  *
- * @param socket - The TCP socket; `undefined` in a browser, which does not expose it.
+ * @param socket - The TCP socket; `undefined` if the connection has none.
  * @returns `undefined` without TLS, or when the peer presented no certificate.
  */
 function peerExpiryMs(socket: Socket | undefined): number | undefined {

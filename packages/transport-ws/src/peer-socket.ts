@@ -1,6 +1,6 @@
 /**
- * The WebSocket and platform interfaces that connections depend on. They are backed by `ws` on Node.js and by the
- * built-in WebSocket in a browser.
+ * The WebSocket and platform interfaces that connections depend on. They are backed by `ws` on Node.js or by
+ * sockets that the user provides.
  */
 import type { Socket } from 'node:net';
 import type { NodeId } from '@synod/core';
@@ -19,7 +19,7 @@ export interface PeerSocketEvents {
   close(code: number, reason: Uint8Array): void;
   /** An outgoing connection is open. */
   open(): void;
-  /** The TCP socket of an outgoing connection is available. Not emitted in browsers. */
+  /** The TCP socket of an outgoing connection is available. Not emitted by sockets without TCP. */
   upgrade(response: { readonly socket: Socket }): void;
 }
 
@@ -85,7 +85,7 @@ export interface TransportListener {
   close(): Promise<void>;
 }
 
-/** Functions that depend on the platform, Node.js or a browser. */
+/** Functions that depend on the platform: Node.js, or sockets that the user provides. */
 export interface Platform {
   /** Calls a function at the end of the current turn of the event loop. */
   afterTurn(callback: () => void): void;
@@ -102,8 +102,6 @@ export interface Platform {
   readonly renewTls?: (tls: TransportTls) => void;
   /** When this node's certificate expires, in milliseconds since 1970; omitted without TLS. */
   readonly certificateExpiresAtMs?: () => number;
-  /** Creates a listener; `undefined` where the platform cannot listen. */
-  readonly createListener:
-    | ((pendingHandshakes: PendingHandshakes, owner: ListenerOwner) => TransportListener)
-    | undefined;
+  /** Creates the listener. */
+  createListener(pendingHandshakes: PendingHandshakes, owner: ListenerOwner): TransportListener;
 }

@@ -1,5 +1,5 @@
 /**
- * Public interface of a WebSocket transport: the general transport contract, plus calls, streams, back-pressure and
+ * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
 import type { Lane, NodeId, PeerAddress, Transport } from '@synod/core';
@@ -23,13 +23,13 @@ export interface ListenAddress {
 /** Options for closing a transport. */
 export interface CloseOptions {
   /**
-   * How long to wait for open calls and streams to finish before closing the connections, in milliseconds. Peers are
-   * notified, and neither side starts new calls or streams meanwhile. 0 to 2^31 - 1. Default 0.
+   * How long to wait for open calls to finish before closing the connections, in milliseconds. Peers are
+   * notified, and neither side starts new calls meanwhile. 0 to 2^31 - 1. Default 0.
    */
   readonly drainMs?: number;
 }
 
-/** A {@link Transport} over WebSocket, with calls and streams. Created by {@link createWebSocketTransport}. */
+/** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */
 export interface WebSocketTransport extends Transport, NodeExchange {
   /** The address on which it listens; `undefined` before it is started and after it is closed. */
   readonly address: ListenAddress | undefined;
@@ -69,7 +69,7 @@ export interface WebSocketTransport extends Transport, NodeExchange {
    * Stops listening, closes all connections, and resolves when no callback will be called any more. A second call
    * returns the same promise.
    *
-   * @param options - Whether to wait for open calls and streams.
+   * @param options - Whether to wait for open calls.
    * @throws InvalidArgumentError (as a rejection) when `drainMs` is invalid. Nothing is closed then.
    */
   close(options?: CloseOptions): Promise<void>;

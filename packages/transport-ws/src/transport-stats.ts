@@ -5,7 +5,7 @@ import type { RefusalReason } from './refusals.js';
 
 /** Counters since the transport was created, and its current state. */
 export interface TransportStats {
-  /** Frames of messages, calls and streams written to sockets. Handshakes and pings are not counted. */
+  /** Frames of messages and calls written to sockets. Handshakes and pings are not counted. */
   readonly framesSent: number;
   /** Complete frames received from peers. */
   readonly framesReceived: number;

@@ -29,14 +29,12 @@ import { Handshake, type HandshakeRole } from './handshake.js';
 import type { CallHandler } from './incoming-calls.js';
 import { payloadBytesMaxOf } from './lane-queue.js';
 import { TransportExchange } from './node-exchange.js';
-import type { NodeStream } from './node-stream.js';
 import { parsePeers, type TransportSettings } from './options.js';
 import type { CallOptions } from './outgoing-calls.js';
 import { PeerLink } from './peer-link.js';
 import type { PeerSocket, Platform, RemoteEnd, TransportListener } from './peer-socket.js';
 import { PendingHandshakes } from './pending-handshakes.js';
 import { Refusals, removedDuringHandshake } from './refusals.js';
-import type { StreamHandler, StreamOptions } from './stream-table.js';
 import type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
 import { TransportCounters, type TransportStats } from './transport-stats.js';
 import type { TransportTls } from './transport-tls.js';
@@ -44,7 +42,7 @@ import type { TransportTls } from './transport-tls.js';
 interface Running {
   readonly handler: TransportHandler;
   readonly incarnation: Incarnation;
-  readonly listener: TransportListener | undefined;
+  readonly listener: TransportListener;
 }
 
 /** The transport implementation for all platforms. */
@@ -117,7 +115,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     if (this.#running !== undefined)
       throw new InvalidArgumentError('the transport is already started: call start() only once');
     const guarded = guardHandler(handler, this.#settings.callbacks.guard);
-    const listener = this.#platform.createListener?.(this.#pendingHandshakes, {
+    const listener = this.#platform.createListener(this.#pendingHandshakes, {
       onSocket: (socket, tcp, remote, certificateNames) =>
         this.#connect('listener', socket, { tcp, remote, certificateNames }, undefined),
       onRejected: (reason, remote) => this.#refusals.countRejected(reason, remote),
@@ -164,17 +162,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return this.#exchange.handle(method, handler);
   }
 
-  openStream(peer: NodeId, name: string, options?: StreamOptions): Promise<NodeStream> {
-    return this.#exchange.openStream(peer, name, options);
-  }
-
-  handleStream(name: string, handler: StreamHandler): () => void {
-    return this.#exchange.handleStream(name, handler);
-  }
-
   updatePeers(peers: readonly PeerAddress[]): void {
     const addresses = parsePeers(peers, this.local, this.#platform.scheme);
-    for (const client of this.#settings.clients) addresses.set(client, '');
     for (const link of [...this.#links.values()]) {
       if (addresses.has(link.peer)) continue;
       this.#links.delete(link.peer);
@@ -223,12 +212,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return this.#closing;
   }
 
-  async #listen(listener: TransportListener | undefined): Promise<void> {
-    if (listener !== undefined) {
+  async #listen(listener: TransportListener): Promise<void> {
       const { host, port } = await listener.listen();
       this.#address = listenAddressOf(this.#platform.scheme, host, port);
       if (this.#closing === undefined) this.#settings.onEvent({ type: 'listening', host, port });
-    }
     this.#open = true;
     for (const link of this.#links.values()) {
       // The user's `onEvent` may close the transport when it receives the first `connecting` event.
@@ -253,11 +240,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       this.#onAllClosed = resolve;
       this.#notifyIfAllClosed();
     });
-    await Promise.all([allClosed, running.listener?.close()]);
+    await Promise.all([allClosed, running.listener.close()]);
     this.#running = undefined;
   }
 
-  /** Resolves when no call or stream is open any more, or after `drainMs`. */
+  /** Resolves when no call is open any more, or after `drainMs`. */
   async #drain(drainMs: number): Promise<void> {
     const idle = [...this.#connections.keys()].map((connection) => connection.exchange?.drain());
     let stopTimer = (): void => {};
@@ -339,7 +326,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       version: connection.version,
     });
     const address = connection.tcp?.remoteAddress;
-    if (address !== undefined) this.#running?.listener?.trust(address);
+    if (address !== undefined) this.#running?.listener.trust(address);
     this.#running?.handler.onPeerUp(peer);
   }
 

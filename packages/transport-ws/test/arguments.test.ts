@@ -47,8 +47,6 @@ describe('every function of a transport', () => {
     ready: ['b', 'protocol'],
     call: ['b', 'echo', bytesOf('x'), { timeoutMs: 1000 }],
     handle: ['other', () => {}],
-    openStream: ['b', 'sink', { timeoutMs: 1000 }],
-    handleStream: ['other', () => {}],
     updatePeers: [[]],
     renewTls: [{ key: '', cert: '', ca: '' }],
     start: [{}, ''],
@@ -62,7 +60,6 @@ describe('every function of a transport', () => {
     async (name, args) => {
       const { a, b } = await startPair();
       b.transport.handle('echo', ({ payload }) => payload);
-      b.transport.handleStream('sink', () => {});
       for (const [position] of args.entries()) {
         for (const value of invalidValues) {
           // An empty list of peers is valid and closes the connection.
@@ -94,7 +91,6 @@ describe('every option of a transport', () => {
     'id',
     'listen',
     'peers',
-    'clients',
     'token',
     'tls',
     'random',
@@ -120,7 +116,7 @@ describe('every option of a transport', () => {
 describe('byte arrays of another realm', () => {
   const foreign: Uint8Array = runInNewContext('Uint8Array.of(1, 2, 3)');
 
-  it('can be sent, passed to calls, returned and written to streams', async () => {
+  it('can be sent, passed to calls and returned', async () => {
     expect(foreign).not.toBeInstanceOf(Uint8Array);
     const { a, b } = await startPair();
     const arrived: number[][] = [];
@@ -130,45 +126,6 @@ describe('byte arrays of another realm', () => {
     expect(arrived).toEqual([[1, 2, 3]]);
     b.transport.handle('foreign', ({ payload }) => (payload.length === 3 ? foreign : new Uint8Array(0)));
     expect(await a.transport.call('b', 'foreign', foreign)).toEqual(Uint8Array.of(1, 2, 3));
-    b.transport.handleStream('foreign', async (stream) => {
-      for await (const chunk of stream) arrived.push([...stream.header, ...chunk]);
-    });
-    const stream = await a.transport.openStream('b', 'foreign', { header: foreign });
-    await stream.write(foreign);
-    await stream.finish();
-    await stream.closed;
-    expect(arrived[1]).toEqual([1, 2, 3, 1, 2, 3]);
-  });
-});
-
-describe('a stream', () => {
-  it('rejects a write of anything but bytes, and stays usable', async () => {
-    const { a, b } = await startPair();
-    let length = 0;
-    b.transport.handleStream('sink', async (stream) => {
-      for await (const chunk of stream) length += chunk.length;
-    });
-    const stream = await a.transport.openStream('b', 'sink');
-    for (const value of [...invalidValues, undefined])
-      expect(await thrownBy(stream, 'write', [value])).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    await stream.write(bytesOf('right'));
-    await stream.finish();
-    await stream.closed;
-    expect(length).toBe(5);
-  });
-
-  it('fails when its buffer is transferred during a write', async () => {
-    const { a, b } = await startPair();
-    b.transport.handleStream('slow', () => new Promise(() => {}));
-    const stream = await a.transport.openStream('b', 'slow');
-    const bytes = new Uint8Array(1024 * 1024);
-    const writing = failureOf(stream.write(bytes));
-    structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
-    expect(await writing).toMatchObject({
-      code: 'CANCELLED',
-      message: expect.stringContaining('transferred or resized'),
-    });
-    expect(a.transport.connected()).toEqual(['b']);
   });
 });
 

@@ -162,3 +162,40 @@ describe('the lanes', () => {
     }
   });
 });
+
+describe('ready()', () => {
+  it('resolves when the lane has space, and when the connection is lost', async () => {
+    const b = await startNode('b', {
+      peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+      heartbeatMs: 60_000,
+    });
+    const proxy = await NetworkProxy.startBefore(portOf(b));
+    cleanups.push(() => proxy.close());
+    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], heartbeatMs: 60_000 });
+    expect(await a.transport.ready('nobody')).toBe(false);
+    await untilUp(a, 'b');
+    await untilUp(b, 'a');
+    expect(await a.transport.ready('b')).toBe(true);
+    proxy.pauseReading({ fromClient: true });
+    const payload = new Uint8Array(mebibyte);
+    let sent = 0;
+    while (a.transport.send('b', 0, payload)) sent++;
+    let hasRoom: boolean | undefined;
+    const ready = a.transport.ready('b').then((room) => {
+      hasRoom = room;
+    });
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    expect(hasRoom).toBeUndefined();
+    proxy.resumeReading();
+    await ready;
+    expect(hasRoom).toBe(true);
+    expect(a.transport.send('b', 0, payload)).toBe(true);
+    await b.recorder.until(() => b.recorder.payloads.length === sent + 1);
+    proxy.pauseReading({ fromClient: true });
+    for (let refusals = 0; refusals < 50; await nextTurn())
+      if (!a.transport.send('b', 0, payload)) refusals++;
+    const lost = a.transport.ready('b');
+    proxy.resetConnections();
+    expect(await lost).toBe(false);
+  });
+});

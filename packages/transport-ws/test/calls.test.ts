@@ -285,28 +285,12 @@ function frameOf(
   return writer.take();
 }
 
-describe('a peer that violates the protocol of calls and streams', () => {
+describe('a peer that violates the protocol of calls', () => {
   const nothing = new Uint8Array(0);
   const call: ExchangeItem = { type: 'call', id: 1, method: 'never', remainingMs: 1000, payload: nothing };
-  const open: ExchangeItem = { type: 'open', id: 1, name: 'sink', window: 4096, payload: nothing };
   const cases: [string, Uint8Array][] = [
     ['uses the id of a call twice', frameOf(call, call)],
     ['answers a call that was never made', frameOf({ type: 'reply', id: 7, payload: nothing })],
-    ['uses a stream that was never opened', frameOf({ type: 'credit', id: 9, bytes: 1 })],
-    ['opens a stream with an id of the other side', frameOf({ ...open, id: 2 })],
-    ['opens two streams with the same id', frameOf(open, open)],
-    ['ends a stream twice', frameOf(open, { type: 'end', id: 1 }, { type: 'end', id: 1 })],
-    ['sends more than its credit', frameOf(open, { type: 'chunk', id: 1, payload: new Uint8Array(300_000) })],
-    [
-      'sends a chunk after the end of the stream',
-      frameOf(open, { type: 'end', id: 1 }, { type: 'chunk', id: 1, payload: nothing }),
-    ],
-    [
-      'grants too much credit',
-      frameOf({ ...open, window: 2 ** 53 - 1 }, { type: 'credit', id: 1, bytes: 2 ** 53 - 1 }),
-    ],
-    ['opens a stream with a header that is too long', frameOf({ ...open, payload: new Uint8Array(4097) })],
-    ['accepts a stream that was not opened', frameOf(open, { type: 'accept', id: 1, window: 1 })],
     ['sends a method name that is too long', frameOf({ ...call, method: 'x'.repeat(129) })],
     ['sends a truncated item', frameOf({ tag: itemTag.call, body: Uint8Array.of(1, 200) })],
   ];
@@ -314,7 +298,6 @@ describe('a peer that violates the protocol of calls and streams', () => {
   it.each(cases)('and %s is disconnected, and the process continues', async (_name, frame) => {
     const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
     b.transport.handle('never', () => new Promise(() => {}));
-    b.transport.handleStream('sink', () => new Promise(() => {}));
     const rawPeer = await RawPeer.connect(urlOf(b));
     await rawPeer.completeHandshake();
     await untilUp(b, 'a');

@@ -4,17 +4,12 @@ import { bytesOf, closeNodes, failureOf, startPair } from './test-node.js';
 afterEach(closeNodes);
 
 describe('close with drainMs', () => {
-  it('lets open calls and streams end, starts no new ones on either side, and notifies the peers', async () => {
+  it('lets open calls end, starts no new ones on either side, and notifies the peers', async () => {
     const { a, b } = await startPair();
     const release: (() => void)[] = [];
     for (const { transport } of [a, b])
       transport.handle('hold', () => new Promise((resolve) => release.push(() => resolve(bytesOf('done')))));
-    let read = 0;
-    b.transport.handleStream('sink', async (stream) => {
-      for await (const chunk of stream) read += chunk.length;
-    });
     const calls = [a.transport.call('b', 'hold', bytesOf('')), b.transport.call('a', 'hold', bytesOf(''))];
-    const stream = await a.transport.openStream('b', 'sink');
     while (release.length < 2) await new Promise((resolve) => setImmediate(resolve));
     let closed = false;
     const closing = b.transport.close({ drainMs: 10_000 }).then(() => {
@@ -27,22 +22,14 @@ describe('close with drainMs', () => {
       if ((refusal as { code?: string }).code === 'DRAINING') break;
     }
     expect(refusal).toMatchObject({ code: 'DRAINING', effect: 'none', retryable: true });
-    expect(await failureOf(a.transport.openStream('b', 'sink'))).toMatchObject({
-      code: 'DRAINING',
-      effect: 'none',
-    });
     expect(await failureOf(b.transport.call('a', 'hold', bytesOf('')))).toMatchObject({
       code: 'CLOSED',
       effect: 'none',
     });
-    await stream.write(new Uint8Array(100_000));
+    expect(closed).toBe(false);
     for (const free of release) free();
     expect(await Promise.all(calls)).toEqual([bytesOf('done'), bytesOf('done')]);
-    expect(closed).toBe(false);
-    await stream.finish();
-    await stream.closed;
     await closing;
-    expect(read).toBe(100_000);
   });
 
   it('ends at its deadline, when open calls fail with unknown effect', async () => {

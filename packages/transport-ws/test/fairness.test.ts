@@ -7,7 +7,6 @@ const limits = {
   frameBytesMax: 64 * kibibyte,
   protocolLaneBytesMax: 1024 * kibibyte,
   socketBytesMax: 64 * kibibyte,
-  streamWindowBytes: 1024 * kibibyte,
 };
 const cleanups: (() => void)[] = [];
 
@@ -49,7 +48,7 @@ describe('many groups on one connection', () => {
     expect(b.recorder.payloads.slice(lastBeat + 1).every(({ group }) => group === 1)).toBe(true);
   });
 
-  it('sends messages before calls, and calls before streams', async () => {
+  it('sends messages before calls, and calls before snapshots', async () => {
     const options = { limits, heartbeatMs: 60_000 };
     const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], ...options });
     const a = await startNode('a', {
@@ -58,24 +57,16 @@ describe('many groups on one connection', () => {
     });
     await untilUp(a, 'b');
     const order: string[] = [];
-    b.recorder.beforePayload = () => order.push('message');
+    b.recorder.beforePayload = (payload) => order.push(payload.length === kibibyte ? 'snapshot' : 'message');
     b.transport.handle('call', () => {
       order.push('call');
       return bytesOf('');
     });
-    let chunks = 0;
-    b.transport.handleStream('bulk', async (stream) => {
-      for await (const _chunk of stream) {
-        if (chunks++ === 0) order.push('chunk');
-      }
-    });
-    const stream = await a.transport.openStream('b', 'bulk');
-    const writing = stream.write(new Uint8Array(512 * kibibyte));
+    a.transport.send('b', 0, new Uint8Array(kibibyte), 'snapshot');
     const call = a.transport.call('b', 'call', bytesOf(''));
     a.transport.send('b', 0, bytesOf('beat'));
-    await Promise.all([writing, call]);
-    await stream.finish();
-    await stream.closed;
-    expect(order).toEqual(['message', 'call', 'chunk']);
+    await call;
+    await b.recorder.until(() => b.recorder.payloads.length === 2);
+    expect(order).toEqual(['message', 'call', 'snapshot']);
   });
 });

@@ -31,7 +31,7 @@ const seeds: readonly (() => Uint8Array)[] = [
   () => sealFrame(exchangeFrame()),
 ];
 
-/** Returns a frame of calls and streams with any tag, followed by random numbers and strings. */
+/** Returns a frame of calls with any tag, followed by random numbers and strings. */
 function exchangeFrame(): Uint8Array {
   const writer = new ByteWriter(64);
   writer.u8(16);

@@ -263,17 +263,3 @@ describe('a handler of calls', () => {
     expect(a.transport.connected()).toEqual(['b']);
   });
 });
-
-describe('a handler of streams', () => {
-  it('that throws or returns anything fails only its own stream', async () => {
-    const { a, b } = await startPair();
-    for (const [how, fault] of Object.entries(faults)) {
-      // As a caller without TypeScript can do.
-      const remove = Reflect.apply(b.transport.handleStream, b.transport, [how, fault]);
-      const stream = await a.transport.openStream('b', how);
-      await failureOf(stream.closed);
-      remove();
-    }
-    expect(a.transport.connected()).toEqual(['b']);
-  });
-});
