@@ -168,9 +168,6 @@ importers:
       '@synod/testing':
         specifier: workspace:*
         version: link:../../packages/testing
-      '@synod/transport-ws':
-        specifier: workspace:*
-        version: link:../../packages/transport-ws
       axe-core:
         specifier: 4.14.1
         version: 4.14.1
@@ -410,9 +407,6 @@ importers:
         specifier: workspace:^
         version: link:../core
     devDependencies:
-      '@synod/linearizability':
-        specifier: workspace:^
-        version: link:../linearizability
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing

@@ -24,8 +24,7 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
-export type { DropReason, TransportEvent } from './events.js';
-export { type RejectReason, rejectReasons } from './events.js';
+export type { DropReason, RejectReason, TransportEvent } from './events.js';
 export { ExchangeError, type ExchangeErrorCode } from './exchange-error.js';
 export type { Failure } from './exchange-items.js';
 export type { ExchangeLimits } from './exchange-limits.js';

@@ -29,16 +29,12 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
   const settings = parseOptions(options);
   const tls = options.tls === undefined ? undefined : new TlsIdentity(options.tls, settings.id);
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
-  const dialOptions = {
-    ...socketOptions(settings.limits),
-    ...(settings.maskFrames ? {} : { generateMask: (mask: Uint8Array) => void mask.fill(0) }),
-  };
   return new SocketTransport(settings, options.peers, {
     afterTurn: setImmediate,
     scheme: tls === undefined ? 'ws' : 'wss',
     dial: (address, peer, onWrongCertificate) =>
       new WebSocket(address, {
-        ...dialOptions,
+        ...socketOptions(settings.limits),
         ...(tls === undefined
           ? {}
           : { createConnection: () => tls.connect(address, peer, onWrongCertificate) }),

@@ -8,7 +8,6 @@ import {
   type NodeId,
   type PeerAddress,
   parseArray,
-  parseChoice,
   parseFunction,
   parseFunctions,
   parseInteger,
@@ -144,13 +143,6 @@ export interface WebSocketTransportOptions {
   readonly heartbeatMs?: number;
   /** Backoff between attempts to connect to a peer. */
   readonly reconnect?: ReconnectOptions;
-  /**
-   * Whether frames on connections that this node opened are masked with a random key, as RFC 6455 §5.3 requires of
-   * clients. Masking prevents a proxy between the nodes from mistaking data chosen by an attacker for HTTP. Without the
-   * optional dependency `bufferutil`, masking takes up to half of the CPU time for large messages. `false` uses the key
-   * 0, which every server accepts; use it only in networks without such proxies. Default `true`.
-   */
-  readonly maskFrames?: boolean;
   /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */
   readonly onRequest?: HttpHandler;
   /** Called with each event, for logs and metrics. Must not call the transport. */
@@ -175,8 +167,6 @@ export interface TransportSettings {
   readonly heartbeatMs: number;
   /** Backoff between connection attempts. */
   readonly reconnect: Required<ReconnectOptions>;
-  /** Whether frames on connections that this node opened are masked with random keys. */
-  readonly maskFrames: boolean;
   /** Answers HTTP requests. */
   readonly onRequest: HttpHandler | undefined;
   /** Receives the events. Never throws. */
@@ -201,12 +191,11 @@ const bytesMax = 2 ** 30;
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
   parseObject(options, 'options');
-  const { clock, listen, maskFrames = true, reconnect = {}, limits = {} } = options;
+  const { clock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
   parseObject(reconnect, 'reconnect');
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
   const capMs = reconnect.capMs ?? Math.max(2000, baseMs);
-  parseChoice(maskFrames, 'maskFrames', [true, false]);
   const random = options.random ?? new Random(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
   return {
     clusterId: parseClusterId(options.clusterId),
@@ -217,7 +206,6 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     limits: parseLimits(parseObject(limits, 'limits')),
     heartbeatMs: parseInteger(options.heartbeatMs ?? 1000, 'heartbeatMs', 1, timerDelayMsMax),
     reconnect: { baseMs, capMs: parseInteger(capMs, 'reconnect.capMs', baseMs, timerDelayMsMax) },
-    maskFrames,
     onRequest: options.onRequest === undefined ? undefined : parseFunction(options.onRequest, 'onRequest'),
     onEvent: callbacks.onEvent,
     callbacks,

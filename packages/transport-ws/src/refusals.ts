@@ -36,7 +36,7 @@ export class Refusals {
    * @param reason - Why.
    */
   count(reason: RefusalReason): void {
-    this.#counts.set(reason, this.of(reason) + 1);
+    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
   }
 
   /**
@@ -50,18 +50,9 @@ export class Refusals {
     const last = this.#lastEvents.get(reason);
     const atMs = this.#clock.now();
     if (last !== undefined && atMs - last.atMs < eventIntervalMs) return;
-    const count = this.of(reason);
+    const count = this.#counts.get(reason) ?? 0;
     this.#lastEvents.set(reason, { atMs, count });
     this.#onEvent({ type: 'connectionRejected', reason, remote, times: count - (last?.count ?? 0) });
-  }
-
-  /**
-   * Returns the number of refusals for a reason.
-   *
-   * @param reason - The reason.
-   */
-  of(reason: RefusalReason): number {
-    return this.#counts.get(reason) ?? 0;
   }
 
   /** Returns the number of refusals for every reason. */

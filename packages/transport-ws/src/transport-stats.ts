@@ -28,8 +28,6 @@ export interface TransportStats {
   readonly dropped: Readonly<Record<Lane, Readonly<Record<DropReason, number>>>>;
   /** Open connections that have not sent a valid hello yet. */
   readonly pendingHandshakes: number;
-  /** Unauthenticated connections that were closed to make room for new ones: `refusals.CROWDED_OUT`. */
-  readonly pendingHandshakesClosed: number;
   /** Connections that this node refused, by reason. Contains every reason. */
   readonly refusals: Readonly<Record<RefusalReason, number>>;
   /** Number of times that a peer refused this node. */
@@ -67,12 +65,7 @@ export interface PeerStats {
 /** Values that are not counted here, but collected when the statistics are read. */
 type PresentState = Pick<
   TransportStats,
-  | 'pendingHandshakes'
-  | 'pendingHandshakesClosed'
-  | 'refusals'
-  | 'callbackFailures'
-  | 'certificateExpiresAtMs'
-  | 'peers'
+  'pendingHandshakes' | 'refusals' | 'callbackFailures' | 'certificateExpiresAtMs' | 'peers'
 >;
 
 /** The counters. */

@@ -28,11 +28,6 @@ export interface TransportTls {
   readonly mutual?: boolean;
   /** Minimum TLS version. Default `TLSv1.2`. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
-  /**
-   * Server name sent when this node connects (SNI, RFC 6066 §3), for proxies that route by it. Default: the id of the
-   * peer.
-   */
-  readonly serverName?: string;
   /** Cipher suites, as an OpenSSL cipher list. Default: those of Node.js. */
   readonly ciphers?: string;
   /**
@@ -100,7 +95,7 @@ export class TlsIdentity {
       host: hostname.replace(/^\[|\]$/g, ''),
       port: port === '' ? 443 : Number(port),
       // SNI does not allow IP addresses. An empty name disables SNI.
-      servername: this.#tls.serverName ?? (isIP(peer) === 0 ? peer : ''),
+      servername: isIP(peer) === 0 ? peer : '',
       rejectUnauthorized: verifies,
       checkServerIdentity: (_host, { raw }) => {
         if (!verifies || this.#accepts(new X509Certificate(raw), peer)) return undefined;

@@ -198,7 +198,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       ...this.#counters.snapshot(),
       callbackFailures: this.#settings.callbacks.failures,
       pendingHandshakes: this.#pendingHandshakes.size,
-      pendingHandshakesClosed: this.#refusals.of('CROWDED_OUT'),
       refusals: this.#refusals.snapshot(),
       certificateExpiresAtMs: this.#platform.certificateExpiresAtMs?.(),
       peers: [...this.#links.values()].map((link) => link.stats()),
@@ -213,9 +212,9 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   async #listen(listener: TransportListener): Promise<void> {
-      const { host, port } = await listener.listen();
-      this.#address = listenAddressOf(this.#platform.scheme, host, port);
-      if (this.#closing === undefined) this.#settings.onEvent({ type: 'listening', host, port });
+    const { host, port } = await listener.listen();
+    this.#address = listenAddressOf(this.#platform.scheme, host, port);
+    if (this.#closing === undefined) this.#settings.onEvent({ type: 'listening', host, port });
     this.#open = true;
     for (const link of this.#links.values()) {
       // The user's `onEvent` may close the transport when it receives the first `connecting` event.

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { isSynodError, Random } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createWebSocketTransport, type WebSocketTransport } from '../src/index.js';
-import { bytesOf, closeNodes, failureOf, startNode, startPair } from './test-node.js';
+import { bytesOf, closeNodes, startNode, startPair } from './test-node.js';
 
 afterEach(closeNodes);
 
@@ -86,18 +86,8 @@ describe('every function of a transport', () => {
 
 describe('every option of a transport', () => {
   const common = { clusterId: 'test', id: 'a', listen: { port: 0 }, peers: [] };
-  const names = [
-    'clusterId',
-    'id',
-    'listen',
-    'peers',
-    'token',
-    'tls',
-    'random',
-    'clock',
-    'limits',
-  ];
-  names.push('heartbeatMs', 'reconnect', 'maskFrames', 'onEvent');
+  const names = ['clusterId', 'id', 'listen', 'peers', 'token', 'tls', 'random', 'clock', 'limits'];
+  names.push('heartbeatMs', 'reconnect', 'onEvent');
 
   it.each(names)('%s is accepted, or rejected by an error that names it', (name) => {
     let refusals = 0;

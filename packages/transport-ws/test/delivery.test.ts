@@ -81,27 +81,18 @@ describe('payloads', () => {
 });
 
 describe('masking', () => {
-  it('is applied by default to what the connecting side sends, and can be turned off', async () => {
-    for (const [maskFrames, readable] of [
-      [undefined, false],
-      [true, false],
-      [false, true],
-    ] as const) {
-      const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
-      const proxy = await NetworkProxy.startBefore(portOf(b));
-      const a = await startNode('a', {
-        peers: [{ id: 'b', address: proxy.url }],
-        ...(maskFrames === undefined ? {} : { maskFrames }),
-      });
-      await untilUp(a, 'b');
-      const wire = proxy.recordClientData();
-      a.transport.send('b', 0, bytesOf('GET /like-http'));
-      await b.recorder.until(() => b.recorder.payloads.length === 1);
-      expect(b.recorder.payloads[0]?.text).toBe('GET /like-http');
-      expect(Buffer.concat(wire).includes('GET /like-http')).toBe(readable);
-      await closeNodes();
-      proxy.close();
-    }
+  it('is applied to what the connecting side sends', async () => {
+    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }] });
+    await untilUp(a, 'b');
+    const wire = proxy.recordClientData();
+    a.transport.send('b', 0, bytesOf('GET /like-http'));
+    await b.recorder.until(() => b.recorder.payloads.length === 1);
+    expect(b.recorder.payloads[0]?.text).toBe('GET /like-http');
+    expect(Buffer.concat(wire).includes('GET /like-http')).toBe(false);
+    await closeNodes();
+    proxy.close();
   });
 });
 

@@ -171,7 +171,7 @@ describe('a flood of a thousand unauthenticated clients', () => {
     await untilUp(a, 'b');
     most = Math.max(most, b.transport.stats().pendingHandshakes);
     expect(most).toBeLessThanOrEqual(16);
-    expect(b.transport.stats().pendingHandshakesClosed).toBeGreaterThanOrEqual(1000 - 16);
+    expect(b.transport.stats().refusals.CROWDED_OUT).toBeGreaterThanOrEqual(1000 - 16);
     a.transport.send('b', 0, bytesOf('through the crowd'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.transport.connected()).toContain('0');

@@ -22,7 +22,6 @@ export {
   reasonTooLarge,
 } from './membership-checks.js';
 export {
-  decodeMembership,
   type EffectiveMembership,
   encodeMembership,
   holdsMembership,
@@ -47,7 +46,7 @@ export {
   refuseRead,
   tickForwardedReads,
 } from './reads.js';
-export { type EngineView, type LeaderView, leaderCode, leaderHint, reasonNotLeader } from './refusals.js';
+export { type EngineView, type LeaderView, leaderHint, reasonNotLeader } from './refusals.js';
 export {
   abortTransfer,
   endTransfer,

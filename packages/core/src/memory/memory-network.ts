@@ -3,7 +3,7 @@
  * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
  */
 import { parseFunction } from '../arguments.js';
-import { type CallbackFailure, CallbackGuard } from '../callback-guard.js';
+import { CallbackGuard } from '../callback-guard.js';
 import type { Defer } from '../clock.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type NodeId, parseInteger, parseNodeId } from '../ids.js';
@@ -23,11 +23,6 @@ export interface MemoryNetworkOptions {
   readonly laneBytesMax?: number;
   /** Maximum length in bytes of a payload, at least 1. Default `Infinity`. */
   readonly payloadBytesMax?: number;
-  /**
-   * Called for each handler function that threw, rejected or returned an invalid value. Default: failures are only
-   * counted, in `stats().callbackFailures`.
-   */
-  readonly onCallbackFailure?: (failure: CallbackFailure) => void;
 }
 
 /** Counters of a {@link MemoryNetwork}. */
@@ -74,11 +69,9 @@ export class MemoryNetwork {
    * @throws InvalidArgumentError for the first option that is out of range.
    */
   constructor(options: MemoryNetworkOptions = {}) {
-    const { defer = deferMicrotask, laneBytesMax, payloadBytesMax, onCallbackFailure } = options;
-    if (onCallbackFailure !== undefined) parseFunction(onCallbackFailure, 'onCallbackFailure');
-    this.#guard = new CallbackGuard((failure) => {
+    const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
+    this.#guard = new CallbackGuard(() => {
       this.#stats.callbackFailures++;
-      return onCallbackFailure?.(failure);
     });
     parseFunction(defer, 'defer');
     this.#defer = (callback) => void this.#guard.run('defer', () => defer(callback));
