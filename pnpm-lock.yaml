@@ -137,6 +137,12 @@ importers:
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../dashboard
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
+      etcd3:
+        specifier: 1.1.2
+        version: 1.1.2
       lmdb:
         specifier: 3.5.9
         version: 3.5.9
@@ -362,6 +368,9 @@ importers:
       '@grpc/proto-loader':
         specifier: 0.8.1
         version: 0.8.1
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../testing
       etcd3:
         specifier: 1.1.2
         version: 1.1.2
@@ -514,6 +523,9 @@ importers:
       '@synod/linearizability':
         specifier: workspace:^
         version: link:../linearizability
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../testing
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
@@ -533,6 +545,9 @@ importers:
         specifier: 15.1.3
         version: 15.1.3
     devDependencies:
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../testing
       yaml:
         specifier: 2.9.1
         version: 2.9.1

@@ -27,6 +27,8 @@ const allowedInPure = {
   'packages/integrity/src/checksums/digest-stream.ts': ['async', 'await'],
   // A separate entry point that keeps blocks in a file.
   'packages/kv/src/lmdb.ts': ['node:', 'async', 'await'],
+  // A separate entry point that starts processes and opens ports for tests.
+  'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
   // The transport interface returns promises.
   'packages/testing/src/conformance/transport/': ['async', 'await', 'Promise'],
   'packages/core/src/transport-callbacks.ts': ['async', 'await'],

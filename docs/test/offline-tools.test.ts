@@ -2,15 +2,14 @@
  * Output of the log and backup tools for the guides "Backup and restore" and "Inspecting and repairing a log". The tests run
  * the built command line on directories with fixed contents. `vitest -u` updates the output.
  */
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
-import * as os from 'node:os';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { DurableWrite, Entry } from '@synod/core';
 import { encodePut } from '@synod/kv';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const program = fileURLToPath(new URL('../../apps/cluster/dist/main.js', import.meta.url));
@@ -20,12 +19,10 @@ const log = 'n1/wal/00000001.log';
 let folder: string;
 
 beforeEach(async () => {
-  folder = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-docs-'));
+  folder = await temporaryDirectory('docs');
 });
 
-afterEach(async () => {
-  await fs.rm(folder, { recursive: true, force: true });
-});
+afterEach(cleanUp);
 
 /** Creates the directory of a stopped node with four log entries. */
 async function createNode(): Promise<void> {
@@ -55,19 +52,9 @@ function writeOf(entry: Entry, hardState: Uint8Array): DurableWrite {
 
 /** Runs a command and returns the text that a terminal would show. */
 async function shown(...args: readonly string[]): Promise<string> {
-  const child = spawn(process.execPath, [program, ...args], {
-    cwd: folder,
-    env: { ...process.env, NO_COLOR: '1' },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  const code = await new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', resolve);
-  });
-  return `$ synod ${args.join(' ')}\n${output}${code === 0 ? '' : `(exit code ${code})\n`}`;
+  const synod = new Subprocess([process.execPath, program, ...args], { cwd: folder });
+  const { code } = await synod.ended;
+  return `$ synod ${args.join(' ')}\n${synod.output}${code === 0 ? '' : `(exit code ${code})\n`}`;
 }
 
 async function damage(change: (bytes: Buffer) => Buffer): Promise<void> {

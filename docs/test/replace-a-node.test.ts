@@ -1,73 +1,42 @@
 /** The guide "Replace a node": its commands and its program run against real clusters. Only the addresses are changed. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import { cleanUp, reserveAddress, reservePorts, Subprocess } from '@synod/testing/processes';
 import ts from 'typescript';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const synod = fileURLToPath(new URL('../../apps/cluster/dist/main.js', import.meta.url));
 // Inside the project, so that packages are found as in a user's project.
 const project = new URL(`./replace-a-node-${process.pid}/`, import.meta.url);
-const running = new Set<ChildProcess>();
 
 beforeEach(async () => {
   await mkdir(new URL('lock-service', project), { recursive: true });
 });
 
 afterEach(async () => {
-  await Promise.all([...running].map(stop));
+  await cleanUp();
   await rm(project, { recursive: true, force: true });
 });
 
 /** Starts Node.js and waits until its output matches. */
-function start(args: readonly string[], pattern: RegExp): Promise<{ child: ChildProcess; match: string }> {
-  const child = spawn(process.execPath, args, { cwd: project, env: { ...process.env, NO_COLOR: '1' } });
-  running.add(child);
-  return new Promise((resolve, reject) => {
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (chunk: Buffer) => {
-        output += chunk.toString();
-        const match = pattern.exec(output)?.[0];
-        if (match !== undefined) resolve({ child, match });
-      });
-    child.on('close', () => {
-      running.delete(child);
-      reject(new Error(`${args.join(' ')} has exited: ${output}`));
-    });
-  });
+async function start(args: readonly string[], pattern: RegExp) {
+  const child = new Subprocess([process.execPath, ...args], { cwd: project });
+  const [match = ''] = await child.printed(pattern);
+  return { child, match };
 }
 
-async function stop(child: ChildProcess): Promise<void> {
-  child.kill();
-  await once(child, 'close');
-}
-
-let nextPort = 7100;
-
-/** Returns an unused address with a port that no other test uses. */
-async function freeAddress(): Promise<string> {
-  const port = nextPort++;
-  const isFree = await new Promise((resolve) => {
-    const probe = createServer().on('error', () => resolve(false));
-    probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
-  });
-  return isFree ? `127.0.0.1:${port}` : await freeAddress();
-}
-
-/** Reads a file of the documentation, with a free address for each one that is not in `addresses` yet. */
+/** Reads a file of the documentation, with a reserved address for each one that is not in `addresses` yet. */
 async function read(name: string, addresses: Map<string, string>): Promise<string> {
   const text = await readFile(new URL(`../${name}`, import.meta.url), 'utf8');
   const pattern = /\d+\.0\.0\.\d:\d+/g;
   for (const address of text.match(pattern) ?? [])
-    if (!addresses.has(address)) addresses.set(address, await freeAddress());
+    if (!addresses.has(address)) addresses.set(address, await reserveAddress());
   return text.replaceAll(pattern, (address) => addresses.get(address) ?? address);
 }
 
 it('the commands replace a node of the program', async () => {
-  const { match: n1 } = await start([synod, 'up', '--port', '0'], /(?<=node n1 +http:\/\/)\S+(?=\n)/);
+  const port = String(await reservePorts(60));
+  const { match: n1 } = await start([synod, 'up', '--port', port], /(?<=node n1 +http:\/\/)\S+(?=\n)/);
   const guide = await read('guide/replace-a-node.md', new Map([['10.0.0.1:8701', n1]]));
   const commands = guide.match(/(?<=^synod ).*/gm) ?? [];
   expect(commands).toHaveLength(3);
@@ -85,8 +54,8 @@ it('the example replaces a node of the lock service, and restarts the new node',
   }
   const founder = (id: string) => start(['lock-service/node.js', id], /prints with token/);
   const [n3] = await Promise.all([founder('n3'), founder('n2'), founder('n1')]);
-  await stop(n3.child);
+  await n3.child.stop('SIGTERM');
   const members = /^n1 voter, n2 voter, n4 voter$/m;
-  await stop((await start(['lock-service/replace-node.js'], members)).child);
+  await (await start(['lock-service/replace-node.js'], members)).child.stop('SIGTERM');
   await start(['lock-service/replace-node.js'], members);
 });

@@ -4,6 +4,7 @@ export default library({
   entry: {
     index: 'src/index.ts',
     'conformance/index': 'src/conformance/index.ts',
+    processes: 'src/processes.ts',
     'scenarios/index': 'src/scenarios/index.ts',
   },
 });

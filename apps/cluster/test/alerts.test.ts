@@ -1,17 +1,22 @@
 /** In a real Prometheus, each alert must fire when its fault is caused and end when it is mended. Runs with SYNOD_LONG. */
-import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { grafanaDashboard } from '@synod/telemetry/monitoring';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Program, reservePorts, temporaryDirectory } from './cluster-process.js';
+import { alertDefinitions, grafanaDashboard, prometheusRules } from '@synod/telemetry/monitoring';
+import {
+  cleanUp,
+  eventually,
+  requireProgram,
+  reserveAddress,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+} from '@synod/testing/processes';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Program, readJson } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
 import { incidents } from './incidents.js';
-import { type Prometheus, startPrometheus } from './prometheus.js';
 
-const isSkipped =
-  process.env.SYNOD_LONG === undefined || spawnSync('prometheus', ['--version']).error !== undefined;
 const patience = { timeout: 50_000, interval: 500 };
 const alertsOf: Readonly<Record<string, readonly string[]>> = {
   'full disk': ['DiskFull', 'DiskFillingUp'],
@@ -25,36 +30,51 @@ const alertsOf: Readonly<Record<string, readonly string[]>> = {
   'paused leader': ['Down'],
   'diverged replica': ['ReplicaDiverged'],
 };
-let prometheus: Prometheus;
+/** Synod's alerts with their times shortened to seconds. The thresholds are unchanged. */
+const alerts = alertDefinitions.map((alert) => ({
+  ...alert,
+  for: alert.for === '0s' ? '0s' : '2s',
+  expr: alert.expr
+    .replace(/\[[15]m\]/g, '[5s]')
+    .replace(/\[(15m|1h)\]/g, '[15s]')
+    .replace('3600', '15'),
+}));
+let prometheusUrl: string;
 
-describe.skipIf(isSkipped)('alerts of synod node', () => {
+describe.runIf(process.env.SYNOD_LONG)('alerts of synod node', () => {
   let cluster: IncidentCluster;
   const signal = (ids: readonly string[], name: NodeJS.Signals) =>
     ids.map((id) => cluster.programs.get(id)?.child.kill(name));
 
-  beforeAll(async () => {
+  beforeEach(async (context) => {
+    requireProgram(context, 'prometheus', 'prometheus');
+    if (cluster !== undefined) return;
     cluster = await IncidentCluster.start({ engine: process.env.SYNOD_ENGINE ?? 'raft' });
-    prometheus = await startPrometheus([cluster.gatewayUrl, ...cluster.ids.map((id) => cluster.urlOf(id))]);
+    await startPrometheus([cluster.gatewayUrl, ...cluster.ids.map((id) => cluster.urlOf(id))]);
   });
-  afterAll(() => Promise.all([cluster.stop(), prometheus.stop()]));
+  afterAll(async () => {
+    await cluster?.stop();
+    await cleanUp();
+  });
 
   it('none fires in a healthy cluster, and every chart of the Grafana dashboard has data', async () => {
     await send('POST', `${cluster.urlOf('n1')}/v3/kv/range`, '{"key":"YQ=="}');
     for (const [quoted] of JSON.stringify(grafanaDashboard()).matchAll(/(?<="expr":)".*?[^\\]"/g)) {
       const expr = JSON.parse(quoted).replace('$job', 'synod').replace('$__rate_interval', '1m');
-      await expect.poll(() => prometheus.query(expr), { ...patience, message: expr }).not.toEqual([]);
+      await expect.poll(() => query(expr), { ...patience, message: expr }).not.toEqual([]);
     }
-    await expect.poll(() => prometheus.query('ALERTS'), patience).toEqual([]);
+    await expect.poll(() => query('ALERTS'), patience).toEqual([]);
   });
 
-  for (const { name, inject, mend, isSkipped } of incidents)
-    it.skipIf(isSkipped)(name, () =>
-      expectAlerts(
+  for (const { name, inject, mend, needs } of incidents)
+    it(name, async (context) => {
+      if (needs !== undefined) context.skip(`needs ${needs}`);
+      await expectAlerts(
         alertsOf[name] ?? ['OfThisIncident'],
         () => inject(cluster),
         (nodes) => mend(cluster, nodes),
-      ),
-    );
+      );
+    });
 
   it('paused majority', async () => {
     const leader = await cluster.nodeWith('leader');
@@ -91,47 +111,49 @@ describe.skipIf(isSkipped)('alerts of synod node', () => {
   });
 });
 
-describe.skipIf(isSkipped)('alerts of synod etcd', () => {
+describe.runIf(process.env.SYNOD_LONG)('alerts of synod etcd', () => {
   const link = { delayMs: 0, flipsBits: false };
   let directory: string;
   let url: string;
   const call = (method: string, body: object) => send('POST', `${url}/v3/kv/${method}`, JSON.stringify(body));
+  let stopTraffic: (() => void) | undefined;
 
-  beforeAll(async () => {
+  beforeEach(async (context) => {
+    requireProgram(context, 'prometheus', 'prometheus');
+    if (directory !== undefined) return;
     directory = await temporaryDirectory('alerts');
-    const port = await reservePorts();
+    const port = await reservePorts(22);
     const at = (offset: number) => `http://127.0.0.1:${port + offset}`;
     const proxies = [0, 1].map((member) =>
       faultyProxy(port + 20 + member, link).listen(port + 10 + member, '127.0.0.1'),
     );
-    const members = [0, 1].map(
-      (member) =>
-        new Program([
-          'etcd',
-          `--name=m${member}`,
-          `--data-dir=${directory}/m${member}`,
-          `--listen-client-urls=${at(member)}`,
-          `--advertise-client-urls=${at(member)}`,
-          `--initial-advertise-peer-urls=${at(10 + member)}`,
-          `--listen-peer-urls=${at(20 + member)}`,
-          `--initial-cluster=m0=${at(10)},m1=${at(11)}`,
-          '--quota-backend-bytes=1000000',
-          '--snapshot-count=20',
-        ]),
-    );
+    for (const member of [0, 1])
+      new Program([
+        'etcd',
+        `--name=m${member}`,
+        `--data-dir=${directory}/m${member}`,
+        `--listen-client-urls=${at(member)}`,
+        `--advertise-client-urls=${at(member)}`,
+        `--initial-advertise-peer-urls=${at(10 + member)}`,
+        `--listen-peer-urls=${at(20 + member)}`,
+        `--initial-cluster=m0=${at(10)},m1=${at(11)}`,
+        '--quota-backend-bytes=1000000',
+        '--snapshot-count=20',
+      ]);
     url = at(0);
-    prometheus = await startPrometheus([at(0), at(1)]);
+    await startPrometheus([at(0), at(1)]);
     const writer = setInterval(
       () => void call('deleterange', { key: 'A'.repeat(1000) }).catch(() => {}),
       200,
     );
-    return async () => {
+    stopTraffic = () => {
       clearInterval(writer);
-      for (const { child } of members) child.kill('SIGKILL');
-      await Promise.all([prometheus.stop(), ...members.map(({ ended }) => ended)]);
       for (const proxy of proxies) proxy.close();
-      await fs.rm(directory, { recursive: true });
     };
+  });
+  afterAll(async () => {
+    stopTraffic?.();
+    await cleanUp();
   });
 
   it('large store', () =>
@@ -167,6 +189,32 @@ describe.skipIf(isSkipped)('alerts of synod etcd', () => {
   });
 });
 
+/** Starts Prometheus, and waits until it has scraped all URLs a few times. */
+async function startPrometheus(urls: readonly string[]): Promise<void> {
+  const cwd = await temporaryDirectory('prometheus');
+  const address = await reserveAddress();
+  const configuration = {
+    global: { scrape_interval: '1s', evaluation_interval: '1s' },
+    rule_files: ['alerts.json'],
+    scrape_configs: [
+      { job_name: 'synod', static_configs: [{ targets: urls.map((url) => new URL(url).host) }] },
+    ],
+  };
+  await fs.writeFile(`${cwd}/alerts.json`, JSON.stringify(prometheusRules(alerts)));
+  await fs.writeFile(`${cwd}/config.json`, JSON.stringify(configuration));
+  const args = ['--config.file=config.json', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
+  new Subprocess(['prometheus', ...args], { cwd });
+  prometheusUrl = `http://${address}`;
+  await eventually(async () => expect(await query('sum_over_time(up[1m]) > 2')).toHaveLength(urls.length));
+}
+
+/** Returns the labels of the series that a query yields. */
+async function query(expr: string): Promise<readonly Record<string, string>[]> {
+  const response = await fetch(`${prometheusUrl}/api/v1/query?query=${encodeURIComponent(expr)}`);
+  const { data } = await readJson<{ data: { result: { metric: Record<string, string> }[] } }>(response);
+  return data.result.map(({ metric }) => metric);
+}
+
 async function expectAlerts<Fault>(
   names: readonly string[],
   inject: () => Fault | Promise<Fault>,
@@ -178,7 +226,7 @@ async function expectAlerts<Fault>(
   await expectFiring(names, false);
   // An alert also disappears while its node is not scraped.
   await expect
-    .poll(() => prometheus.query('min_over_time(up[3s]) == 0 or synod_server_has_leader == 0'), patience)
+    .poll(() => query('min_over_time(up[3s]) == 0 or synod_server_has_leader == 0'), patience)
     .toEqual([]);
   await expectFiring(names, false);
 }
@@ -186,7 +234,7 @@ async function expectAlerts<Fault>(
 /** Waits until each of the alerts has fired, or until none of them fires. */
 async function expectFiring(names: readonly string[], isFiring: boolean): Promise<void> {
   const check = async (name: string) => {
-    const series = await prometheus.query(`ALERTS{alertname="Synod${name}", alertstate="firing"}`);
+    const series = await query(`ALERTS{alertname="Synod${name}", alertstate="firing"}`);
     expect(series.length > 0, name).toBe(isFiring);
   };
   await Promise.all(names.map((name) => vi.waitFor(() => check(name), patience)));

@@ -1,47 +1,35 @@
 /** Tests backup, restore and the log tools with real processes and disks. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  ClusterProcess,
+  cleanUp,
   type Exited,
-  Program,
-  readJson,
-  runSynod,
+  eventually,
+  reservePorts,
   temporaryDirectory,
   waitFor,
-} from './cluster-process.js';
+} from '@synod/testing/processes';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ClusterProcess, fetchJson, Program, readJson, runSynod } from './cluster-process.js';
 
 let folder: string;
-let cluster: ClusterProcess | undefined;
-const programs: Program[] = [];
 
 beforeEach(async () => {
   folder = await temporaryDirectory('backup');
 });
 
-afterEach(async () => {
-  await cluster?.stop();
-  cluster = undefined;
-  for (const program of programs.splice(0)) {
-    program.child.kill('SIGKILL');
-    await program.ended;
-  }
-  await fs.rm(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
-});
+afterEach(cleanUp);
 
 const inFolder = (name: string) => path.join(folder, name);
 
 async function start(name: string, ...args: readonly string[]): Promise<ClusterProcess> {
-  cluster = await ClusterProcess.start({ data: inFolder(name), args });
-  return cluster;
+  return await ClusterProcess.start({ data: inFolder(name), args });
 }
 
 /** Kills all nodes at once, as a power failure would. */
 async function destroy(running: ClusterProcess): Promise<void> {
   for (const pid of await running.pids()) process.kill(pid, 'SIGKILL');
   await running.stop();
-  cluster = undefined;
 }
 
 async function succeed(...args: readonly string[]): Promise<Exited> {
@@ -58,7 +46,7 @@ interface Found {
 }
 
 async function read(running: ClusterProcess, key: string): Promise<Found> {
-  return await readJson<Found>(await fetch(`${running.gatewayUrl}/v1/kv/${key}`));
+  return await fetchJson<Found>(`${running.gatewayUrl}/v1/kv/${key}`);
 }
 
 /** Writes keys one after the other until it is stopped, and records the acknowledged ones. */
@@ -97,7 +85,7 @@ describe.each(['raft', 'paxos'])('a cluster on %s', (engine) => {
       '5',
     );
     const writer = new Writer(before);
-    await waitFor('some writes', () => (writer.acknowledged.size >= 50 ? true : undefined));
+    await waitFor('some writes', () => writer.acknowledged.size >= 50);
     const acknowledged = new Map(writer.acknowledged);
     const live = inFolder('live.backup');
     await succeed('backup', live, '--endpoint', before.gatewayUrl);
@@ -141,34 +129,20 @@ describe('a restored cluster', () => {
     expect(refused.stderr).toMatch(/BACKUP_DAMAGED: the backup is damaged at offset 79: the frame/);
     expect((await fs.readdir(folder)).sort()).toEqual(['a.backup', 'damaged.backup', 'new', 'old']);
 
-    const ports = [21_851, 21_852, 21_853].map((port) => port + (process.pid % 2_000));
-    const peers = ports.map((port, at) => `n${at + 1}=ws://127.0.0.1:${port}`).join(',');
-    const startNode = (id: string, data: string): Program => {
-      const args = ['node', '--id', id, '--cluster', 'same', '--peers', peers, '--data', data];
-      const program = new Program([...args, '--client-listen', '127.0.0.1:0', '--verbose']);
-      programs.push(program);
-      return program;
-    };
+    const port = await reservePorts(3);
+    const peers = [0, 1, 2].map((at) => `n${at + 1}=ws://127.0.0.1:${port + at}`).join(',');
+    const flags = ['--cluster', 'same', '--peers', peers, '--client-listen', '127.0.0.1:0', '--verbose'];
+    const startNode = (id: string, data: string) =>
+      new Program(['node', '--id', id, '--data', data, ...flags]);
     const clientsAt = /clients at (http:\/\/\S+),/;
     const foreignNode = startNode('n3', inFolder('old/n3'));
     const [, foreignUrl = ''] = await foreignNode.printed(clientsAt);
     const nodes = [startNode('n1', inFolder('new/n1')), startNode('n2', inFolder('new/n2'))];
-    const urls: string[] = [];
-    for (const node of nodes) urls.push((await node.printed(clientsAt))[1] ?? '');
+    const [, url] = (await nodes[0]?.printed(clientsAt)) ?? [];
     // Two of the three nodes know each other since the restore, so they do not wait for the third.
-    await waitFor('a write to succeed', async () => {
-      for (const url of urls) {
-        const response = await fetch(`${url}/v1/kv/color`, { method: 'PUT', body: 'red' }).catch(
-          () => undefined,
-        );
-        if (response?.ok === true) return true;
-      }
-      return undefined;
-    });
+    await eventually(() => fetchJson(`${url}/v1/kv/color`, { method: 'PUT', body: 'red' }));
     await waitFor('the foreign node to be refused', () =>
-      /INCARNATION_LOST/.test(foreignNode.stdout + nodes.map(({ stdout }) => stdout).join(''))
-        ? true
-        : undefined,
+      /INCARNATION_LOST/.test(foreignNode.stdout + nodes.map(({ stdout }) => stdout).join('')),
     );
     const status = await readJson<{
       readonly engine?: { readonly leader?: string; readonly lastIndex: number };
@@ -187,7 +161,6 @@ describe('synod wal', () => {
     expect(locked.code).toBe(13);
     expect(locked.stderr).toContain('stop that process first');
     await before.stop();
-    cluster = undefined;
     const lines = (await succeed('wal', 'dump', node, '--json', '--from', '9')).stdout.trim().split('\n');
     const indexes = lines.flatMap((line) =>
       (JSON.parse(line) as { entries: { index: number }[] }).entries.map(({ index }) => index),

@@ -1,7 +1,10 @@
 // Compares load balancing strategies with five real nodes, one of which responds 200 ms late and one is killed.
+
+import { once } from 'node:events';
+import * as net from 'node:net';
+import { cleanUp, reserveAddress, reservePorts, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, Program, reservePorts, waitFor } from './cluster-process.js';
-import { DelayingProxy } from './delaying-proxy.js';
+import { ClusterProcess, Program } from './cluster-process.js';
 
 const slowMs = 200;
 const clients = 8;
@@ -10,8 +13,7 @@ const reads = { 'round-robin': 600, 'peak-ewma': 2_400 };
 const readsBefore = 200;
 
 let cluster: ClusterProcess;
-let proxy: DelayingProxy;
-let gateway: Program;
+let proxy: net.Server;
 let url: string;
 let killed: string;
 
@@ -23,30 +25,43 @@ beforeAll(async () => {
   const [slow, other] = nodes.filter(({ id }) => id !== leader);
   if (slow === undefined || other === undefined) throw new Error('too few nodes');
   killed = other.id;
-  proxy = await DelayingProxy.open(Number(new URL(slow.url).port), slowMs);
+  const proxyPort = await reservePorts();
+  proxy = delayingProxy(Number(new URL(slow.url).port));
+  await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
   const addresses = nodes.map(
-    (node) => `${node.id}=${node === slow ? `http://127.0.0.1:${proxy.port}` : node.url}`,
+    (node) => `${node.id}=${node === slow ? `http://127.0.0.1:${proxyPort}` : node.url}`,
   );
-  gateway = new Program([
+  const gateway = new Program([
     'gateway',
     '--nodes',
     addresses.join(','),
     '--listen',
-    `127.0.0.1:${await reservePorts()}`,
+    await reserveAddress(),
   ]);
   [, url = ''] = await gateway.printed(/gateway at (http:\/\/\S+)/);
-  await waitFor('five healthy nodes', async () => ((await health()).healthyNodes === 5 ? true : undefined));
+  await untilHealthy(5);
 });
 
 afterAll(async () => {
-  gateway?.child.kill('SIGTERM');
-  await gateway?.ended;
   proxy?.close();
-  await cluster?.stop();
+  await cleanUp();
 });
 
-async function health(): Promise<{ readonly healthyNodes: number }> {
-  return JSON.parse(await (await fetch(`${url}/v1/health`)).text());
+/** Returns a TCP proxy that delays the responses of a port. */
+function delayingProxy(port: number): net.Server {
+  return net.createServer({ noDelay: true }, (client) => {
+    const upstream = net.connect({ port, host: '127.0.0.1', noDelay: true });
+    client.on('error', () => {}).on('close', () => upstream.destroy());
+    upstream.on('error', () => {}).on('close', () => client.destroy());
+    client.pipe(upstream).on('data', (bytes) => setTimeout(() => client.write(bytes), slowMs));
+  });
+}
+
+async function untilHealthy(count: number): Promise<void> {
+  await waitFor(
+    `${count} healthy nodes`,
+    async () => JSON.parse(await (await fetch(`${url}/v1/health`)).text()).healthyNodes === count,
+  );
 }
 
 async function setStrategy(strategy: string): Promise<void> {
@@ -92,9 +107,7 @@ describe('reads while one node is slow and another is killed', () => {
       expect([strategy, [...during.statuses]]).toEqual([strategy, [200]]);
       measured.set(strategy, during);
       await cluster.restart(killed);
-      await waitFor('five healthy nodes', async () =>
-        (await health()).healthyNodes === 5 ? true : undefined,
-      );
+      await untilHealthy(5);
     }
   });
 
@@ -109,14 +122,14 @@ describe('reads while one node is slow and another is killed', () => {
 it('a restarted node has a slow start before it gets its full share', async () => {
   const states = new Set<string>();
   await cluster.kill(killed);
-  await waitFor('four healthy nodes', async () => ((await health()).healthyNodes === 4 ? true : undefined));
+  await untilHealthy(4);
   await cluster.restartOnly(killed);
   await waitFor('the end of the slow start', async () => {
     await read(readsBefore);
     const { nodes } = JSON.parse(await (await fetch(`${url}/v1/cluster`)).text());
     const { state } = nodes.find(({ id }: { readonly id: string }) => id === killed).balance;
     states.add(state);
-    return state === 'fit' ? true : undefined;
+    return state === 'fit';
   });
   expect(states).toContain('starting');
 });

@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, readJson } from './cluster-process.js';
 import { memoryBytes, pseudorandomBytes, sendRaw } from './raw-bytes.js';
@@ -12,13 +13,11 @@ beforeAll(async () => {
   const { url, process } = await cluster.node('n1');
   servers = [
     { name: 'node', url, pid: process?.pid ?? 0 },
-    { name: 'gateway', url: cluster.gatewayUrl, pid: cluster.up.child.pid ?? 0 },
+    { name: 'gateway', url: cluster.gatewayUrl, pid: cluster.up.pid },
   ];
 });
 
-afterAll(async () => {
-  await cluster.stop();
-});
+afterAll(cleanUp);
 
 async function refusal(url: string, init?: RequestInit): Promise<readonly [number, string, string]> {
   const response = await fetch(url, init);

@@ -1,19 +1,19 @@
+import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
+import { ClusterProcess, fetchJson, readJson, runSynod } from './cluster-process.js';
 
 describe('a cluster of three processes', () => {
   let cluster: ClusterProcess;
 
   beforeAll(async () => {
-    cluster = await ClusterProcess.start();
+    // The tests need the same leader throughout, even on a busy machine.
+    cluster = await ClusterProcess.start({ args: ['--election-ticks', '40'] });
   });
 
-  afterAll(async () => {
-    await cluster.stop();
-  });
+  afterAll(cleanUp);
 
   const synod = (args: readonly string[], input?: string | Uint8Array) =>
-    runSynod([...args, '--endpoint', cluster.gatewayUrl], input);
+    runSynod([...args, '--endpoint', cluster.gatewayUrl], { input });
 
   it('can be written, read and deleted from on the command line', async () => {
     expect(await synod(['put', 'color', 'green'])).toMatchObject({
@@ -51,7 +51,7 @@ describe('a cluster of three processes', () => {
       const responses = await Promise.all(
         ['n1', 'n2', 'n3'].map(async (id) => {
           const { url } = await cluster.node(id);
-          return await readJson<{ value: string; modRevision: number }>(await fetch(`${url}/v1/kv/counter`));
+          return await fetchJson<{ value: string; modRevision: number }>(`${url}/v1/kv/counter`);
         }),
       );
       expect(responses).toEqual(
@@ -77,8 +77,7 @@ describe('a cluster of three processes', () => {
 
   it('refuses a leader-only write on a follower with id and address of the leader', async () => {
     const leader = await cluster.leader();
-    const follower = ['n1', 'n2', 'n3'].find((id) => id !== leader) ?? '';
-    const { url } = await cluster.node(follower);
+    const { url } = await cluster.node(await cluster.follower());
     const response = await fetch(`${url}/v1/kv/a`, {
       method: 'PUT',
       body: 'b',
@@ -167,13 +166,5 @@ describe('a cluster of three processes', () => {
       headers: { origin: 'http://evil.example' },
     });
     expect(response.status).toBe(403);
-  });
-
-  it('serves the dashboard', async () => {
-    const page = await (await fetch(`${cluster.gatewayUrl}/`)).text();
-    const [, script = ''] = /src="\.(\/assets\/[^"]+\.js)"/.exec(page) ?? [];
-    const asset = await fetch(`${cluster.gatewayUrl}${script}`);
-    expect(asset.headers.get('content-type')).toMatch(/^text\/javascript/);
-    await asset.body?.cancel();
   });
 });

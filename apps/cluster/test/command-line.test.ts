@@ -2,15 +2,16 @@
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
-import { describe, expect, it } from 'vitest';
-import {
-  ClusterProcess,
-  isAlive,
-  Program,
-  runSynod,
-  temporaryDirectory,
-  waitFor,
-} from './cluster-process.js';
+import { cleanUp, isAlive, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { afterEach, describe, expect, it } from 'vitest';
+import { ClusterProcess, Program, runSynod } from './cluster-process.js';
+
+afterEach(cleanUp);
+
+/** Returns the option for a port that is followed by enough reserved ports for the nodes. */
+async function portOption(): Promise<readonly string[]> {
+  return ['--port', String(await reservePorts(60))];
+}
 
 describe('synod up', () => {
   it.each(['SIGINT', 'SIGTERM'] as const)('stops all nodes on %s and exits with code 0', async (signal) => {
@@ -23,32 +24,28 @@ describe('synod up', () => {
   });
 
   it('lets every node close its log on Ctrl-C in a terminal, which signals all processes', async () => {
-    const data = await temporaryDirectory('interrupted');
-    const cluster = await ClusterProcess.start({ data });
+    const cluster = await ClusterProcess.start();
     await cluster.put('color', 'green');
-    process.kill(-(cluster.up.child.pid ?? 0), 'SIGINT');
+    process.kill(-cluster.up.pid, 'SIGINT');
     expect((await cluster.up.ended).code).toBe(0);
     for (const id of ['n1', 'n2', 'n3']) {
-      expect(await fs.readdir(path.join(data, id, 'wal'))).toContain('closed');
+      expect(await fs.readdir(path.join(cluster.data, id, 'wal'))).toContain('closed');
     }
-    await fs.rm(data, { recursive: true });
   });
 
   it('can be stopped with Ctrl-C before there is a leader', async () => {
     const data = await temporaryDirectory('early');
-    const up = new Program(['up', '--data', data, '--port', '0', '--election-ticks', '1000']);
-    await waitFor('the first node', async () => ((await fs.readdir(data)).includes('n1') ? true : undefined));
-    up.child.kill('SIGINT');
-    const { code, stderr } = await up.ended;
+    const up = new Program(['up', '--data', data, ...(await portOption()), '--election-ticks', '1000']);
+    await waitFor('the first node', async () => (await fs.readdir(data)).includes('n1'));
+    const { code, stderr } = await up.stop('SIGINT');
     expect([code, stderr]).toEqual([0, '']);
-    await fs.rm(data, { recursive: true });
   });
 
   it('leaves no node running if it is killed', async () => {
     const cluster = await ClusterProcess.start();
     const pids = await cluster.pids();
     await cluster.stop('SIGKILL');
-    await waitFor('the nodes to exit', () => (pids.some(isAlive) ? undefined : true));
+    await waitFor('the nodes to exit', () => !pids.some(isAlive));
   });
 
   it('refuses fault injection unless it is enabled', async () => {
@@ -57,22 +54,15 @@ describe('synod up', () => {
     expect(killed.code).toBe(1);
     expect(killed.stderr).toMatch(/FAULTS_DISABLED.*--allow-faults/);
     expect(await cluster.pids()).toHaveLength(1);
-    await cluster.stop();
   });
 
   it('reports if the requested port is in use', async () => {
-    const server = net.createServer();
-    const port = await new Promise<number>((resolve) => {
-      server.listen(0, '127.0.0.1', () => {
-        const address = server.address();
-        resolve(typeof address === 'object' && address !== null ? address.port : 0);
-      });
-    });
+    const port = await reservePorts();
+    const server = net.createServer().listen(port, '127.0.0.1');
     const data = await temporaryDirectory('taken');
     const { code, stderr } = await runSynod(['up', '--data', data, '--port', String(port)]);
     expect(code).toBe(14);
     expect(stderr).toContain(`port ${port} on 127.0.0.1 is in use`);
-    await fs.rm(data, { recursive: true });
     await new Promise((resolve) => server.close(resolve));
   });
 });
@@ -126,20 +116,22 @@ describe('the command line', () => {
 describe('the demo', () => {
   it('exits after the first write and read with --smoke, and removes its data', async () => {
     const temporary = await temporaryDirectory('demo-home');
-    const demo = new Program(['demo', '--smoke', '--port', '0'], undefined, { TMPDIR: temporary });
-    const { code, stdout } = await demo.ended;
+    const { code, stdout } = await runSynod(['demo', '--smoke', '--port', '0'], {
+      env: { TMPDIR: temporary },
+    });
     expect(code).toBe(0);
     expect(stdout).toMatch(/wrote +greeting = "hello from synod-\w+" +\(revision 2, committed by n\d\)/);
     expect(stdout).toMatch(
       /read +greeting = "hello from synod-\w+" +\(revision 2, linearizable, answered by n\d\)/,
     );
     expect(await fs.readdir(temporary)).toEqual([]);
-    await fs.rm(temporary, { recursive: true });
   });
 
   it('keeps its data in the directory given with --data, and can be started again', async () => {
     const data = path.join(await temporaryDirectory('demo'), 'kept');
-    expect((await runSynod(['demo', '--smoke', '--port', '0', '--nodes', '5', '--data', data])).code).toBe(0);
+    expect(
+      (await runSynod(['demo', '--smoke', ...(await portOption()), '--nodes', '5', '--data', data])).code,
+    ).toBe(0);
     expect((await fs.readdir(data)).sort()).toEqual([
       '.recordings',
       'cluster.json',
@@ -149,8 +141,7 @@ describe('the demo', () => {
       'n4',
       'n5',
     ]);
-    const again = await runSynod(['demo', '--smoke', '--port', '0', '--data', data]);
+    const again = await runSynod(['demo', '--smoke', ...(await portOption()), '--data', data]);
     expect(again.stdout).toMatch(/starting 5 nodes[\s\S]*revision 3/);
-    await fs.rm(path.dirname(data), { recursive: true });
   });
 });

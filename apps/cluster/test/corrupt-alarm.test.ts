@@ -1,12 +1,11 @@
 /** The alarm `CORRUPT` of `synod etcd`, from the divergence of the leader to the documented recovery. */
-import * as fs from 'node:fs/promises';
 import { KvStateMachine } from '@synod/kv';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readEtcdFlags } from '../src/etcd/etcd-flags.js';
 import { readEtcdOptions } from '../src/etcd/etcd-options.js';
 import { numericIdOf } from '../src/members/etcd-addresses.js';
 import { startNode } from '../src/node/node-host.js';
-import { reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
 
 const key = btoa('key');
 const root = { name: 'root', password: 'secret' };
@@ -66,8 +65,8 @@ test.each(engines)(
 
 async function startMembers(engine: string) {
   const data = await temporaryDirectory('corrupt');
-  onTestFinished(() => fs.rm(data, { recursive: true }));
-  const base = await reservePorts();
+  onTestFinished(cleanUp);
+  const base = await reservePorts(14);
   const urlOf = (n: number) => `http://127.0.0.1:${base + n}`;
   const numbers = [1, 2, 3];
   const start = async (n: number) => {

@@ -1,20 +1,19 @@
 /** What clients and operators see of a node whose state differs from the others. */
-import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { KvStateMachine } from '@synod/kv';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { choosePorts } from '../src/local/free-ports.js';
 import { startNode } from '../src/node/node-host.js';
 import { readNodeOptions } from '../src/node/node-options.js';
-import { runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+import { runSynod } from './cluster-process.js';
 
 it('a diverged node is unhealthy and refuses stale reads until "synod resync" has repaired it', async () => {
   const ids = ['n1', 'n2', 'n3'];
   const data = await temporaryDirectory('diverged');
-  const ports = (await choosePorts('127.0.0.1', ids.length, 0, false)).peers;
+  const port = await reservePorts(ids.length);
   const flags = {
     cluster: 'orders',
-    peers: ids.map((id, at) => `${id}=ws://127.0.0.1:${ports[at]}`).join(),
+    peers: ids.map((id, at) => `${id}=ws://127.0.0.1:${port + at}`).join(),
     clientListen: '127.0.0.1:0',
     engine: 'raft',
     tickMs: '50',
@@ -30,7 +29,7 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   onTestFinished(async () => {
     vi.restoreAllMocks();
     await Promise.all(nodes.map((node) => node.close()));
-    await fs.rm(data, { recursive: true });
+    await cleanUp();
   });
   const urlWhere = (target: string, pattern: RegExp, init?: RequestInit) =>
     waitFor(`${pattern} at ${target}`, async () => {
@@ -62,4 +61,4 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   expect(await runSynod(['resync', '--endpoint', url])).toMatchObject({ code: 0 });
   await put('next');
   await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);
-}, 60_000);
+});

@@ -7,10 +7,18 @@ import * as http2 from 'node:http2';
 import * as path from 'node:path';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import {
+  cleanUp,
+  eventually,
+  killSubprocesses,
+  reservePorts,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, expect, test } from 'vitest';
 import type { ExplainDocument } from '../src/rest/explain-documents.js';
-import { Program, readJson, reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
+import { fetchJson, Program, readJson } from './cluster-process.js';
 import { healthy } from './real-etcd.js';
 
 interface Member {
@@ -19,8 +27,9 @@ interface Member {
 }
 
 const root = await temporaryDirectory('etcd');
-afterAll(() => fs.rm(root, { recursive: true }));
-const base = await reservePorts();
+afterEach(killSubprocesses);
+afterAll(cleanUp);
+const base = await reservePorts(99);
 const clientUrl = (n: number, scheme = 'http') => `${scheme}://127.0.0.1:${base + n}`;
 const peerUrl = (n: number) => clientUrl(50 + n, 'https');
 const authority = createAuthority({ name: 'test', days: 90 });
@@ -63,10 +72,10 @@ test('members are added, promoted, moved and removed', async () => {
   await logged(
     startMember(2, `${common} --listen-peer-urls ${peerUrl(5)},${peerUrl(4)} --initial-cluster ignored`),
   );
-  await waitFor('all connections', async () =>
-    (await (await fetch(`${clientUrl(2)}/metrics`)).text()).match(/peer_connected.* 1$/gm)?.length === 2
-      ? true
-      : undefined,
+  await waitFor(
+    'all connections',
+    async () =>
+      (await (await fetch(`${clientUrl(2)}/metrics`)).text()).match(/peer_connected.* 1$/gm)?.length === 2,
   );
   const { members } = await change(2, 'list');
   expect(members).toContainEqual({ ID, name: 'm2', peerURLs: [peerUrl(4)], clientURLs: [clientUrl(2)] });
@@ -238,14 +247,9 @@ test('without a quorum, a restarted synod node serves its state only if its log 
     await healthy(clientUrl(21));
     await post(21, 'kv/put', { key: 'YQ==' });
     if (isEnabled) await enableAuthentication(21);
-    for (const { child } of [first, second]) child.kill('SIGKILL');
-    await Promise.all([first.ended, second.ended]);
+    await Promise.all([first.stop(), second.stop()]);
     first = startNode(21);
-    await waitFor('the replica', () =>
-      fetch(`${clientUrl(21)}/version`)
-        .then(readJson)
-        .catch(() => undefined),
-    );
+    await eventually(() => fetchJson(`${clientUrl(21)}/version`));
     for (const route of ['log', 'events', 'kv?consistency=stale'])
       expect((await fetch(`${clientUrl(21)}/v1/${route}`)).ok, route).toBe(!isEnabled);
   }
@@ -273,24 +277,16 @@ function startMember(n: number, flags: string): Program {
 }
 
 function start(line: string): Program {
-  const program = new Program(line.split(' '));
-  onTestFinished(async () => {
-    program.child.kill('SIGKILL');
-    await program.ended;
-  });
-  return program;
+  return new Program(line.split(' '));
 }
 
 async function stop(program: Program): Promise<void> {
-  program.child.kill('SIGINT');
-  expect((await program.ended).code).toBe(0);
+  expect((await program.stop('SIGINT')).code).toBe(0);
 }
 
-function logged(program: Program, text = 'ready to serve client requests'): Promise<Program> {
-  return waitFor(text, () => {
-    if (program.child.exitCode !== null) throw new Error(program.stderr);
-    return program.stderr.includes(text) ? program : undefined;
-  });
+async function logged(program: Program, text = 'ready to serve client requests'): Promise<Program> {
+  await program.printed(text);
+  return program;
 }
 
 async function post<Document>(n: number, route: string, body: object, headers = {}): Promise<Document> {

@@ -1,13 +1,12 @@
 /** Sends the same random requests to a real etcd 3.4 and to Synod, and compares the responses and the watch events. */
 import { once } from 'node:events';
-import * as fs from 'node:fs/promises';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Random } from '@synod/core';
 import { startEtcd } from '@synod/etcd-server';
-import { expect, onTestFinished, vi } from 'vitest';
-import { reservePorts, temporaryDirectory } from './cluster-process.js';
-import { startRealEtcd, testWithEtcd } from './real-etcd.js';
+import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { expect, onTestFinished, test } from 'vitest';
+import { requireEtcd, startRealEtcd } from './real-etcd.js';
 
 const random = new Random(Number(process.env.SYNOD_SEED ?? 1));
 const requests = process.env.SYNOD_LONG ? 5000 : 500;
@@ -93,10 +92,11 @@ function nextRequest(): readonly [path: string, body: object] {
   );
 }
 
-testWithEtcd('Synod answers random requests like etcd', { timeout: 600_000 }, async () => {
+test('Synod answers random requests like etcd', { timeout: 600_000 }, async (context) => {
+  requireEtcd(context);
   await using synod = await startEtcd();
-  const [directory, port] = [await temporaryDirectory('differential'), await reservePorts()];
-  onTestFinished(() => fs.rm(directory, { recursive: true }));
+  const [directory, port] = [await temporaryDirectory('differential'), await reservePorts(2)];
+  onTestFinished(cleanUp);
   const etcdUrl = `http://127.0.0.1:${port}`;
   await startRealEtcd(etcdUrl, [
     `--data-dir=${directory}`,
@@ -116,7 +116,7 @@ testWithEtcd('Synod answers random requests like etcd', { timeout: 600_000 }, as
     expect(own, `${path} ${JSON.stringify(body)}`).toEqual(expected);
     revision = Number(own?.header?.revision ?? revision);
   }
-  await vi.waitFor(() => expect(events[0]).toEqual(events[1]), 10_000);
+  await eventually(() => expect(events[0]).toEqual(events[1]));
   expect(events[0]?.length).toBeGreaterThan(requests / 5);
 });
 

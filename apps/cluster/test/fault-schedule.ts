@@ -3,8 +3,10 @@
  * another one has been elected. A majority always keeps running, and all nodes return after a short time. The same seed
  * gives the same faults, but not the same timing relative to the cluster.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
-import { type ClusterProcess, waitFor } from './cluster-process.js';
+import { waitFor } from '@synod/testing/processes';
+import type { ClusterProcess } from './cluster-process.js';
 
 /** Number of injected faults. */
 export interface FaultCounts {
@@ -17,8 +19,6 @@ export interface FaultCounts {
   /** Leaders paused with SIGSTOP. */
   paused: number;
 }
-
-const startTimeoutMs = 60_000;
 
 /**
  * Kills and restarts nodes. At the end, all nodes are running.
@@ -39,7 +39,7 @@ export async function killNodes(
   for (;;) {
     await waitUntilAllRun(cluster);
     if (performance.now() > deadlineMs && counts.leaders >= leadersMin) return counts;
-    await pause(random.integer(1_000, 2_500));
+    await sleep(random.integer(1_000, 2_500));
     if (random.chance(0.15)) await pauseLeader(cluster, random, counts);
     else await killSome(cluster, random, counts);
   }
@@ -51,14 +51,14 @@ async function killSome(cluster: ClusterProcess, random: Random, counts: FaultCo
   await Promise.all(victims.map((id) => cluster.kill(id)));
   counts.leaders += victims.includes(leader) ? 1 : 0;
   counts.followers += victims.filter((id) => id !== leader).length;
-  await pause(random.integer(300, 1_500));
+  await sleep(random.integer(300, 1_500));
   for (const id of victims) await cluster.restartOnly(id);
   const [victim] = victims;
   if (victim === undefined || !random.chance(0.25)) return;
-  await pause(random.integer(0, 400));
+  await sleep(random.integer(0, 400));
   await cluster.kill(victim);
   counts.starting++;
-  await pause(random.integer(0, 300));
+  await sleep(random.integer(0, 300));
   await cluster.restartOnly(victim);
 }
 
@@ -75,7 +75,7 @@ async function pauseLeader(cluster: ClusterProcess, random: Random, counts: Faul
   const { leader } = await roles(cluster);
   await signal(cluster, leader, 'SIGSTOP');
   counts.paused++;
-  await pause(random.integer(1_000, 3_000));
+  await sleep(random.integer(1_000, 3_000));
   await signal(cluster, leader, 'SIGCONT');
 }
 
@@ -88,10 +88,10 @@ async function pauseLeader(cluster: ClusterProcess, random: Random, counts: Faul
 export async function killAllWithFollowersPaused(cluster: ClusterProcess): Promise<void> {
   const { leader, followers } = await roles(cluster);
   await Promise.all(followers.map((id) => signal(cluster, id, 'SIGSTOP')));
-  await pause(500);
+  await sleep(500);
   await Promise.all([leader, ...followers].map((id) => cluster.kill(id)));
   for (const id of followers) await cluster.restartOnly(id);
-  await cluster.leader(leader, startTimeoutMs);
+  await cluster.leader(leader);
   await cluster.restartOnly(leader);
   await waitUntilAllRun(cluster);
 }
@@ -108,12 +108,12 @@ export async function restartWithLaggingFollowers(cluster: ClusterProcess): Prom
   const lagging = followers.slice(0, minority);
   const upToDate = followers.slice(minority);
   await Promise.all(lagging.map((id) => cluster.kill(id)));
-  await pause(700);
+  await sleep(700);
   await Promise.all([leader, ...upToDate].map((id) => cluster.kill(id)));
   const [firstUpToDate, ...otherUpToDate] = upToDate;
   for (const id of [...lagging, ...(firstUpToDate === undefined ? [] : [firstUpToDate])])
     await cluster.restartOnly(id);
-  await cluster.leader(leader, startTimeoutMs);
+  await cluster.leader(leader);
   for (const id of [...otherUpToDate, leader]) await cluster.restartOnly(id);
   await waitUntilAllRun(cluster);
 }
@@ -121,32 +121,24 @@ export async function restartWithLaggingFollowers(cluster: ClusterProcess): Prom
 async function roles(
   cluster: ClusterProcess,
 ): Promise<{ readonly leader: string; readonly followers: readonly string[] }> {
-  const leader = await cluster.leader(undefined, startTimeoutMs);
+  const leader = await cluster.leader();
   const { nodes } = await cluster.cluster();
   return { leader, followers: nodes.map(({ id }) => id).filter((id) => id !== leader) };
 }
 
 /** Nodes that are still starting do not count as running. */
 async function waitUntilAllRun(cluster: ClusterProcess): Promise<void> {
-  await waitFor(
-    'all nodes to run',
-    async () => {
-      const { nodes } = await cluster.cluster();
-      for (const { id, process } of nodes) {
-        if (process?.exit?.code !== undefined) throw new Error(`${id} has exited: ${process.exit.message}`);
-      }
-      return nodes.every(({ healthy }) => healthy) ? true : undefined;
-    },
-    startTimeoutMs,
-  );
+  await waitFor('all nodes to run', async () => {
+    const { nodes } = await cluster.cluster();
+    for (const { id, process } of nodes) {
+      if (process?.exit?.code !== undefined) throw new Error(`${id} has exited: ${process.exit.message}`);
+    }
+    return nodes.every(({ healthy }) => healthy);
+  });
 }
 
 async function signal(cluster: ClusterProcess, id: string, name: 'SIGSTOP' | 'SIGCONT'): Promise<void> {
   const pid = (await cluster.node(id)).process?.pid;
   if (pid === undefined) throw new Error(`${id} is not running`);
   process.kill(pid, name);
-}
-
-async function pause(durationMs: number): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, durationMs));
 }

@@ -1,10 +1,10 @@
 // Runs clients on a real cluster while its nodes are killed repeatedly, and checks the history of all operations at the end.
 // SYNOD_FAULT_SECONDS sets the duration, SEED the faults, and SYNOD_FAULT_NODES the number of nodes.
-import * as fs from 'node:fs/promises';
 import { Random } from '@synod/core';
+import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { NodeStatusDocument, RangeDocument } from '../src/rest/rest-documents.js';
-import { ClusterProcess, readJson, temporaryDirectory, waitFor } from './cluster-process.js';
+import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';
 import {
   type ClientParts,
@@ -61,17 +61,13 @@ interface Outcome {
 }
 
 const stop = new AbortController();
-let data: string;
-let cluster: ClusterProcess | undefined;
 let outcome: Outcome;
 
 beforeAll(
   async () => {
     console.log(`faults: SEED=${seed} SYNOD_FAULT_SECONDS=${seconds} SYNOD_FAULT_NODES=${nodeCount}`);
-    data = await temporaryDirectory('faults');
-    cluster = await ClusterProcess.start({
+    const cluster = await ClusterProcess.start({
       nodes: nodeCount,
-      data,
       args: ['--snapshot-entries', '2000', '--retained-entries', '1000'],
     });
     outcome = await runFaults(cluster);
@@ -84,8 +80,7 @@ beforeAll(
 afterAll(async () => {
   // Stops all processes even after a timeout.
   stop.abort();
-  await cluster?.stop();
-  await fs.rm(data, { recursive: true, force: true });
+  await cleanUp();
 });
 
 describe('a cluster whose nodes are killed while clients use it', () => {
@@ -141,14 +136,14 @@ async function runFaults(cluster: ClusterProcess): Promise<Outcome> {
     await restartWithLaggingFollowers(cluster);
     stop.abort();
     await clients;
-    const statuses = await waitUntilEqual(urls);
+    const statuses = await cluster.settled();
     const keysListed = await readEverything(cluster.gatewayUrl, 'linearizable', history);
     for (const url of urls) await readEverything(url, 'stale', history);
     await watch.pollOnce();
     const { stderr } = await cluster.stop();
     const commitIndex = Math.min(...statuses.map(({ engine }) => engine?.commitIndex ?? 0));
     const logs = await compareLogs(
-      data,
+      cluster.data,
       nodes.map(({ id }) => id),
       commitIndex,
     );
@@ -191,25 +186,6 @@ async function runClients(
   await Promise.all(running);
 }
 
-/** Waits until all nodes have applied the same index, and returns their status. */
-async function waitUntilEqual(urls: readonly string[]): Promise<readonly NodeStatusDocument[]> {
-  const statusOf = async (url: string) =>
-    await readJson<NodeStatusDocument>(await fetch(`${url}/v1/status?hash=true`));
-  return await waitFor(
-    'all nodes at the same applied index',
-    async () => {
-      const statuses = await Promise.all(urls.map(statusOf));
-      const indexes = statuses.flatMap(({ engine }) => [
-        engine?.appliedIndex,
-        engine?.commitIndex,
-        engine?.lastIndex,
-      ]);
-      return new Set(indexes).size === 1 ? statuses : undefined;
-    },
-    settleMs,
-  );
-}
-
 /** Reads all keys that a client attempted to write, and returns the number of existing ones. */
 async function readEverything(
   url: string,
@@ -226,7 +202,7 @@ async function readEverything(
   for (const [prefix, expected] of byPrefix) {
     const beganMs = performance.now();
     const target = `/v1/kv?prefix=${encodeURIComponent(prefix)}&consistency=${consistency}&limit=10000`;
-    const { keys, more, revision } = await readJson<RangeDocument>(await fetch(url + target));
+    const { keys, more, revision } = await fetchJson<RangeDocument>(url + target);
     expect(more).toBe(false);
     const endedMs = performance.now();
     const missing = new Set(expected);

@@ -1,5 +1,6 @@
 /** Tests a cluster with a low limit of file descriptors and clients that open as many connections as possible. */
 import * as net from 'node:net';
+import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';
 
@@ -10,12 +11,12 @@ let cluster: ClusterProcess;
 
 beforeAll(async () => {
   // Frequent snapshots and new segments, each of which needs a descriptor.
-  cluster = await ClusterProcess.start({ descriptors, args: ['--snapshot-entries', '20'] });
+  cluster = await ClusterProcess.start({ descriptorsMax: descriptors, args: ['--snapshot-entries', '20'] });
 });
 
 afterAll(async () => {
   for (const socket of sockets) socket.destroy();
-  await cluster.stop();
+  await cleanUp();
 });
 
 /** Opens a connection, sends one request, and keeps the connection open. */

@@ -2,27 +2,24 @@
  * Tests a cluster whose disks are all full. This is likely in practice, because all nodes store the same data. Each node
  * has its own small file system. The tests are skipped if mounting is not permitted.
  */
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ClusterProcess, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+import {
+  cleanUp,
+  killSubprocesses,
+  requireMount,
+  runCommand,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/processes';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 
 const nodes = ['n1', 'n2', 'n3'];
-const canMount = process.platform === 'linux' && process.getuid?.() === 0 && mounts();
 const mounted: string[] = [];
 
 let data: string;
 let cluster: ClusterProcess;
-
-function mounts(): boolean {
-  try {
-    execFileSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt'], { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
-  }
-}
 
 /** Moves the directory of a node onto a file system of 24 MiB. */
 async function moveToSmallDisk(id: string): Promise<void> {
@@ -30,7 +27,7 @@ async function moveToSmallDisk(id: string): Promise<void> {
   const temporary = path.join(data, `${id}-temporary`);
   await fs.rename(directory, temporary);
   await fs.mkdir(directory);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=24m', 'tmpfs', directory]);
+  await runCommand('mount', '-t', 'tmpfs', '-o', 'size=24m', 'tmpfs', directory);
   mounted.push(directory);
   await fs.cp(temporary, directory, { recursive: true });
 }
@@ -48,15 +45,17 @@ async function request(
   return { status: response.status, text: await response.text() };
 }
 
-async function isEveryDiskFull(): Promise<true | undefined> {
+async function isEveryDiskFull(): Promise<boolean> {
   const documents = (await cluster.cluster()).nodes;
-  return documents.every(({ status }) => status?.storage?.full === true) ? true : undefined;
+  return documents.every(({ status }) => status?.storage?.full === true);
 }
 
-describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
+describe('if the disks of all nodes are full', () => {
   let keys = 0;
 
-  beforeAll(async () => {
+  beforeEach(async (context) => {
+    requireMount(context);
+    if (data !== undefined) return;
     data = await temporaryDirectory('full-disks');
     const args = ['--snapshot-entries', '100', '--retained-entries', '10'];
     await (await ClusterProcess.start({ data, args })).stop();
@@ -83,9 +82,9 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
   }
 
   afterAll(async () => {
-    await cluster.stop();
-    for (const directory of mounted) execFileSync('umount', [directory]);
-    await fs.rm(data, { recursive: true, force: true });
+    await killSubprocesses();
+    for (const directory of mounted) await runCommand('umount', '--lazy', directory);
+    await cleanUp();
   });
 
   it('writes are refused with STORAGE_FULL, and status, health, metrics and console show the problem', async () => {
@@ -113,9 +112,7 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
     expect((await request('GET', 'key-0')).status).toBe(200);
     const leader = await cluster.leader();
     await cluster.kill(leader);
-    await waitFor('a read after the election', async () =>
-      (await request('GET', 'key-0')).status === 200 ? true : undefined,
-    );
+    await waitFor('a read after the election', async () => (await request('GET', 'key-0')).status === 200);
     await cluster.restart(leader);
   });
 
@@ -124,7 +121,7 @@ describe.skipIf(!canMount)('if the disks of all nodes are full', () => {
       expect(await request('DELETE', `key-${key}`)).toMatchObject({ status: 200 });
     await waitFor(
       'space for a write',
-      async () => ((await request('PUT', 'new', new Uint8Array(100_000))).status === 200 ? true : undefined),
+      async () => (await request('PUT', 'new', new Uint8Array(100_000))).status === 200,
       90_000,
     );
   });

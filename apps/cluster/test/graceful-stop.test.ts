@@ -1,15 +1,15 @@
 /** Restarts all nodes one after the other while clients write and read through the gateway. */
+import { cleanUp } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ClusterProcess, waitFor } from './cluster-process.js';
+import { ClusterProcess } from './cluster-process.js';
 
 const rounds = Number(process.env.ROUNDS ?? 1);
 
-let cluster: ClusterProcess;
 let load: Load | undefined;
 
 afterEach(async () => {
   await load?.stop();
-  await cluster.stop();
+  await cleanUp();
 });
 
 /** Clients that write and read without pauses and record all errors. */
@@ -55,7 +55,7 @@ class Load {
 
 describe('a rolling restart', () => {
   it('causes no errors for clients of the gateway and loses no writes', async () => {
-    cluster = await ClusterProcess.start();
+    const cluster = await ClusterProcess.start();
     load = new Load(cluster.gatewayUrl, 8);
     for (let round = 0; round < rounds; round++) {
       const leader = await cluster.leader();
@@ -63,11 +63,7 @@ describe('a rolling restart', () => {
       for (const id of [leader, ...others]) {
         const pid = (await cluster.node(id)).process?.pid ?? 0;
         process.kill(pid, 'SIGTERM');
-        const ended = await waitFor(`the exit of ${id}`, async () => {
-          const { process } = await cluster.node(id);
-          return process?.state === 'stopped' ? process.exit : undefined;
-        });
-        expect(ended).toMatchObject({ code: 0 });
+        expect(await cluster.exitOf(id)).toMatchObject({ code: 0 });
         await cluster.restart(id);
       }
     }

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
 import * as path from 'node:path';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { choosePorts } from '../src/local/free-ports.js';
 import { joinCluster } from '../src/node/join-cluster.js';
-import { Program, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+import { Program, readJson, runSynod } from './cluster-process.js';
 
 const ids = ['n1', 'n2', 'n3'];
 
@@ -17,13 +17,11 @@ const running = new Map<string, Program>();
 
 beforeEach(async () => {
   data = await temporaryDirectory('identity');
-  ports = (await choosePorts('127.0.0.1', ids.length, 0, false)).peers;
+  const first = await reservePorts(ids.length);
+  ports = ids.map((_, at) => first + at);
 });
 
-afterEach(async () => {
-  await Promise.all([...running.keys()].map(stop));
-  await fs.rm(data, { recursive: true, force: true });
-});
+afterEach(cleanUp);
 
 interface NodeStart {
   readonly peers?: readonly string[];
@@ -55,10 +53,7 @@ async function urlOf(program: Program): Promise<string> {
 }
 
 async function stop(id: string): Promise<void> {
-  const program = running.get(id);
-  running.delete(id);
-  program?.child.kill('SIGTERM');
-  await program?.ended;
+  await running.get(id)?.stop('SIGTERM');
 }
 
 /** Writes a key through the leader. */
@@ -118,7 +113,6 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
       path.join(data, 'n2'),
       ...listen,
     ]);
-    running.set('n2', joining);
     expect(await refused(joining)).toMatch(/created with n1, but .* created with n2: set --data to an empty/);
     expect(await (await fetch(`${url}/v1/members`)).json()).toMatchObject({ members: [{ id: 'n1' }] });
   });

@@ -2,12 +2,12 @@
  * A cluster for incidents: three nodes with TLS between them, a gateway, and a client that keeps writing. The gateway
  * does not run the nodes, so it knows nothing about their processes, as in production.
  */
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { reservePorts, runCommand, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import type { ExplainDocument } from '../src/rest/explain-documents.js';
-import { Program, readJson, reservePorts, temporaryDirectory, waitFor } from './cluster-process.js';
+import { Program, readJson } from './cluster-process.js';
 
 /**
  * Whether the tests run in their own namespaces, where they may mount file systems and drop packets:
@@ -47,8 +47,8 @@ export class IncidentCluster {
     engine?: string;
     args?: readonly string[];
   } = {}): Promise<IncidentCluster> {
-    if (isIsolated) execFileSync('ip', ['link', 'set', 'lo', 'up']);
-    const cluster = new IncidentCluster(await temporaryDirectory('incident'), await reservePorts(), [
+    if (isIsolated) await runCommand('ip', 'link', 'set', 'lo', 'up');
+    const cluster = new IncidentCluster(await temporaryDirectory('incident'), await reservePorts(60), [
       '--engine',
       engine,
       ...args,
@@ -111,11 +111,13 @@ export class IncidentCluster {
       'peer-ca': this.file('ca.pem'),
     };
     const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, value]);
-    const program = new Program(['node', ...args, ...this.#args, ...more], undefined, {
-      NODE_OPTIONS: hooks.map((url) => `--import=${url}`).join(' '),
-      SYNOD_FAULTS: this.file(id),
-      SYNOD_CLOCK: this.file(`${id}.clock`),
-      SYNOD_HOST: this.hostOf(id),
+    const program = new Program(['node', ...args, ...this.#args, ...more], {
+      env: {
+        NODE_OPTIONS: hooks.map((url) => `--import=${url}`).join(' '),
+        SYNOD_FAULTS: this.file(id),
+        SYNOD_CLOCK: this.file(`${id}.clock`),
+        SYNOD_HOST: this.hostOf(id),
+      },
     });
     this.programs.set(id, program);
     await program.printed(/clients at/);
@@ -123,27 +125,21 @@ export class IncidentCluster {
 
   /** Kills a process and waits for its end. */
   async kill(id: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    this.programs.get(id)?.child.kill(signal);
-    await this.programs.get(id)?.ended;
+    await this.programs.get(id)?.stop(signal);
   }
 
-  /** Kills all processes and removes their data. */
+  /** Kills all processes and unmounts their disks. */
   async stop(): Promise<void> {
     clearInterval(this.#writer);
     await Promise.all([...this.programs.keys()].map((id) => this.kill(id)));
-    if (isIsolated)
-      execFileSync(
-        'umount',
-        this.ids.map((id) => this.file(id)),
-      );
-    await fs.rm(this.#directory, { recursive: true, force: true });
+    if (isIsolated) await runCommand('umount', ...this.ids.map((id) => this.file(id)));
   }
 
   async #open(): Promise<void> {
     await fs.writeFile(this.file('ca.pem'), this.#authority.cert);
     for (const id of this.ids) {
       await fs.mkdir(this.file(id));
-      if (isIsolated) execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', this.file(id)]);
+      if (isIsolated) await runCommand('mount', '-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', this.file(id));
       await this.issue(id, 90);
     }
     const nodes = this.ids.map((id) => `${id}=${this.urlOf(id)}`).join();

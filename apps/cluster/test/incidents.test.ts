@@ -7,8 +7,9 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runSynod, temporaryDirectory } from './cluster-process.js';
+import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
 import { type Incident, incidents } from './incidents.js';
 
@@ -17,13 +18,16 @@ const { SYNOD_LONG, SYNOD_INCIDENTS_DIR } = process.env;
 
 describe.skipIf(SYNOD_LONG === undefined).each(['raft', 'paxos'])('synod explain with %s', (engine) => {
   for (const incident of incidents)
-    it.skipIf(incident.isSkipped)(`names the cause: ${incident.name}`, () => run(incident, engine), 240_000);
+    it(`names the cause: ${incident.name}`, { timeout: 240_000 }, async (context) => {
+      if (incident.needs !== undefined) context.skip(`needs ${incident.needs}`);
+      await run(incident, engine);
+    });
 });
 
 async function run({ name, code, cause, inject, mend }: Incident, engine: string): Promise<void> {
   const directory = SYNOD_INCIDENTS_DIR ?? (await temporaryDirectory('incident'));
-  if (SYNOD_INCIDENTS_DIR === undefined) onTestFinished(() => fs.rm(directory, { recursive: true }));
   const saved = path.join(directory, `${engine}-${name.replaceAll(' ', '-')}`);
+  onTestFinished(cleanUp);
   const cluster = await IncidentCluster.start({ engine, args: ['--record', saved] });
   onTestFinished(() => cluster.stop());
   const findings = async (url?: string) => (await cluster.explain(url)).findings;

@@ -1,7 +1,7 @@
 /** Ten incidents of production clusters. Each is caused from outside: no node is told what has happened. */
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
+import { runCommand } from '@synod/testing/processes';
 import { type IncidentCluster, isIsolated } from './incident-cluster.js';
 
 /** A fault and its remedy. */
@@ -11,8 +11,8 @@ export interface Incident {
   readonly code: string;
   /** What the sentence about the cause must contain. */
   readonly cause: RegExp;
-  /** Whether it cannot be caused in this environment. */
-  readonly isSkipped?: boolean;
+  /** What this environment lacks to cause it, if anything. */
+  readonly needs?: string | undefined;
   /** Causes the fault, and returns the nodes that have it. */
   inject(cluster: IncidentCluster): Promise<readonly string[]>;
   mend(cluster: IncidentCluster, nodes: readonly string[]): Promise<unknown>;
@@ -21,6 +21,7 @@ export interface Incident {
 /** The open requests of the overloading client. */
 const uploads = new Set<http.ClientRequest>();
 const megabyte = Buffer.alloc(1_000_000);
+const namespaces = isIsolated ? undefined : 'root (SYNOD_ISOLATED=1 unshare --net --mount COMMAND)';
 
 /** The incidents. */
 export const incidents: readonly Incident[] = [
@@ -28,7 +29,7 @@ export const incidents: readonly Incident[] = [
     name: 'full disk',
     code: 'DISK_FULL',
     cause: /is full/,
-    isSkipped: !isIsolated,
+    needs: namespaces,
     inject: on('leader', async (cluster, id) => {
       await fs.writeFile(cluster.file(`${id}/filler`), Buffer.alloc(2 ** 26)).catch(() => {});
       // Uses up the space that the log has allocated in advance.
@@ -48,19 +49,19 @@ export const incidents: readonly Incident[] = [
     name: 'one-way partition',
     code: 'ONE_WAY_PARTITION',
     cause: /the other direction works/,
-    isSkipped: !isIsolated,
+    needs: namespaces,
     async inject(cluster) {
       const [from, to] = [await cluster.nodeWith('leader'), await cluster.nodeWith('follower')];
       // The kernel drops the packets: they go to a queue without room.
-      tc('qdisc add dev lo root handle 1: htb');
-      tc('class add dev lo parent 1: classid 1:1 htb rate 1mbit');
-      tc('qdisc add dev lo parent 1:1 pfifo limit 0');
-      tc(
+      await tc('qdisc add dev lo root handle 1: htb');
+      await tc('class add dev lo parent 1: classid 1:1 htb rate 1mbit');
+      await tc('qdisc add dev lo parent 1:1 pfifo limit 0');
+      await tc(
         `filter add dev lo parent 1: protocol ip u32 match ip src ${cluster.hostOf(from)} match ip dst ${cluster.hostOf(to)} flowid 1:1`,
       );
       return [from, to];
     },
-    mend: async () => tc('qdisc del dev lo root'),
+    mend: () => tc('qdisc del dev lo root'),
   },
   {
     name: 'wrong flags',
@@ -109,7 +110,7 @@ export const incidents: readonly Incident[] = [
     name: 'overloaded client',
     code: 'OVERLOADED',
     cause: /the client 127\.0\.0\.77 sends/,
-    isSkipped: process.platform !== 'linux',
+    needs: process.platform === 'linux' ? undefined : 'Linux',
     inject: on('leader', (cluster, id) => {
       for (let count = 0; count < 100; count++) upload(`${cluster.urlOf(id)}/v1/kv/large`);
     }),
@@ -122,8 +123,8 @@ export const incidents: readonly Incident[] = [
     name: 'paused leader',
     code: 'PROCESS_PAUSED',
     cause: /is paused/,
-    inject: on('leader', (cluster, id) => cluster.programs.get(id)?.child.kill('SIGSTOP')),
-    mend: async (cluster, [id = '']) => cluster.programs.get(id)?.child.kill('SIGCONT'),
+    inject: on('leader', (cluster, id) => cluster.programs.get(id)?.signal('SIGSTOP')),
+    mend: async (cluster, [id = '']) => cluster.programs.get(id)?.signal('SIGCONT'),
   },
   {
     name: 'diverged replica',
@@ -149,8 +150,8 @@ function on(
   };
 }
 
-function tc(command: string): void {
-  execFileSync('tc', command.split(' '));
+function tc(command: string): Promise<string> {
+  return runCommand('tc', ...command.split(' '));
 }
 
 /** Sends a large value without completing it, as over a slow link, and starts again a second after a refusal. */

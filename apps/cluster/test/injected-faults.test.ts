@@ -1,9 +1,11 @@
 /** Tests injected faults with a real node. The dashboard's tests inject the faults of links. */
+
+import { cleanUp, isAlive, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RestClient } from '../src/client/rest-client.js';
 import type { FaultType } from '../src/rest/fault-documents.js';
 import type { LogDocument } from '../src/rest/rest-documents.js';
-import { ClusterProcess, isAlive, readJson, runSynod, waitFor } from './cluster-process.js';
+import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 
 let cluster: ClusterProcess;
 let client: RestClient;
@@ -15,7 +17,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   client?.close();
-  await cluster?.stop();
+  await cleanUp();
 });
 
 const inject = (type: FaultType, amount?: number, node = 'n1') =>

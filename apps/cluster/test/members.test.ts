@@ -1,10 +1,10 @@
 /** Adds, replaces and removes members of a real cluster while a client writes. No acknowledged write may be lost. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { choosePorts } from '../src/local/free-ports.js';
 import type { ClusterDocument, MembersDocument } from '../src/rest/rest-documents.js';
-import { Program, readJson, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+import { Program, readJson, runSynod } from './cluster-process.js';
 
 const founders = ['n1', 'n2', 'n3'];
 /** How often each of the three nodes is replaced. */
@@ -12,28 +12,17 @@ const rounds = Number(process.env.SYNOD_REPLACE_ROUNDS ?? 1);
 const ids = Array.from({ length: 3 + 3 * rounds }, (_, at) => `n${at + 1}`);
 
 let data: string;
-let peerPorts: readonly number[];
-let clientPorts: readonly number[];
 let gatewayPort: number;
+const ports = new Map<string, { readonly client: number; readonly peer: number }>();
 const running = new Map<string, Program>();
 
 beforeEach(async () => {
   data = await temporaryDirectory('members');
-  ({
-    peers: peerPorts,
-    clients: clientPorts,
-    gateway: gatewayPort,
-  } = await choosePorts('127.0.0.1', ids.length, 0, false));
+  gatewayPort = await reservePorts();
+  for (const id of ids) ports.set(id, { client: await reservePorts(), peer: await reservePorts() });
 });
 
-afterEach(async () => {
-  await Promise.all([...running.keys()].map((id) => stop(id, 'SIGTERM')));
-  await fs.rm(data, { recursive: true, force: true });
-});
-
-function portOf(ports: readonly number[], id: string): number {
-  return ports[ids.indexOf(id)] ?? 0;
-}
+afterEach(cleanUp);
 
 function run(id: string, args: readonly string[]): Program {
   const program = new Program(args);
@@ -44,16 +33,16 @@ function run(id: string, args: readonly string[]): Program {
 /** Starts a node, always with the options of its first start: initial members with --peers, others with --join. */
 async function start(id: string, engine: string, ...more: readonly string[]): Promise<void> {
   const own = ['--id', id, '--data', path.join(data, id)];
-  const listen = ['--client-listen', `127.0.0.1:${portOf(clientPorts, id)}`];
-  const peers = founders.map((peer) => `${peer}=ws://127.0.0.1:${portOf(peerPorts, peer)}`).join(',');
+  const listen = ['--client-listen', `127.0.0.1:${ports.get(id)?.client}`];
+  const peers = founders.map((peer) => `${peer}=ws://127.0.0.1:${ports.get(peer)?.peer}`).join(',');
   const cluster = founders.includes(id)
     ? ['--cluster', 'orders', '--engine', engine, '--peers', peers]
-    : ['--join', `http://127.0.0.1:${gatewayPort}`, '--listen', `127.0.0.1:${portOf(peerPorts, id)}`];
+    : ['--join', `http://127.0.0.1:${gatewayPort}`, '--listen', `127.0.0.1:${ports.get(id)?.peer}`];
   await run(id, ['node', ...own, ...listen, ...cluster, ...more]).printed(/clients at/);
 }
 
 function clientUrls(nodes: readonly string[]): string {
-  return nodes.map((id) => `${id}=http://127.0.0.1:${portOf(clientPorts, id)}`).join(',');
+  return nodes.map((id) => `${id}=http://127.0.0.1:${ports.get(id)?.client}`).join(',');
 }
 
 async function startGateway(nodes: readonly string[] = founders): Promise<void> {
@@ -68,10 +57,7 @@ async function startGateway(nodes: readonly string[] = founders): Promise<void> 
 }
 
 async function stop(id: string, signal: NodeJS.Signals): Promise<void> {
-  const program = running.get(id);
-  running.delete(id);
-  program?.child.kill(signal);
-  await program?.ended;
+  await running.get(id)?.stop(signal);
 }
 
 async function member(...args: readonly string[]): Promise<readonly string[]> {
@@ -118,7 +104,7 @@ class Load {
     const target = this.writes + 10 * this.#clients.length;
     await waitFor('more writes', () => {
       expect(this.#errors).toEqual([]);
-      return this.writes >= target ? true : undefined;
+      return this.writes >= target;
     });
   }
 
@@ -150,7 +136,7 @@ class Load {
 
 /** Wipes the disk of a node, starts it again, and runs the two commands of its error as they are printed. */
 async function wipeAndFollowError(id: string, code: number): Promise<void> {
-  const args = running.get(id)?.child.spawnargs.slice(2) ?? [];
+  const args = running.get(id)?.command.slice(2) ?? [];
   await stop(id, 'SIGKILL');
   await fs.rm(path.join(data, id), { recursive: true });
   const exited = await run(id, args).ended;
@@ -164,7 +150,7 @@ async function wipeAndFollowError(id: string, code: number): Promise<void> {
 
 /** Kills nodes, and then starts them with the same options. */
 async function restart(nodes: readonly string[]): Promise<void> {
-  const args = nodes.map((id) => running.get(id)?.child.spawnargs.slice(2) ?? []);
+  const args = nodes.map((id) => running.get(id)?.command.slice(2) ?? []);
   for (const id of nodes) await stop(id, 'SIGKILL');
   await Promise.all(nodes.map((id, at) => run(id, args[at] ?? []).printed(/clients at/)));
 }
@@ -193,7 +179,7 @@ describe.each(['raft', 'paxos'])('members of a cluster of %s', (engine) => {
     const leader = await gatewayFollows(members);
 
     // A follower also reports what a change waits for.
-    const endpoint = `http://127.0.0.1:${portOf(clientPorts, leader === 'n2' ? 'n3' : 'n2')}`;
+    const endpoint = `http://127.0.0.1:${ports.get(leader === 'n2' ? 'n3' : 'n2')?.client}`;
     const limits = ['--timeout-ms', '2000', '--wait-s', '0', '--endpoint', endpoint];
     const { stderr } = await runSynod(['member', 'add', 'n9=ws://127.0.0.1:1', ...limits]);
     expect(stderr).toContain('not connected yet: n9');

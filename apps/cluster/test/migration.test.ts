@@ -1,18 +1,16 @@
 /** Migration in both directions with a real etcd. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { promisify } from 'node:util';
-import { afterAll, expect, onTestFinished } from 'vitest';
 import {
-  ClusterProcess,
-  Program,
-  readJson,
+  cleanUp,
+  killSubprocesses,
   reservePorts,
-  runSynod,
+  runCommand,
   temporaryDirectory,
-} from './cluster-process.js';
-import { clientFlags, healthy, startRealEtcd, testWithEtcd } from './real-etcd.js';
+} from '@synod/testing/processes';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { ClusterProcess, Program, readJson, runSynod } from './cluster-process.js';
+import { clientFlags, healthy, requireEtcd, startRealEtcd } from './real-etcd.js';
 
 interface Response {
   readonly header: { readonly revision: string };
@@ -21,15 +19,17 @@ interface Response {
 }
 
 const root = await temporaryDirectory('migration');
-afterAll(() => fs.rm(root, { recursive: true }));
-const base = await reservePorts();
+beforeEach((context) => requireEtcd(context));
+afterEach(killSubprocesses);
+afterAll(cleanUp);
+const base = await reservePorts(60);
 const urlOf = (n: number) => `http://127.0.0.1:${base + n}`;
 const pathOf = (name: string | number) => path.join(root, String(name));
 const allKeys = { key: 'AA==', range_end: 'AA==' };
 const lease = '9223372036854775807';
 const login = { name: 'root', password: 'se:cret' };
 
-testWithEtcd('history, leases and users move from etcd to Synod and back', async () => {
+test('history, leases and users move from etcd to Synod and back', async () => {
   await startRealEtcd(urlOf(1), serverFlags(1));
   await fill(urlOf(1));
   const expected = await contentsOf(urlOf(1));
@@ -44,7 +44,6 @@ testWithEtcd('history, leases and users move from etcd to Synod and back', async
     nodes: 1,
     args: ['--engine', 'paxos'],
   });
-  onTestFinished(async () => void (await cluster.stop()));
   const { url } = await cluster.node(await cluster.leader());
   expect(await contentsOf(url)).toEqual(expected);
 
@@ -80,33 +79,29 @@ testWithEtcd('history, leases and users move from etcd to Synod and back', async
   });
 });
 
-testWithEtcd(
-  'synod etcd starts from a restored directory, but not from one in which etcd has run',
-  async () => {
-    const stopEtcd = await startRealEtcd(urlOf(4), serverFlags(4));
-    await post(urlOf(4), 'kv/put', { key: 'YQ==' });
-    await etcdctl('--endpoints', urlOf(4), 'snapshot', 'save', pathOf('etcd.db'));
-    await stopEtcd();
-    expect(await startSynodEtcd(4).ended).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('etcd has run in it'),
-    });
-    expect(await synod('import', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
-      'revision 2, 1 key,',
-    );
+test('synod etcd starts from a restored directory, but not from one in which etcd has run', async () => {
+  const etcd = await startRealEtcd(urlOf(4), serverFlags(4));
+  await post(urlOf(4), 'kv/put', { key: 'YQ==' });
+  await etcdctl('--endpoints', urlOf(4), 'snapshot', 'save', pathOf('etcd.db'));
+  await etcd.stop();
+  expect(await startSynodEtcd(4).ended).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('etcd has run in it'),
+  });
+  expect(await synod('import', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
+    'revision 2, 1 key,',
+  );
 
-    await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
-    for (const version of ['1', '2']) {
-      const node = startSynodEtcd(5);
-      await healthy(urlOf(5));
-      expect(await post(urlOf(5), 'kv/put', { key: 'YQ==', prev_kv: true })).toMatchObject({
-        prev_kv: { version },
-      });
-      node.child.kill('SIGKILL');
-      await node.ended;
-    }
-  },
-);
+  await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
+  for (const version of ['1', '2']) {
+    const node = startSynodEtcd(5);
+    await healthy(urlOf(5));
+    expect(await post(urlOf(5), 'kv/put', { key: 'YQ==', prev_kv: true })).toMatchObject({
+      prev_kv: { version },
+    });
+    await node.stop();
+  }
+});
 
 function memberFlags(n: number): string[] {
   const peer = urlOf(50 + n);
@@ -123,9 +118,7 @@ function serverFlags(n: number): string[] {
 }
 
 function startSynodEtcd(n: number): Program {
-  const node = new Program(['etcd', ...clientFlags(urlOf(n)), ...serverFlags(n)]);
-  onTestFinished(() => void node.child.kill('SIGKILL'));
-  return node;
+  return new Program(['etcd', ...clientFlags(urlOf(n)), ...serverFlags(n)]);
 }
 
 /** Writes enough for a tree of three levels, with overflow pages, tombstones and a compaction. */
@@ -187,5 +180,5 @@ async function synod(...args: string[]): Promise<string> {
 }
 
 async function etcdctl(...args: string[]): Promise<string> {
-  return (await promisify(execFile)('etcdctl', ['--dial-timeout=30s', ...args])).stdout;
+  return await runCommand('etcdctl', '--dial-timeout=30s', '--command-timeout=30s', ...args);
 }

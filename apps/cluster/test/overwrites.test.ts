@@ -5,8 +5,9 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { cleanUp, waitFor } from '@synod/testing/processes';
 import { describe, expect, it } from 'vitest';
-import { ClusterProcess, waitFor } from './cluster-process.js';
+import { ClusterProcess } from './cluster-process.js';
 
 const measured = process.env.SYNOD_OVERWRITES;
 const writes = Number(measured ?? 200);
@@ -55,7 +56,7 @@ describe.each(['raft', 'paxos'])('a key of 1 MB that is overwritten, on %s', (en
       for (const id of ids) {
         await waitFor(`a short log of ${id}`, async () => {
           const { engine: log } = await cluster.status(id);
-          return log !== undefined && log.lastIndex - log.firstIndex < logEntriesMax ? true : undefined;
+          return log !== undefined && log.lastIndex - log.firstIndex < logEntriesMax;
         });
       }
       const peaks = await Promise.all((await cluster.pids()).map(peakBytes));
@@ -76,7 +77,7 @@ describe.each(['raft', 'paxos'])('a key of 1 MB that is overwritten, on %s', (en
       );
       expect(restartMs).toBeLessThan(5000);
     } finally {
-      await cluster.stop();
+      await cleanUp();
     }
   }, 3_600_000);
 });

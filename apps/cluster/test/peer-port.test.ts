@@ -1,8 +1,9 @@
 import * as net from 'node:net';
 import { Random, type TransportHandler } from '@synod/core';
+import { cleanUp, waitFor } from '@synod/testing/processes';
 import { createWebSocketTransport } from '@synod/transport-ws';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, waitFor } from './cluster-process.js';
+import { ClusterProcess } from './cluster-process.js';
 import { memoryBytes, pseudorandomBytes, sendRaw } from './raw-bytes.js';
 
 let cluster: ClusterProcess;
@@ -11,22 +12,19 @@ let victim: { readonly id: string; readonly peerUrl: string; readonly pid: numbe
 
 beforeAll(async () => {
   cluster = await ClusterProcess.start({ allowFaults: false });
-  const leader = await cluster.leader();
-  const id = ['n1', 'n2', 'n3'].find((each) => each !== leader) ?? 'n1';
+  const id = await cluster.follower();
   const { addresses } = await cluster.status(id);
   victim = { id, peerUrl: addresses.peer, pid: (await cluster.node(id)).process?.pid ?? 0 };
 });
 
-afterAll(async () => {
-  await cluster.stop();
-});
+afterAll(cleanUp);
 
 /** Checks that the node still applies writes and that its memory has grown by less than a limit. */
 async function expectHealthy(before: number, growthMax: number): Promise<void> {
   const revision = await cluster.put('after the attack', 'value');
   await waitFor('the victim to apply the write', async () => {
     const status = await cluster.status(victim.id);
-    return (status.keyValue?.revision ?? 0) >= revision || undefined;
+    return (status.keyValue?.revision ?? 0) >= revision;
   });
   expect((await cluster.node(victim.id)).process?.pid).toBe(victim.pid);
   expect(memoryBytes(victim.pid) - before).toBeLessThan(growthMax);
@@ -40,13 +38,13 @@ describe('the peer port of a running node', () => {
     const upgrade =
       'GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
       'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n';
-    for (let seed = 0; seed < 40; seed++) {
-      await sendRaw(victim.peerUrl, pseudorandomBytes(seed, 1 + seed * 700));
-      await sendRaw(
-        victim.peerUrl,
-        Buffer.concat([Buffer.from(upgrade), pseudorandomBytes(1000 + seed, 20 + seed * 700)]),
-      );
-    }
+    const inputs = Array.from({ length: 40 }, (_, seed) => [
+      pseudorandomBytes(seed, 1 + seed * 700),
+      Buffer.concat([Buffer.from(upgrade), pseudorandomBytes(1000 + seed, 20 + seed * 700)]),
+    ]).flat();
+    // Few at a time, because the node drops pending handshakes if there are too many.
+    while (inputs.length > 0)
+      await Promise.all(inputs.splice(0, 8).map((bytes) => sendRaw(victim.peerUrl, bytes)));
     await expectHealthy(before, 64 * mebibyte);
   });
 

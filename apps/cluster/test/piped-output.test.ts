@@ -1,46 +1,29 @@
 /** Tests command output in shell pipes with slow readers and closed pipes, and in files on a full disk. */
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, temporaryDirectory } from './cluster-process.js';
+import { ClusterProcess, synodFile } from './cluster-process.js';
 
-const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 /** Capacity of a pipe on Linux. */
 const pipeBytes = 65_536;
 /** A value that is longer than all buffers between two processes. */
 const value = Array.from({ length: 130_000 }, (_, line) => String(line).padStart(7, '0')).join('\n');
 
-interface ShellEnd {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Runs a shell pipeline. Its exit code is that of the last program that failed. */
-async function shell(script: string, env: NodeJS.ProcessEnv): Promise<ShellEnd> {
-  const child = spawn('bash', ['-o', 'pipefail', '-c', script], { env: { ...process.env, ...env } });
-  let stdout = '';
-  let stderr = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-  const code = await new Promise<number | null>((resolve) => child.on('close', resolve));
-  return { code, stdout, stderr };
-}
-
 let cluster: ClusterProcess;
 let directory: string;
 
+/** Runs a shell pipeline. Its exit code is that of the last program that failed. */
 const run = (script: string) =>
-  shell(script, {
-    SYNOD_ENDPOINT: cluster.gatewayUrl,
-    NODE: process.execPath,
-    SYNOD: program,
-    RECORDINGS: path.join(directory, 'recordings-copy'),
-    STOPPED: path.join(directory, 'n1-copy'),
-    NO_COLOR: '1',
-  });
+  new Subprocess(['bash', '-o', 'pipefail', '-c', script], {
+    env: {
+      SYNOD_ENDPOINT: cluster.gatewayUrl,
+      NODE: process.execPath,
+      SYNOD: synodFile,
+      RECORDINGS: path.join(directory, 'recordings-copy'),
+      STOPPED: path.join(directory, 'n1-copy'),
+    },
+  }).ended;
 
 beforeAll(async () => {
   directory = await temporaryDirectory('piped');
@@ -63,10 +46,7 @@ beforeAll(async () => {
   await cluster.restart('n1');
 });
 
-afterAll(async () => {
-  await cluster.stop();
-  await fs.rm(directory, { recursive: true, force: true });
-});
+afterAll(cleanUp);
 
 describe('output to a pipe', () => {
   it('is complete if the reader is slow', async () => {

@@ -1,26 +1,18 @@
-/** Runs etcd 3.4 for tests. Needs `etcd` and `etcdctl` on the path (Debian: etcd-server, etcd-client). */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { onTestFinished, test } from 'vitest';
-import { readJson, waitFor } from './cluster-process.js';
+/** Runs etcd 3.4 for tests. */
+import { eventually, requireProgram, type SkippableTest, Subprocess } from '@synod/testing/processes';
+import { fetchJson } from './cluster-process.js';
 
-/** A test that needs etcd. Without etcd it is skipped, or fails if `CI` is set. */
-export const testWithEtcd = test.runIf(
-  process.env.CI || ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).error === undefined),
-);
+/** Skips a test if etcd is missing. */
+export function requireEtcd(test: SkippableTest): void {
+  requireProgram(test, 'etcd', 'etcd-server');
+  requireProgram(test, 'etcdctl', 'etcd-client');
+}
 
-/** Runs etcd until the test ends, and waits until it is healthy. Returns a function that kills it earlier. */
-export async function startRealEtcd(url: string, flags: readonly string[]): Promise<() => Promise<void>> {
-  const child = spawn('etcd', [...clientFlags(url), '--bcrypt-cost=4', ...flags], { stdio: 'ignore' });
-  await once(child, 'spawn');
-  const exited = once(child, 'exit');
-  const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await exited;
-  };
-  onTestFinished(stop);
+/** Starts etcd, and waits until it is healthy. */
+export async function startRealEtcd(url: string, flags: readonly string[]): Promise<Subprocess> {
+  const etcd = new Subprocess(['etcd', ...clientFlags(url), '--bcrypt-cost=4', ...flags]);
   await healthy(url);
-  return stop;
+  return etcd;
 }
 
 /** Returns the flags with which a member serves clients at a URL. */
@@ -30,9 +22,5 @@ export function clientFlags(url: string): string[] {
 
 /** Waits until a member reports that it is healthy. */
 export function healthy(url: string): Promise<unknown> {
-  return waitFor(`the health of ${url}`, () =>
-    fetch(`${url}/health`)
-      .then(readJson)
-      .catch(() => undefined),
-  );
+  return eventually(() => fetchJson(`${url}/health`));
 }

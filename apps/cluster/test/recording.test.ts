@@ -1,25 +1,24 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ClusterProcess, runSynod, temporaryDirectory } from './cluster-process.js';
+import { createMembership, logStart } from '@synod/core';
+import { EngineRecorder, readRecording } from '@synod/core/recording';
+import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { forwardRecordings } from '../src/gateway/forward-recordings.js';
+import { NodeDirectory } from '../src/gateway/node-directory.js';
+import { type HttpRoute, HttpServer } from '../src/http/http-server.js';
+import { ClusterProcess, runSynod } from './cluster-process.js';
+
+const ids = ['n1', 'n2', 'n3'];
 
 let directory: string;
-let cluster: ClusterProcess | undefined;
 
 beforeEach(async () => {
   directory = await temporaryDirectory('recordings');
 });
 
-afterEach(async () => {
-  await cluster?.stop();
-  cluster = undefined;
-  await fs.rm(directory, { recursive: true, force: true });
-});
-
-async function fill(running: ClusterProcess, from: number, to: number): Promise<void> {
-  const numbers = Array.from({ length: to - from }, (_, at) => from + at);
-  await Promise.all(numbers.map((number) => running.put(`key-${number}`, `value-${number}`)));
-}
+afterEach(cleanUp);
 
 describe('recordings of real nodes', () => {
   it.each(['raft', 'paxos'])(
@@ -35,22 +34,21 @@ describe('recordings of real nodes', () => {
         '--retained-entries',
         '10',
       ];
-      cluster = await ClusterProcess.start({ args });
+      const cluster = await ClusterProcess.start({ args });
       const leader = await cluster.leader();
-      const others = ['n1', 'n2', 'n3'].filter((id) => id !== leader);
-      await fill(cluster, 0, 100);
+      const others = ids.filter((id) => id !== leader);
+      await cluster.fill(0, 100);
       // The request also makes every node write its buffered records.
       await (await fetch(`${cluster.gatewayUrl}/v1/recording`)).arrayBuffer();
       await cluster.kill(leader);
       await cluster.leader(leader);
-      await fill(cluster, 100, 200);
+      await cluster.fill(100, 200);
       const file = path.join(directory, 'download');
       const saved = await runSynod(['recording', file, '--endpoint', cluster.gatewayUrl]);
       expect(saved.stdout).toContain(`bytes from ${others.join(', ')}\n`);
       expect(saved.stderr).toContain(`warning: no recording was received from ${leader}:`);
       await cluster.restart(leader);
       await cluster.stop();
-      cluster = undefined;
 
       const { code, stdout, stderr } = await runSynod(['replay', directory]);
       expect(`${code} ${stderr}`).toBe('0 ');
@@ -79,7 +77,7 @@ describe('recordings of real nodes', () => {
   );
 
   it('that do not exist are reported with advice', async () => {
-    cluster = await ClusterProcess.start({ nodes: 1 });
+    const cluster = await ClusterProcess.start({ nodes: 1 });
     const file = path.join(directory, 'other');
     expect((await runSynod(['recording', file, '--endpoint', cluster.gatewayUrl])).stderr).toContain(
       '--record DIR',
@@ -90,4 +88,42 @@ describe('recordings of real nodes', () => {
       stderr: expect.stringContaining('contains no recording'),
     });
   });
+});
+
+async function serve(handler: HttpRoute['handler']): Promise<string> {
+  const server = new HttpServer([{ method: 'GET', path: '/v1/recording', handler }]);
+  onTestFinished(() => server.close(0));
+  return `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
+}
+
+/** Serves a short recording. All nodes but n3 close the connection within the last block. */
+async function serveNode(id: string) {
+  const recovered = { discarded: logStart, entries: [] };
+  const engine = createRaftEngine({ id, group: 0, seed: 1, membership: createMembership(ids), recovered });
+  const blocks: Uint8Array[] = [];
+  new EngineRecorder(engine, {
+    codec: raftMessageCodec,
+    nowUs: () => 0,
+    write: (block) => blocks.push(block),
+  }).end('done');
+  const bytes = Buffer.concat(blocks);
+  const url = await serve((_, outgoing) => {
+    if (id === 'n3') outgoing.end(bytes);
+    else outgoing.write(bytes.subarray(0, -5), () => outgoing.destroy());
+    return 'streamed';
+  });
+  return { id, url };
+}
+
+it('saves the other recordings and warns if nodes die during a download', async () => {
+  const nodes = new NodeDirectory(await Promise.all(ids.map(serveNode)));
+  const gateway = await serve((request, outgoing) => forwardRecordings(nodes, request, outgoing));
+  const file = path.join(directory, 'download');
+  expect(await runSynod(['recording', file, '--endpoint', gateway])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('warning: the download from n1,n2 was interrupted'),
+  });
+  const last = readRecording([await fs.readFile(file)]).at(-1) ?? expect.unreachable();
+  expect(last.node).toBe('n3');
+  expect([...last.records(raftMessageCodec)].at(-1)).toMatchObject({ type: 'end' });
 });

@@ -3,13 +3,13 @@ import * as fs from 'node:fs';
 import * as https from 'node:https';
 import * as path from 'node:path';
 import { connect as connectTls, type DetailedPeerCertificate } from 'node:tls';
+import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { NodeStatusDocument } from '../src/rest/rest-documents.js';
-import { Program, runSynod, temporaryDirectory, waitFor } from './cluster-process.js';
+import { ClusterProcess, runSynod } from './cluster-process.js';
 
 const token = 'the-token-of-the-clients';
 let folder: string;
-let up: Program;
 let gatewayUrl: string;
 let nodeUrl: string;
 const file = (name: string): string => path.join(folder, name);
@@ -37,25 +37,13 @@ beforeAll(async () => {
     file('ca.pem'),
   ];
   const additional = ['--cacert', file('ca.pem'), '--peer-token-file', file('peers.token')];
-  up = new Program([
-    'up',
-    '--port',
-    '0',
-    '--data',
-    file('data'),
-    ...clientFlags,
-    ...peerFlags,
-    ...additional,
-  ]);
-  [, gatewayUrl = ''] = await up.printed(/gateway\s+(https:\/\/\S+)/);
-  [, nodeUrl = ''] = await up.printed(/node n1\s+(https:\/\/\S+)/);
+  const args = [...clientFlags, ...peerFlags, ...additional];
+  const cluster = await ClusterProcess.start({ allowFaults: false, args });
+  gatewayUrl = cluster.gatewayUrl;
+  [, nodeUrl = ''] = await cluster.up.printed(/node n1\s+(https:\/\/\S+)/);
 });
 
-afterAll(async () => {
-  up.child.kill('SIGTERM');
-  await up.ended;
-  fs.rmSync(folder, { recursive: true, force: true });
-});
+afterAll(cleanUp);
 
 interface ReceivedResponse {
   readonly status: number;
@@ -165,7 +153,7 @@ describe('a cluster with certificates and tokens', () => {
     await runSynod(['certificates', '--dir', folder, '--days', '1', '--nodes', 'n1,gateway']);
     await waitFor('renewed certificates', async () => {
       const now = await serialNumbers();
-      return now.every((serial, at) => serial !== before[at]) || undefined;
+      return now.every((serial, at) => serial !== before[at]);
     });
     expect((await get(`${gatewayUrl}/v1/kv/color`, bearer)).status).toBe(200);
   });

@@ -2,8 +2,9 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ClusterProcess, temporaryDirectory, waitFor } from './cluster-process.js';
+import { ClusterProcess } from './cluster-process.js';
 
 const preload = pathToFileURL(path.join(import.meta.dirname, 'stepped-clock.mjs')).href;
 const hourMs = 3_600_000;
@@ -13,17 +14,11 @@ let cluster: ClusterProcess;
 
 beforeAll(async () => {
   data = await temporaryDirectory('clock');
-  process.env.NODE_OPTIONS = `--import=${preload}`;
-  process.env.SYNOD_CLOCK = path.join(data, 'offset');
-  cluster = await ClusterProcess.start({ data });
+  const env = { NODE_OPTIONS: `--import=${preload}`, SYNOD_CLOCK: path.join(data, 'offset') };
+  cluster = await ClusterProcess.start({ data, env });
 });
 
-afterAll(async () => {
-  delete process.env.NODE_OPTIONS;
-  delete process.env.SYNOD_CLOCK;
-  await cluster.stop();
-  await fs.rm(data, { recursive: true, force: true });
-});
+afterAll(cleanUp);
 
 /** Sets the clock of all processes, and waits until the gateway shows the new time. */
 async function setClock(offsetMs: number): Promise<void> {
@@ -33,7 +28,7 @@ async function setClock(offsetMs: number): Promise<void> {
     const isSet = nodes.some(
       ({ lastAnswerMs = 0 }) => Math.abs(lastAnswerMs - Date.now() - offsetMs) < hourMs / 2,
     );
-    return isSet ? true : undefined;
+    return isSet;
   });
 }
 

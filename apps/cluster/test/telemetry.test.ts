@@ -1,5 +1,4 @@
 /** The metrics and traces of a real cluster. */
-import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request } from 'node:http';
@@ -7,8 +6,9 @@ import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { metricDefinitions } from '@synod/telemetry';
+import { cleanUp, requireProgram, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { ClusterProcess, Program, waitFor } from './cluster-process.js';
+import { ClusterProcess, runSynod } from './cluster-process.js';
 
 interface Attributed {
   readonly attributes: readonly { key: string; value: object }[];
@@ -50,7 +50,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await cluster.stop();
+  await cleanUp();
   collector.close();
   vi.unstubAllEnvs();
 });
@@ -154,18 +154,13 @@ it('serves every defined metric', async () => {
   await expect.poll(missing, patience).toEqual(['synod_certificate_expiry_timestamp_seconds', ...linuxOnly]);
 });
 
-it.skipIf(!process.env.CI && spawnSync('promtool', ['--version']).error)(
-  'passes promtool check metrics',
-  async () => {
-    for (const url of [cluster.gatewayUrl, leaderUrl, followerUrl]) {
-      const checked = spawnSync('promtool', ['check', 'metrics'], {
-        input: await scrape(url),
-        encoding: 'utf8',
-      });
-      expect(checked).toMatchObject({ status: 0, stderr: '' });
-    }
-  },
-);
+it('passes promtool check metrics', async (context) => {
+  requireProgram(context, 'promtool', 'prometheus');
+  for (const url of [cluster.gatewayUrl, leaderUrl, followerUrl]) {
+    const promtool = new Subprocess(['promtool', 'check', 'metrics'], { input: await scrape(url) });
+    expect(await promtool.ended).toMatchObject({ code: 0, stderr: '' });
+  }
+});
 
 async function collect(incoming: IncomingMessage): Promise<void> {
   // An exiting process may abort its last export.
@@ -180,7 +175,7 @@ async function collect(incoming: IncomingMessage): Promise<void> {
 
 function put(env: NodeJS.ProcessEnv) {
   const args = ['put', 'secret-key', 'secret-value', '--endpoint', cluster.gatewayUrl];
-  return new Program(args, undefined, { OTEL_TRACES_SAMPLER: 'always_on', ...env }).ended;
+  return runSynod(args, { env: { OTEL_TRACES_SAMPLER: 'always_on', ...env } });
 }
 
 function newTrace() {

@@ -1,5 +1,7 @@
 /** The log, `synod log-level`, `synod top` and `synod explain` on real processes. The incidents are a long test. */
-import { beforeAll, expect, it } from 'vitest';
+
+import { cleanUp } from '@synod/testing/processes';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
 
@@ -10,6 +12,8 @@ beforeAll(async () => {
   cluster = await IncidentCluster.start();
   return () => cluster.stop();
 });
+
+afterAll(cleanUp);
 
 const onN1 = async (...args: string[]) =>
   (await runSynod([...args, '--endpoint', cluster.urlOf('n1')])).stdout;
@@ -46,7 +50,7 @@ it('a node logs JSON at the level info, which can be changed', async () => {
 
 it('the last node explains why there is no leader, without a gateway', async () => {
   await Promise.all([cluster.kill('gateway'), cluster.kill('n2')]);
-  cluster.programs.get('n3')?.child.kill('SIGSTOP');
+  cluster.programs.get('n3')?.signal('SIGSTOP');
   await expect.poll(criticalFindings, patience).toEqual(['NODE_DOWN n2', 'PROCESS_PAUSED n3', 'NO_LEADER']);
   expect(await onN1('explain', 'leader')).toMatch(
     /needs 2 of 3 voters.*\nn2 is not running[\s\S]*kill -CONT/,

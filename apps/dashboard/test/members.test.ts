@@ -1,4 +1,6 @@
 // Changes the members of a real cluster from the page, with the keyboard.
+
+import { cleanUp } from '@synod/testing/processes';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';
@@ -18,7 +20,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close();
-  await cluster?.stop();
+  await cleanUp();
 });
 
 const row = (id: string, role: string) => page.locator(`[data-member="${id}"][data-role="${role}"]`);

@@ -1,4 +1,6 @@
 // Tests the page with a real cluster, whose nodes are killed and restarted from the page.
+
+import { cleanUp } from '@synod/testing/processes';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';
@@ -20,7 +22,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close();
-  await cluster?.stop();
+  await cleanUp();
 });
 
 async function leader(): Promise<string> {

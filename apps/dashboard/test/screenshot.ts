@@ -2,6 +2,7 @@
 // leader has a slow disk for a while and is then partitioned from the others.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { cleanUp } from '@synod/testing/processes';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from './browser.js';
 import { dragToSide, inject } from './page-actions.js';
@@ -18,7 +19,7 @@ const bytesMax = 300_000;
 export async function takeScreenshots(folder: string): Promise<void> {
   const cluster = await startCluster('--snapshot-entries', '200', '--retained-entries', '20');
   const browser = await launchBrowser().catch(async (error: unknown) => {
-    await cluster.stop();
+    await cleanUp();
     throw error;
   });
   try {
@@ -39,7 +40,7 @@ export async function takeScreenshots(folder: string): Promise<void> {
     await saveScreenshot(page, path.join(folder, 'time-travel.png'));
   } finally {
     await browser.close();
-    await cluster.stop();
+    await cleanUp();
   }
 }
 

@@ -23,7 +23,10 @@ export interface StartEtcdOptions {
   readonly nodes?: number;
   /** Consensus protocol. Default `raft`. */
   readonly engine?: EngineKind;
-  /** Client port of the first node; the others use the following ports. Default 0: any free ports. */
+  /**
+   * Client port of the first node; the others use the following ports. Default 0: any free ports, which the system may
+   * give to another socket while a node is stopped. To rule that out, use `reservePorts` of `@synod/testing/processes`.
+   */
   readonly port?: number;
   /** Limits, compaction and authentication. The default of `electionTimeoutMs` is 500 here. */
   readonly settings?: Partial<EtcdSettings>;

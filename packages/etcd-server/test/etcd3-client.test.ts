@@ -1,9 +1,9 @@
 /** The npm client `etcd3`, unmodified. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '@synod/testing/processes';
 import { Etcd3 } from 'etcd3';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { followerOf, started } from './support/clients.js';
-import { eventually } from './wire/stub-server.js';
 
 function connect(hosts: string | string[]): Etcd3 {
   const client = new Etcd3({ hosts });

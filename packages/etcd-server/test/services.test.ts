@@ -1,10 +1,11 @@
 /** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
 import { generateKeyPairSync } from 'node:crypto';
 import { KvStateMachine } from '@synod/kv';
+import { eventually } from '@synod/testing/processes';
 import { describe, expect, test, vi } from 'vitest';
 import { type EtcdSettings, startEtcd } from '../src/index.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
-import { codecOf, eventually, framed, rawClient } from './wire/stub-server.js';
+import { codecOf, framed, rawClient } from './wire/stub-server.js';
 
 const key = btoa('key');
 const name = btoa('name');

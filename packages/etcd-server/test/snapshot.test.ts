@@ -13,6 +13,7 @@ import {
   KvStateMachine,
   widestKvLimits,
 } from '@synod/kv';
+import { eventually } from '@synod/testing/processes';
 import { afterAll, expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
 import {
@@ -27,7 +28,7 @@ import { bucketsOf } from '../src/snapshot/etcd-buckets.js';
 import { loadDatabase } from '../src/snapshot/etcd-snapshot.js';
 import { snapshotHandler } from '../src/snapshot/snapshot-stream.js';
 import { status } from '../src/wire/rpc.js';
-import { eventually, framed, rawClient, serve } from './wire/stub-server.js';
+import { framed, rawClient, serve } from './wire/stub-server.js';
 
 const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-snapshot-'));
 const file = path.join(directory, 'snapshot.db');

@@ -1,37 +1,18 @@
 /** Tests a log in a process that has reached its limit of file descriptors. */
-import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { afterEach, expect, it } from 'vitest';
 import { StorageFailedError } from '../src/errors.js';
 
 const program = fileURLToPath(new URL('./descriptor-exhaustion.mjs', import.meta.url));
 
-let directory = '';
-
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-descriptors-'));
-});
-
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
+afterEach(cleanUp);
 
 it.skipIf(process.platform === 'win32')(
   'waits until one is free, and then continues in a new segment',
   async () => {
-    const command = 'ulimit -n 64; exec "$0" "$@"';
-    const { stdout } = await promisify(execFile)('sh', [
-      '-c',
-      command,
-      process.execPath,
-      program,
-      directory,
-      '500',
-    ]);
+    const command = [process.execPath, program, await temporaryDirectory('descriptors'), '500'];
+    const stdout = await new Subprocess(command, { descriptorsMax: 64 }).result();
     expect(stdout).toBe('EMFILE\nsaved in 2 segments\n');
   },
 );

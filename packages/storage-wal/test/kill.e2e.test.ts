@@ -2,13 +2,12 @@
  * Repeatedly kills a process that writes to one directory. `SYNOD_WAL_KILLS` sets the number of kills:
  * `SYNOD_WAL_KILLS=1000 npm run tool -- vitest packages/storage-wal/test/kill`.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Random } from '@synod/core';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const program = fileURLToPath(new URL('./killed-writer.mjs', import.meta.url));
@@ -18,29 +17,19 @@ const seed = Number(process.env.SYNOD_WAL_SEED ?? 1);
 let directory = '';
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'synod-killed-'));
+  directory = await temporaryDirectory('killed');
 });
 
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
+afterEach(cleanUp);
 
 /** Starts the writer, kills it a while after it has recovered, and returns the lines that it printed. */
 async function runWriter(forMs: number): Promise<readonly string[]> {
-  const child = spawn(process.execPath, [program, directory], { stdio: ['ignore', 'pipe', 'pipe'] });
-  let printed = '';
-  let errorOutput = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errorOutput += text));
-  let plansToKill = true;
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    printed += text;
-    if (!plansToKill || !printed.includes('ready\n')) return;
-    plansToKill = false;
-    setTimeout(() => child.kill('SIGKILL'), forMs);
-  });
-  const [, signal] = await once(child, 'close');
-  expect(signal, `the writer exited by itself: ${errorOutput}`).toBe('SIGKILL');
-  return printed.slice(0, printed.lastIndexOf('\n')).split('\n');
+  const writer = new Subprocess([process.execPath, program, directory]);
+  await writer.printed('ready\n');
+  await sleep(forMs);
+  const { signal, stdout, stderr } = await writer.stop();
+  expect(signal, `the writer exited by itself: ${stderr}`).toBe('SIGKILL');
+  return stdout.slice(0, stdout.lastIndexOf('\n')).split('\n');
 }
 
 it(`${kills} kills lose no acknowledged write and produce none that was not submitted`, async () => {

@@ -1,9 +1,8 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
 import { entryOf, indexesOf, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
@@ -154,12 +153,8 @@ describe('the lock of a directory', () => {
   });
 
   it('excludes other processes while its holder runs, and is taken over after the holder was killed', async () => {
-    const holder = spawn(
-      process.execPath,
-      ['-e', 'process.stdout.write("ready"); setInterval(() => undefined, 1000)'],
-      { stdio: ['ignore', 'pipe', 'ignore'] },
-    );
-    await once(holder.stdout, 'data');
+    const holder = new Subprocess([process.execPath, '-e', 'setInterval(() => undefined, 1000)']);
+    onTestFinished(killSubprocesses);
     await writeFile(
       join(directory, 'lock'),
       JSON.stringify({ pid: holder.pid, host: hostname(), started: '' }),
@@ -167,9 +162,7 @@ describe('the lock of a directory', () => {
     const error = await rejectionOf(openWalDirectory(directory));
     expect(error).toMatchObject({ code: 'STORAGE_LOCKED', retryable: true });
     expect(String(error)).toContain(`process ${holder.pid}`);
-    const exited = once(holder, 'exit');
-    holder.kill('SIGKILL');
-    await exited;
+    await holder.stop();
     await (await openWalDirectory(directory)).close();
   });
 
@@ -177,21 +170,18 @@ describe('the lock of a directory', () => {
     'is taken over from a process that has ended and was not reaped',
     async () => {
       // The program that replaces the shell does not know the child and never reaps it.
-      const parent = spawn('sh', ['-c', 'sleep 60 & echo $!; exec sleep 60'], {
-        stdio: ['ignore', 'pipe', 'ignore'],
-      });
-      try {
-        const [printed] = await once(parent.stdout, 'data');
-        const pid = Number(printed);
-        await vi.waitUntil(async () => (await readFile(`/proc/${parent.pid}/comm`, 'utf8')) === 'sleep\n');
-        await writeFile(join(directory, 'lock'), JSON.stringify({ pid, host: hostname(), started: '' }));
-        expect(await rejectionOf(openWalDirectory(directory))).toBeInstanceOf(StorageLockedError);
-        process.kill(pid, 'SIGKILL');
-        await vi.waitUntil(async () => (await readFile(`/proc/${pid}/stat`, 'utf8')).includes(') Z '));
-        await (await openWalDirectory(directory)).close();
-      } finally {
-        parent.kill('SIGKILL');
-      }
+      const parent = new Subprocess(['sh', '-c', 'sleep 60 & echo $!; exec sleep 60']);
+      onTestFinished(killSubprocesses);
+      const pid = Number((await parent.printed(/\d+\n/))[0]);
+      await waitFor(
+        'the exec',
+        async () => (await readFile(`/proc/${parent.pid}/comm`, 'utf8')) === 'sleep\n',
+      );
+      await writeFile(join(directory, 'lock'), JSON.stringify({ pid, host: hostname(), started: '' }));
+      expect(await rejectionOf(openWalDirectory(directory))).toBeInstanceOf(StorageLockedError);
+      process.kill(pid, 'SIGKILL');
+      await waitFor('a zombie', async () => (await readFile(`/proc/${pid}/stat`, 'utf8')).includes(') Z '));
+      await (await openWalDirectory(directory)).close();
     },
   );
 

@@ -1,27 +1,12 @@
 /** Tests a full file system: a few MiB of memory, mounted for the test. Skipped where mounting is not allowed. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { cleanUp, requireMount, runCommand, temporaryDirectory } from '@synod/testing/processes';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { openWalDirectory } from '../src/index.js';
 import { entryOf, indexesOf, storeSnapshot, writeOf } from './test-storage.js';
 
 const mebibyte = 1 << 20;
-const disk = mountSmallDisk();
-
-function mountSmallDisk(): string | undefined {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return undefined;
-  const folder = mkdtempSync(join(tmpdir(), 'synod-small-disk-'));
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=12m', 'tmpfs', folder], { stdio: 'ignore' });
-    return folder;
-  } catch {
-    rmSync(folder, { recursive: true });
-    return undefined;
-  }
-}
 
 async function freeBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
@@ -36,12 +21,14 @@ async function fill(folder: string): Promise<string> {
   return file;
 }
 
-describe.skipIf(disk === undefined)('a disk of 12 MiB', () => {
-  const folder = disk ?? '';
+describe('a disk of 12 MiB', () => {
+  let folder = '';
 
-  afterAll(() => {
-    execFileSync('umount', [folder]);
-    rmSync(folder, { recursive: true });
+  beforeEach(async (context) => {
+    requireMount(context);
+    folder = await temporaryDirectory('small-disk');
+    await runCommand('mount', '-t', 'tmpfs', '-o', 'size=12m', 'tmpfs', folder);
+    return () => runCommand('umount', folder).finally(cleanUp);
   });
 
   it('is filled by another process: saves use the reserve, then wait, and continue when there is space', async () => {

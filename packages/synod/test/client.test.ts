@@ -4,13 +4,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { reservePorts } from '@synod/testing/processes';
 import { Packr } from 'msgpackr';
 import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { connect } from '../src/client.js';
 import { machine, open } from '../src/index.js';
 import { encode } from '../src/state/codec.js';
-import { freePorts } from './support/free-ports.js';
 
 const config = machine({
   initial: { flags: new Map<string, boolean>(), changes: 0, secret: 'hidden' },
@@ -32,7 +32,7 @@ let port = 0;
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'synod-client-'));
-  [port = 0] = await freePorts(1);
+  port = await reservePorts();
 });
 
 afterEach(async () => {
@@ -151,7 +151,7 @@ it('a client leaves a node without a leader for the next address', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   await using _node = await openNode();
-  const [other = 0] = await freePorts(1);
+  const other = await reservePorts();
   const peers = { n1: 'ws://127.0.0.1:0', n2: 'ws://127.0.0.1:1' };
   await using _cutOff = await open({
     machine: config,

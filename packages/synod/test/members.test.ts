@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineKind } from '@synod/core';
+import { reservePorts } from '@synod/testing/processes';
 import { describe, expect, it } from 'vitest';
 import { type ClusterMember, machine, type Node, open } from '../src/index.js';
 import { openCluster } from '../src/testing.js';
-import { freePorts } from './support/free-ports.js';
 
 const counter = machine({
   initial: { total: 0 },
@@ -89,7 +89,8 @@ describe.each<EngineKind>(['raft', 'paxos'])('a node on the network with %s', (e
   it('joins at any member, and finds all others after a restart', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'synod-members-'));
     const token = 'a token of the cluster';
-    const [first, second, third] = (await freePorts(3)).map((port) => `ws://127.0.0.1:${port}`);
+    const port = await reservePorts(3);
+    const [first, second, third] = [0, 1, 2].map((at) => `ws://127.0.0.1:${port + at}`);
     const openNode = (id: string, address = '', target?: string) =>
       open({
         machine: counter,

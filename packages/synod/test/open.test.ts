@@ -3,9 +3,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { reserveAddress } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { open } from '../src/index.js';
-import { freePorts } from './support/free-ports.js';
 import { locks } from './support/locks.js';
 
 let directory = '';
@@ -57,7 +57,7 @@ it('wrong options are refused with an error that names them', async () => {
 });
 
 it('nodes restart without any address, also after wrong addresses were refused', async () => {
-  const [n1 = '', n2 = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
+  const [n1, n2] = [`ws://${await reserveAddress()}`, `ws://${await reserveAddress()}`];
   const openNode = (id: string, options = {}) =>
     open({ machine: locks, id, directory: join(directory, id), ...options });
   {
@@ -84,7 +84,7 @@ it('a node that is refused, waits or has failed emits a warning', async () => {
   });
   const warned = (text: RegExp) =>
     vi.waitFor(() => expect(warnings.mock.calls.join('\n')).toMatch(text), 10_000);
-  const [n1 = '', n2 = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
+  const [n1, n2] = [`ws://${await reserveAddress()}`, `ws://${await reserveAddress()}`];
   const options = (id: string) => ({
     machine: locks,
     id,

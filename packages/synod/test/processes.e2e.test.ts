@@ -3,12 +3,10 @@
  * upgraded. By default each fault happens once. `SYNOD_FAULT_SECONDS=600` adds random faults for that long, and `SEED`
  * chooses them.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Random } from '@synod/core';
 import { checkHistory, History, type Model } from '@synod/linearizability';
+import { temporaryDirectory } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Call, ProcessCluster } from './support/process-cluster.js';
 
@@ -68,12 +66,8 @@ it.each(['raft', 'paxos'])(
   'calls are linearizable and executed once, and timers fire once, under faults with %s',
   { timeout: 180_000 + 1.5 * randomFaultsMs },
   async (engine) => {
-    const directory = await mkdtemp(join(tmpdir(), 'synod-processes-'));
-    const cluster = new ProcessCluster(directory, engine);
-    onTestFinished(async () => {
-      cluster.close();
-      await rm(directory, { recursive: true, force: true, maxRetries: 5 });
-    });
+    const cluster = new ProcessCluster(await temporaryDirectory('processes'), engine);
+    onTestFinished(() => cluster.close());
     const random = new Random(`${engine} ${process.env.SEED}`);
     await cluster.found();
     await cluster.progress();

@@ -1,11 +1,9 @@
 /** Nodes on the real network and disk that have recorded the wrong incarnation of a peer. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openWalDirectory } from '@synod/storage-wal';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { machine, open } from '../src/index.js';
-import { freePorts } from './support/free-ports.js';
 
 const counter = machine({
   initial: { total: 0 },
@@ -13,10 +11,10 @@ const counter = machine({
 });
 
 it('corrects the record of a new member, whichever side opens the connection', async () => {
-  const root = await mkdtemp(join(tmpdir(), 'synod-wrong-disk-'));
-  onTestFinished(() => rm(root, { recursive: true, force: true }));
-  const ports = await freePorts(5);
-  const addressOf = (id: string) => `ws://127.0.0.1:${ports[Number(id.slice(1))]}`;
+  const root = await temporaryDirectory('wrong-disk');
+  onTestFinished(cleanUp);
+  const port = await reservePorts(5);
+  const addressOf = (id: string) => `ws://127.0.0.1:${port + Number(id.slice(1))}`;
   const peers = Object.fromEntries(['n1', 'n2', 'n3'].map((id) => [id, addressOf(id)]));
   const corrected: string[] = [];
   const openNode = async (id: string) => {

@@ -1,14 +1,13 @@
 /** Runs every alert in `promtool` on series with a fault from minute 30 to minute 60. */
-import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import * as os from 'node:os';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cleanUp, requireProgram, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { alertDefinitions } from '../src/monitoring.js';
 
 const rules = fileURLToPath(new URL('../generated/alerts.yml', import.meta.url));
-const promtool = (...args: string[]) => spawnSync('promtool', args, { encoding: 'utf8' });
+const promtool = (...args: string[]) => new Subprocess(['promtool', ...args]).ended;
 const day = 86_400;
 
 const gauge = (healthy: number, faulty = healthy) => `${healthy}+0x29 ${faulty}+0x29 ${healthy}+0x70`;
@@ -62,23 +61,20 @@ const faults: Record<string, Record<string, string>> = {
   },
 };
 
-it.skipIf(!process.env.CI && promtool('--version').error)(
-  'each alert fires during its fault, and not before or after it',
-  () => {
-    const tests = alertDefinitions.map(({ name }) => ({
-      interval: '1m',
-      input_series: Object.entries(faults[name] ?? {}).map(([series, values]) => ({ series, values })),
-      promql_expr_test: [29, 59, 120].map((minute) => ({
-        expr: `count(ALERTS{alertname="${name}", alertstate="firing"})`,
-        eval_time: `${minute}m`,
-        exp_samples: minute === 59 ? [{ labels: '{}', value: 1 }] : [],
-      })),
-    }));
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-rules-'));
-    onTestFinished(() => fs.rmSync(directory, { recursive: true }));
-    const file = path.join(directory, 'tests.json');
-    fs.writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '5m', tests }));
-    expect(promtool('check', 'rules', rules)).toMatchObject({ status: 0, stderr: '' });
-    expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
-  },
-);
+it('each alert fires during its fault, and not before or after it', async (context) => {
+  requireProgram(context, 'promtool', 'prometheus');
+  const tests = alertDefinitions.map(({ name }) => ({
+    interval: '1m',
+    input_series: Object.entries(faults[name] ?? {}).map(([series, values]) => ({ series, values })),
+    promql_expr_test: [29, 59, 120].map((minute) => ({
+      expr: `count(ALERTS{alertname="${name}", alertstate="firing"})`,
+      eval_time: `${minute}m`,
+      exp_samples: minute === 59 ? [{ labels: '{}', value: 1 }] : [],
+    })),
+  }));
+  onTestFinished(cleanUp);
+  const file = path.join(await temporaryDirectory('rules'), 'tests.json');
+  fs.writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '5m', tests }));
+  expect(await promtool('check', 'rules', rules)).toMatchObject({ code: 0, stderr: '' });
+  expect(await promtool('test', 'rules', file)).toMatchObject({ code: 0, stderr: '' });
+});

@@ -1,4 +1,5 @@
 import * as http from 'node:http';
+import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type HttpHandler, HttpServer, json } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
@@ -69,7 +70,8 @@ class FakeNode {
       { method: 'PUT', path: '/v1/kv/*', handler },
       { method: 'POST', path: '/v1/sessions', handler },
     ]);
-    this.#port = await this.#server.listen('127.0.0.1', this.#port);
+    this.#port ||= await reservePorts();
+    await this.#server.listen('127.0.0.1', this.#port);
     this.url = `http://127.0.0.1:${this.#port}`;
   }
 

@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { choosePorts } from './free-ports.js';
 
@@ -29,12 +30,12 @@ describe('the ports of a cluster', () => {
   });
 
   it('a requested port is never replaced by another one', async () => {
-    const { gateway: port } = await choosePorts('127.0.0.1', 1, 0, true);
+    const port = await reservePorts();
     await occupy(port);
     await expect(choosePorts('127.0.0.1', 3, port, true)).rejects.toThrow(
       `port ${port} on 127.0.0.1 is in use`,
     );
-    const { gateway: other } = await choosePorts('127.0.0.1', 1, 0, true);
+    const other = await reservePorts(60);
     await occupy(other + 1);
     expect((await choosePorts('127.0.0.1', 3, other, true)).gateway).toBe(other);
   });

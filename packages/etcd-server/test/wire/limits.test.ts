@@ -2,11 +2,12 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect } from 'node:net';
+import { eventually } from '@synod/testing/processes';
 import { expect, test, vi } from 'vitest';
 import type { TxnRequest } from '../../src/wire/messages.js';
 import { encode } from '../../src/wire/protobuf.js';
 import { status } from '../../src/wire/rpc.js';
-import { codecOf, echo, eventually, framed, rawClient, serve, statusOf } from './stub-server.js';
+import { codecOf, echo, framed, rawClient, serve, statusOf } from './stub-server.js';
 
 function putOf(bytes: number): Buffer {
   return framed(codecOf('KV/Put')[1]({ value: Buffer.alloc(bytes) }));

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { onTestFinished, vi } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { ClientProtocols, type ClientProtocolsOptions } from '../../src/wire/client-protocols.js';
 import type { EtcdServices } from '../../src/wire/messages.js';
 import { files, type Message, methods } from '../../src/wire/schema.js';
@@ -33,10 +33,6 @@ export const echo = {
     }),
   },
 } satisfies Stubs;
-
-export function eventually(check: () => unknown): Promise<unknown> {
-  return vi.waitFor(check, { timeout: 30_000, interval: 10 });
-}
 
 export async function serve(
   stubs: Stubs,

@@ -1,12 +1,10 @@
 /** A cluster of real processes that run counting-node.mjs, each behind a proxy that can partition the network. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from './free-ports.js';
+import { cleanUp, reservePorts, Subprocess, waitFor } from '@synod/testing/processes';
 
 /** A call as its process reported it. Times are in milliseconds. */
 export interface Call {
@@ -32,14 +30,13 @@ type Line =
   | { readonly type: 'reply'; readonly value: unknown };
 
 interface NodeProcess {
-  readonly child: ChildProcessWithoutNullStreams;
+  readonly subprocess: Subprocess;
   readonly replies: unknown[];
   /** Number of its increments that succeeded. */
   increments: number;
 }
 
 const program = fileURLToPath(new URL('./counting-node.mjs', import.meta.url));
-const waitMsMax = 60_000;
 
 /** Starts, stops and partitions the processes, and collects their calls. */
 export class ProcessCluster {
@@ -84,30 +81,28 @@ export class ProcessCluster {
 
   /** Starts a node with the options of its first start. */
   start(id: string): void {
-    const child = spawn(process.execPath, [
-      program,
-      `${this.version}`,
-      JSON.stringify(this.#options.get(id)),
-    ]);
-    const node: NodeProcess = { child, replies: [], increments: 0 };
-    child.stderr.pipe(process.stderr, { end: false });
-    createInterface({ input: child.stdout }).on('line', (text) => this.#receive(id, node, JSON.parse(text)));
+    const command = [process.execPath, program, `${this.version}`, JSON.stringify(this.#options.get(id))];
+    const subprocess = new Subprocess(command, { keepsInputOpen: true, echoesErrors: true });
+    const node: NodeProcess = { subprocess, replies: [], increments: 0 };
+    createInterface({ input: subprocess.child.stdout }).on('line', (text) =>
+      this.#receive(id, node, JSON.parse(text)),
+    );
     this.#processes.set(id, node);
   }
 
   /** Ends a process, with `node.close()` or with SIGKILL. */
   async stop(id: string, how: 'close' | 'kill'): Promise<void> {
-    const { child } = this.#process(id);
+    const { subprocess } = this.#process(id);
     this.#processes.delete(id);
-    if (how === 'close') child.stdin.end();
-    else child.kill('SIGKILL');
-    const [code] = await once(child, 'close');
+    if (how === 'close') subprocess.child.stdin.end();
+    else subprocess.signal('SIGKILL');
+    const { code } = await subprocess.ended;
     if (how === 'close' && code !== 0) throw new Error(`${id} closed with exit code ${code}`);
   }
 
   /** Pauses or resumes a process. */
   signal(id: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#process(id).child.kill(signal);
+    this.#process(id).subprocess.signal(signal);
   }
 
   /** Holds back the data of the chosen directions, and delivers that of all others. Connections stay open. */
@@ -118,8 +113,8 @@ export class ProcessCluster {
 
   /** Sends one of the `requests` of counting-node.mjs, and returns the reply. */
   async request(id: string, line: string): Promise<unknown> {
-    this.#process(id).child.stdin.write(`${line}\n`);
-    await this.#until(id, `reply to ${line}`, ({ replies }) => replies.length > 0);
+    this.#process(id).subprocess.child.stdin.write(`${line}\n`);
+    await waitFor(`the reply of ${id} to ${line}`, () => this.#process(id).replies.length > 0);
     return this.#process(id).replies.shift();
   }
 
@@ -128,14 +123,14 @@ export class ProcessCluster {
     await Promise.all(
       ids.map((id) => {
         const goal = this.#process(id).increments + 10;
-        return this.#until(id, 'complete calls', ({ increments }) => increments >= goal);
+        return waitFor(`calls of ${id} to complete`, () => this.#process(id).increments >= goal);
       }),
     );
   }
 
-  /** Kills all processes and closes the proxies. */
-  close(): void {
-    for (const { child } of this.#processes.values()) child.kill('SIGKILL');
+  /** Kills all processes, removes their data and closes the proxies. */
+  async close(): Promise<void> {
+    await cleanUp();
     for (const proxy of this.#proxies) proxy.close();
     for (const socket of this.#sockets.keys()) socket.destroy();
   }
@@ -156,7 +151,7 @@ export class ProcessCluster {
   /** Opens the proxy of a node, stores its options, and returns its address. */
   async #configure(id: string, options: object): Promise<string> {
     const host = '127.0.0.1';
-    const [port = 0, proxyPort = 0] = await freePorts(2);
+    const [port, proxyPort] = [await reservePorts(), await reservePorts()];
     const proxy = createServer({ noDelay: true }, (incoming) => {
       const outgoing = connect({ host, port, noDelay: true });
       const origin = () => this.#origins.get(incoming.remotePort);
@@ -196,17 +191,9 @@ export class ProcessCluster {
     }
   }
 
-  async #until(id: string, what: string, isDone: (node: NodeProcess) => boolean): Promise<void> {
-    const endMs = performance.now() + waitMsMax;
-    while (!isDone(this.#process(id))) {
-      if (performance.now() > endMs) throw new Error(`${id} did not ${what} within ${waitMsMax} ms`);
-      await setTimeout(20);
-    }
-  }
-
   #process(id: string): NodeProcess {
     const node = this.#processes.get(id);
-    if (node === undefined || node.child.exitCode !== null) throw new Error(`${id} is not running`);
+    if (node === undefined || !node.subprocess.isRunning) throw new Error(`${id} is not running`);
     return node;
   }
 }
