@@ -97,9 +97,6 @@ importers:
       '@synod/etcd-server':
         specifier: workspace:^
         version: link:../../packages/etcd-server
-      '@synod/failure-detector':
-        specifier: workspace:^
-        version: link:../../packages/failure-detector
       '@synod/integrity':
         specifier: workspace:^
         version: link:../../packages/integrity
@@ -259,9 +256,6 @@ importers:
       '@synod/etcd-server':
         specifier: workspace:*
         version: link:../packages/etcd-server
-      '@synod/failure-detector':
-        specifier: workspace:*
-        version: link:../packages/failure-detector
       '@synod/integrity':
         specifier: workspace:*
         version: link:../packages/integrity
@@ -311,11 +305,8 @@ importers:
         specifier: 8.23.0
         version: 8.23.0(bufferutil@4.3.0)
 
-  packages/balanced-fetch:
+  packages/balancer:
     dependencies:
-      '@synod/balancer':
-        specifier: workspace:^
-        version: link:../balancer
       '@synod/core':
         specifier: workspace:^
         version: link:../core
@@ -323,12 +314,6 @@ importers:
       undici:
         specifier: 7.30.2
         version: 7.30.2
-
-  packages/balancer:
-    dependencies:
-      '@synod/core':
-        specifier: workspace:^
-        version: link:../core
 
   packages/core: {}
 
@@ -375,17 +360,8 @@ importers:
         specifier: 1.1.2
         version: 1.1.2
 
-  packages/failure-detector:
-    dependencies:
-      '@synod/core':
-        specifier: workspace:^
-        version: link:../core
-
   packages/integrity:
     dependencies:
-      '@noble/hashes':
-        specifier: 2.4.0
-        version: 2.4.0
       '@synod/core':
         specifier: workspace:^
         version: link:../core
@@ -1301,10 +1277,6 @@ packages:
     peerDependencies:
       '@emnapi/core': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
       '@emnapi/runtime': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
-
-  '@noble/hashes@2.4.0':
-    resolution: {integrity: sha512-X5XaVWZIBCT7HHZGm5I7ZQXDwLG+bGXuSrMQAW+7Zvl87h1kmc1ZB1VSRJcpUfoUrGQp4Fkoxm5kZ+Ms+aW+eA==}
-    engines: {node: '>= 20.19.0'}
 
   '@node-rs/bcrypt-android-arm-eabi@1.10.8':
     resolution: {integrity: sha512-CwWrCGPPkwlHh1fO8LPDygCBP8YAA0DCwJXnlXxvWRfgoFQxonAtwzeUlbeeVHyw8IzZjFamwG4k7VXrITY32Q==}
@@ -5826,8 +5798,6 @@ snapshots:
       '@emnapi/runtime': 1.11.2
       '@tybys/wasm-util': 0.10.5
     optional: true
-
-  '@noble/hashes@2.4.0': {}
 
   '@node-rs/bcrypt-android-arm-eabi@1.10.8':
     optional: true

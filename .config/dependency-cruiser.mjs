@@ -4,7 +4,7 @@
 import * as path from 'node:path';
 import { root, workspaces } from './pm.mjs';
 
-const ground = ['core', 'integrity', 'balancer', 'failure-detector', 'linearizability', 'testing'];
+const ground = ['core', 'integrity', 'balancer', 'linearizability', 'testing'];
 /** Libraries that may import packages of the middle layer, as programs do. */
 const composing = ['etcd-server', 'simulator', 'synod', 'telemetry'];
 const libraries = workspaces().filter(({ directory }) => directory.startsWith('packages/'));
@@ -71,6 +71,14 @@ export default {
         pathNot: [...tests, inGround, ...composing.map((name) => `^packages/${name}/`)],
       },
       to: { path: '^(packages|apps)/', pathNot: [inGround, '^packages/$1/'] },
+    },
+    {
+      name: 'balancer-does-not-load-fetch',
+      severity: 'error',
+      comment:
+        'The main entry point of @synod/balancer is pure, so it imports nothing from the folder fetch.',
+      from: { path: '^packages/balancer/src/', pathNot: ['^packages/balancer/src/fetch/', ...tests] },
+      to: { path: '^packages/balancer/src/fetch/' },
     },
     ...clusterFolders.map((folder, position) => ({
       name: `cluster-${folder}-imports-downwards`,

@@ -16,12 +16,21 @@ const pure = [
   'linearizability',
   'simulator',
   'testing',
-  'failure-detector',
 ];
 /** Exceptions for files and folders of pure packages, each with its reason. */
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
   'packages/core/src/memory/': ['Promise'],
+  // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
+  'packages/balancer/src/fetch/': [
+    'async',
+    'await',
+    'Promise',
+    'setTimeout',
+    'performance',
+    'crypto',
+    'globalThis',
+  ],
   // Detects the platform's checksum functions without importing them. Streams are processed asynchronously.
   'packages/integrity/src/checksums/platform.ts': ['globalThis', 'node:'],
   'packages/integrity/src/checksums/digest-stream.ts': ['async', 'await'],

@@ -73,7 +73,7 @@ describe('the command line', () => {
     [['up', '--nodes', '0'], '--nodes is 0'],
     [
       ['up', '--strategy', 'best'],
-      'it must be round-robin, smooth-weighted-round-robin, least-request, power-of-two-choices, peak-ewma, random, ring-hash, maglev or rendezvous',
+      'it must be round-robin, smooth-weighted-round-robin, least-request, power-of-two-choices, peak-ewma, ring-hash or maglev',
     ],
     [['up', '--tick-ms', '50', '--election-ticks', '4', '--heartbeat-ticks', '2'], 'at least 3 times'],
     [['node', '--id', 'n1'], '--client-listen'],

@@ -2,12 +2,11 @@ import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { Balancer } from './balancer.js';
 import type { Endpoint } from './endpoint.js';
-import type { Health, HealthVerdicts } from './health.js';
-import { HealthMarks } from './health-marks.js';
-import { LeastRequest } from './least-request.js';
+import { EndpointHealth } from './health/endpoint-health.js';
+import type { Health, HealthVerdicts } from './health/health.js';
 import { Pick } from './pick.js';
-import { PickExplanation } from './pick-explanation.js';
-import { RoundRobin } from './round-robin.js';
+import { LeastRequest } from './strategies/least-request.js';
+import { RoundRobin } from './strategies/round-robin.js';
 
 const at = (nowMs: number) => ({ nowMs });
 const success = (nowMs = 0) => ({ result: 'success', nowMs }) as const;
@@ -27,15 +26,15 @@ function picked(pick: ReturnType<Balancer['pick']>): Pick {
 
 describe('a pick without an available endpoint', () => {
   it('returns the reason: empty, drained, unavailable or excluded', () => {
-    const health = new HealthMarks();
+    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
     const balancer = leastRequest([], health);
     expect(balancer.pick(at(0))).toEqual({ type: 'none', reason: 'empty' });
     balancer.update([{ id: 'a', weight: 0 }]);
     expect(balancer.pick(at(0))).toEqual({ type: 'none', reason: 'drained' });
     balancer.update([{ id: 'a', weight: 0 }, { id: 'b' }]);
-    health.set('b', false);
+    health.mark('b', false);
     expect(balancer.pick(at(0))).toEqual({ type: 'none', reason: 'unavailable' });
-    health.set('b', true);
+    health.mark('b', true);
     expect(balancer.pick({ nowMs: 0, excluded: ['b', 'x'] })).toEqual({ type: 'none', reason: 'excluded' });
     expect(picked(balancer.pick(at(0))).endpoint.id).toBe('b');
   });
@@ -149,10 +148,10 @@ describe('health', () => {
   });
 
   it('excludes endpoints with share 0 at once, and does not affect the share of the others', () => {
-    const health = new HealthMarks();
+    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
     const balancer = leastRequest(['a', 'b'], health);
-    expect(health.set('a', false)).toBe(true);
-    expect(health.set('x', false)).toBe(false);
+    expect(health.mark('a', false)).toBe(true);
+    expect(health.mark('x', false)).toBe(false);
     balancer.update([{ id: 'c' }, { id: 'a' }]);
     expect(balancer.status().map(({ endpoint, share }) => [endpoint.id, share])).toEqual([
       ['a', 0],
@@ -160,41 +159,7 @@ describe('health', () => {
     ]);
     balancer.update([{ id: 'c' }]);
     balancer.update([{ id: 'c' }, { id: 'a' }]);
-    expect(health.isHealthy('a')).toBe(true);
-  });
-
-  it('uses all endpoints in a panic, until one is healthy again', () => {
-    const health = new HealthMarks({ whenAllUnhealthy: 'panic', newcomersHealthy: false });
-    const balancer = leastRequest(['a', 'b'], health);
-    expect(new Set([1, 2].map((nowMs) => picked(balancer.pick(at(nowMs))).endpoint.id)).size).toBe(2);
-    health.set('a', true);
-    expect(balancer.status().map(({ share }) => share)).toEqual([1, 0]);
-  });
-});
-
-describe('the explanation of a pick', () => {
-  it('contains the strategy, the scores, and the endpoints that could not be picked', () => {
-    const health = new HealthMarks();
-    const balancer = leastRequest(['a', 'b', 'c', 'd'], health);
-    balancer.update([{ id: 'a' }, { id: 'b' }, { id: 'c' }, { id: 'd', weight: 0 }]);
-    health.set('c', false);
-    balancer.pick({ nowMs: 0, excluded: ['b'] });
-    const explanation = new PickExplanation();
-    balancer.pick({ nowMs: 0, explanation });
-    expect(explanation.picked).toBe('b');
-    expect([...explanation.scored].sort((left, right) => left.score - right.score)).toEqual([
-      { id: 'b', score: 1 },
-      { id: 'a', score: 2 },
-    ]);
-    expect(explanation.skipped).toEqual([
-      { id: 'c', reason: 'unavailable' },
-      { id: 'd', reason: 'drained' },
-    ]);
-    expect(explanation.toString()).toContain('least request picked b; (requests in flight + failures + 1)');
-    balancer.pick({ nowMs: 0, excluded: ['a', 'b'], explanation });
-    expect(explanation.toString()).toBe(
-      'least request picked none; skipped: a (excluded), b (excluded), c (unavailable), d (drained)',
-    );
+    expect(health.status()).toMatchObject([{ id: 'c' }, { id: 'a', state: 'fit' }]);
   });
 });
 

@@ -3,15 +3,12 @@
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
 import { describeValue, InvalidArgumentError, parseFunctions } from '@synod/core';
-import type { Endpoint, EndpointStatus } from './endpoint.js';
-import { EndpointView } from './endpoint-view.js';
-import type { Health } from './health.js';
+import { type Endpoint, type EndpointStatus, noSlot } from './endpoint.js';
+import type { Health } from './health/health.js';
 import { LenientClock } from './lenient-clock.js';
 import { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
-import type { PickExplanation, SkippedEndpoint } from './pick-explanation.js';
-import { noSlot } from './slot.js';
-import { SlotTable } from './slot-table.js';
-import type { Strategy } from './strategy.js';
+import { EndpointView, SlotTable } from './slot-table.js';
+import type { Strategy } from './strategies/strategy.js';
 import { isNumber } from './value-checks.js';
 
 /** Settings of {@link Balancer}. */
@@ -74,12 +71,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * Replaces the set of endpoints. An endpoint that stays (same id) keeps its requests in flight, its health, its
    * position in the rotation and all other state; its weight and other fields are taken from the new list. An endpoint
    * that is removed and later added again starts with new state, except that its unfinished requests still count as in
-   * flight. For `Maglev`, `RingHash` and `Rendezvous` the order of the list has no effect; other strategies follow that
-   * order in their first round.
+   * flight. For `Maglev` and `RingHash` the order of the list has no effect; other strategies follow that order in
+   * their first round.
    *
    * @param endpoints - The whole new set. May be empty.
    * @param nowMs - Current time in milliseconds. Default: the latest time given to any method.
-   * @throws InvalidArgumentError when an id is empty or occurs twice, a weight, priority or locality is out of range,
+   * @throws InvalidArgumentError when an id is empty or occurs twice, a weight or priority is out of range,
    * or the strategy does not support so many endpoints. The set is then unchanged.
    */
   update(endpoints: readonly E[], nowMs = Number.NaN): void {
@@ -102,10 +99,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
     checkContext(context);
     const nowMs = this.#clock.at(context.nowMs);
     this.#health?.advance(nowMs);
-    const slot =
-      context.excluded === undefined && context.explanation === undefined
-        ? this.#choose(context, nowMs)
-        : this.#chooseWith(context, nowMs);
+    const slot = this.#choose(context, nowMs);
     const endpoint = slot === noSlot ? undefined : this.#table.endpoint(slot);
     if (endpoint === undefined) return this.#noEndpoint();
     this.#begin(slot, nowMs);
@@ -152,11 +146,17 @@ export class Balancer<E extends Endpoint = Endpoint> {
 
   /** Asks the strategy and validates its choice: an invalid slot would otherwise look like an empty set. */
   #choose(context: PickContext, nowMs: number): number {
-    const slot = this.#strategy.choose(context, nowMs);
-    if (slot === noSlot || this.#table.effectiveWeight(slot) > 0) return slot;
-    throw new InvalidArgumentError(
-      `strategy ${this.#strategy.name} chose ${describeValue(slot)}: it must return noSlot, or a slot of its view with a weight above 0`,
-    );
+    const { excluded } = context;
+    try {
+      if (excluded !== undefined) this.#table.exclude(excluded);
+      const slot = this.#strategy.choose(context, nowMs);
+      if (slot === noSlot || this.#table.effectiveWeight(slot) > 0) return slot;
+      throw new InvalidArgumentError(
+        `strategy ${this.#strategy.name} chose ${describeValue(slot)}: it must return noSlot, or a slot of its view with a weight above 0`,
+      );
+    } finally {
+      if (excluded !== undefined) this.#table.readmit();
+    }
   }
 
   #begin(slot: number, nowMs: number): void {
@@ -168,36 +168,6 @@ export class Balancer<E extends Endpoint = Endpoint> {
       this.#table.end(slot);
       throw error;
     }
-  }
-
-  #chooseWith(context: PickContext, nowMs: number): number {
-    const { excluded, explanation } = context;
-    explanation?.clear();
-    try {
-      if (excluded !== undefined) this.#table.exclude(excluded);
-      const slot = this.#choose(context, nowMs);
-      if (explanation !== undefined) this.#explain(explanation, slot);
-      return slot;
-    } finally {
-      this.#table.readmit();
-    }
-  }
-
-  #explain(explanation: PickExplanation, slot: number): void {
-    const table = this.#table;
-    const skipped: SkippedEndpoint[] = [];
-    for (const each of table.slots) {
-      const reason =
-        table.weight(each) === 0
-          ? 'drained'
-          : table.shareOf(each) === 0
-            ? 'unavailable'
-            : table.effectiveWeight(each) === 0
-              ? 'excluded'
-              : undefined;
-      if (reason !== undefined) skipped.push({ id: table.idOf(each), reason });
-    }
-    explanation.conclude(this.#strategy, table.endpoint(slot), (each) => table.idOf(each), skipped);
   }
 
   #noEndpoint(): NoEndpoint {

@@ -1,5 +1,5 @@
-/** Endpoints, and the state that a balancer keeps for each. */
-import { describeValue, InvalidArgumentError } from '@synod/core';
+/** Endpoints, and the numbers that identify them within a balancer. */
+import { describeValue, InvalidArgumentError, parseArray } from '@synod/core';
 import { isNumber } from './value-checks.js';
 
 /**
@@ -16,8 +16,6 @@ export interface Endpoint {
   readonly weight?: number;
   /** Tier, from 0 (preferred) to {@link priorityMost}. Default 0. Used only by `PriorityTiers`. */
   readonly priority?: number;
-  /** Zone, rack or region. Default `''`. Used only by `LocalityTiers`. */
-  readonly locality?: string;
 }
 
 /** Smallest weight of an endpoint that gets requests. */
@@ -28,6 +26,15 @@ export const weightMost = 1e6;
 
 /** Largest priority value. */
 export const priorityMost = 127;
+
+/**
+ * Number of an endpoint within its balancer, from 0. It is reused only after the endpoint has left the set and its last
+ * request has ended.
+ */
+export type Slot = number;
+
+/** Stands for no endpoint. */
+export const noSlot: Slot = -1;
 
 /** Snapshot of the state that a balancer keeps for one endpoint. */
 export interface EndpointStatus<E extends Endpoint = Endpoint> {
@@ -49,15 +56,14 @@ export interface EndpointStatus<E extends Endpoint = Endpoint> {
  * @throws InvalidArgumentError that names the endpoint, the field, its value and the allowed values.
  */
 export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map<string, E> {
-  if (!Array.isArray(endpoints))
-    throw new InvalidArgumentError(`endpoints is ${describeValue(endpoints)}: it must be an array`);
+  parseArray(endpoints, 'endpoints');
   const byId = new Map<string, E>();
   for (const endpoint of endpoints) {
     if (typeof endpoint !== 'object' || endpoint === null)
       throw new InvalidArgumentError(
         `an endpoint is ${describeValue(endpoint)}: it must be an object with an id`,
       );
-    const { id, weight, priority, locality } = endpoint;
+    const { id, weight, priority } = endpoint;
     if (typeof id !== 'string' || id === '') {
       throw new InvalidArgumentError(`endpoint id is ${describeValue(id)}: it must be a non-empty string`);
     }
@@ -71,11 +77,6 @@ export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map
     if (priority !== undefined && !isPriority(priority)) {
       throw new InvalidArgumentError(
         `priority of endpoint ${describeValue(id)} is ${describeValue(priority)}: it must be a whole number from 0 to ${priorityMost}`,
-      );
-    }
-    if (locality !== undefined && typeof locality !== 'string') {
-      throw new InvalidArgumentError(
-        `locality of endpoint ${describeValue(id)} is ${describeValue(locality)}: it must be a string`,
       );
     }
     byId.set(id, endpoint);

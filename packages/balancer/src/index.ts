@@ -1,7 +1,7 @@
 /**
  * Client-side load balancing: chooses the endpoint of each request from a set that can change, with weights and health.
- * It has all common strategies and uses no clock, socket or timer: the same seed and the same calls give the same
- * picks.
+ * Also has a phi-accrual failure detector. This entry point uses no clock, socket or timer: the same seed and the same
+ * calls give the same picks. `@synod/balancer/fetch` and `@synod/balancer/undici` apply it to HTTP requests.
  *
  * @example
  * ```ts
@@ -22,45 +22,52 @@
  * }
  * ```
  *
+ * @mergeModuleWith <project>
  * @packageDocumentation
  */
-export { ActiveChecks, type ActiveChecksOptions } from './active-checks.js';
+
 export { Balancer, type BalancerOptions } from './balancer.js';
-export { deterministicSubset, type SubsetOptions } from './deterministic-subset.js';
-export { EarliestDeadline, type EarliestDeadlineOptions } from './earliest-deadline.js';
-export { type Endpoint, type EndpointStatus, priorityMost, weightLeast, weightMost } from './endpoint.js';
-export { EndpointHealth, type EndpointHealthStatus } from './endpoint-health.js';
-export type { EndpointView } from './endpoint-view.js';
-export type { FailurePenaltyOptions } from './failure-penalty.js';
-export type { Health, HealthVerdicts } from './health.js';
-export { HealthMarks, type HealthMarksOptions } from './health-marks.js';
-export type { EjectionOptions, EndpointHealthOptions, HealthEvent } from './health-settings.js';
-export { Hedging, type HedgingOptions } from './hedging.js';
-export { jumpHash } from './jump-hash.js';
-export { LeastRequest } from './least-request.js';
-export type { HashOptions } from './load-bound.js';
-export { LocalityTiers, type LocalityTiersOptions } from './locality-tiers.js';
-export { Maglev, type MaglevOptions } from './maglev.js';
-export type { FailureShareSettings, SuccessRateSettings } from './outlier-arithmetic.js';
-export { PeakEwma, type PeakEwmaOptions } from './peak-ewma.js';
+export {
+  type Endpoint,
+  type EndpointStatus,
+  noSlot,
+  priorityMost,
+  type Slot,
+  weightLeast,
+  weightMost,
+} from './endpoint.js';
+export { ActiveChecks, type ActiveChecksOptions } from './health/active-checks.js';
+export { EndpointHealth, type EndpointHealthStatus } from './health/endpoint-health.js';
+export type { Health, HealthVerdicts } from './health/health.js';
+export type { EjectionOptions, EndpointHealthOptions, HealthEvent } from './health/health-settings.js';
+export type { FailureShareSettings, SuccessRateSettings } from './health/outlier-arithmetic.js';
+export type { SlowStartOptions } from './health/slow-start.js';
+export { PhiAccrualDetector } from './phi/phi-accrual-detector.js';
+export type { PhiOptions } from './phi/phi-options.js';
+export { type IntervalStatistics, type PhiForm, suspicionLevel } from './phi/suspicion-level.js';
+export type { PhiEvent, PhiPeerStatus } from './phi/watched-peer.js';
 export { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
-export { PickExplanation, type ScoredEndpoint, type SkippedEndpoint } from './pick-explanation.js';
-export { PowerOfChoices, type PowerOfChoicesOptions } from './power-of-choices.js';
-export { Prequal, type PrequalOptions, type ProbeAnswer } from './prequal.js';
-export { PriorityTiers, type PriorityTiersOptions } from './priority-tiers.js';
-export { RandomChoice } from './random-choice.js';
-export { Rendezvous } from './rendezvous.js';
-export { fillWeights, type LoadReport, reportedWeight } from './reported-weight.js';
-export { RetryBudget, type RetryBudgetOptions } from './retry-budget.js';
-export { RingHash, type RingHashOptions } from './ring-hash.js';
-export { RoundRobin, type RoundRobinOptions } from './round-robin.js';
-export { ServerLoad } from './server-load.js';
-export { noSlot, type Slot } from './slot.js';
-export type { SlowStartOptions } from './slow-start.js';
+export { Hedging, type HedgingOptions, RetryBudget, type RetryBudgetOptions } from './retries.js';
+export type { EndpointView } from './slot-table.js';
+export type { HashOptions } from './strategies/hashing.js';
+export type { FailurePenaltyOptions } from './strategies/least-request.js';
+export {
+  LeastRequest,
+  WeightedLeastRequest,
+  type WeightedLeastRequestOptions,
+} from './strategies/least-request.js';
+export { Maglev, type MaglevOptions } from './strategies/maglev.js';
+export { PriorityTiers, type PriorityTiersOptions } from './strategies/priority-tiers.js';
+export { RingHash, type RingHashOptions } from './strategies/ring-hash.js';
+export { RoundRobin, type RoundRobinOptions } from './strategies/round-robin.js';
+export type { Strategy } from './strategies/strategy.js';
+export {
+  PeakEwma,
+  type PeakEwmaOptions,
+  PowerOfChoices,
+  type PowerOfChoicesOptions,
+} from './strategies/two-choices.js';
 export {
   SmoothWeightedRoundRobin,
   type SmoothWeightedRoundRobinOptions,
-} from './smooth-weighted-round-robin.js';
-export type { Strategy } from './strategy.js';
-export { WeightedLeastRequest, type WeightedLeastRequestOptions } from './weighted-least-request.js';
-export { WeightedRandom } from './weighted-random.js';
+} from './strategies/weighted-round-robin.js';

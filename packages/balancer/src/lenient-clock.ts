@@ -9,11 +9,6 @@ export class LenientClock {
   readonly #clock = new MonotonicClock();
   #latestMs = 0;
 
-  /** Latest time, in milliseconds. */
-  get latestMs(): number {
-    return this.#latestMs;
-  }
-
   /**
    * Converts a reading of the caller's clock to monotonic time.
    *

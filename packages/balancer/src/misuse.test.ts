@@ -1,23 +1,19 @@
 /** Tests misuse by callers: clocks that are set back, callbacks that throw, and values of wrong types. */
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { ActiveChecks } from './active-checks.js';
 import { Balancer, type BalancerOptions } from './balancer.js';
-import { EarliestDeadline } from './earliest-deadline.js';
 import type { Endpoint } from './endpoint.js';
-import { EndpointHealth } from './endpoint-health.js';
-import type { Health } from './health.js';
-import { HealthMarks } from './health-marks.js';
-import { Hedging } from './hedging.js';
-import { LeastRequest } from './least-request.js';
+import { ActiveChecks } from './health/active-checks.js';
+import { EndpointHealth } from './health/endpoint-health.js';
+import type { Health } from './health/health.js';
 import type { Outcome, PickContext } from './pick.js';
-import { PickExplanation } from './pick-explanation.js';
-import { PowerOfChoices } from './power-of-choices.js';
-import { Prequal } from './prequal.js';
-import { Rendezvous } from './rendezvous.js';
-import { RetryBudget } from './retry-budget.js';
-import { RoundRobin } from './round-robin.js';
-import type { Strategy } from './strategy.js';
+import { Hedging, RetryBudget } from './retries.js';
+import { LeastRequest } from './strategies/least-request.js';
+import { Maglev } from './strategies/maglev.js';
+import { RoundRobin } from './strategies/round-robin.js';
+import type { Strategy } from './strategies/strategy.js';
+import { PowerOfChoices } from './strategies/two-choices.js';
+import { SmoothWeightedRoundRobin } from './strategies/weighted-round-robin.js';
 
 const hourMs = 3_600_000;
 const random = new Random(1);
@@ -61,20 +57,6 @@ describe('a clock that is set back by an hour', () => {
     expect(checks.due(hourMs + 5000)).toEqual(['a']);
   });
 
-  it('does not make probe responses expire', () => {
-    const strategy = new Prequal({ random, removalsPerPick: 0 });
-    const balancer = new Balancer({ endpoints, strategy });
-    end(balancer, 2 * hourMs, 'success');
-    end(balancer, hourMs, 'success');
-    strategy.answered('a', { requestsInFlight: 0, latencyMs: 1 }, hourMs);
-    strategy.answered('b', { requestsInFlight: 0, latencyMs: 9 }, hourMs);
-    const explanation = new PickExplanation();
-    balancer.pick({ nowMs: hourMs + 100, explanation });
-    expect(explanation.scored.map(({ id }) => id)).toEqual(['a', 'b']);
-    balancer.pick({ nowMs: hourMs + 1000, explanation });
-    expect(explanation.scored).toEqual([]);
-  });
-
   it('does not prolong a slow start', () => {
     const health = new EndpointHealth({ slowStart: { windowMs: 10_000 } });
     const balancer = new Balancer({ endpoints, strategy: new RoundRobin({ random }), health });
@@ -113,9 +95,8 @@ describe('callbacks that throw', () => {
     const first = new RoundRobin({ random });
     const strategy = (more: Partial<Strategy>): Strategy => ({
       name: 'custom',
-      scoreMeaning: 'none',
       update: (view) => first.update(view),
-      choose: (context) => first.choose(context),
+      choose: () => first.choose(),
       ...more,
     });
     for (const more of [{ choose: fail }, { picked: fail }]) {
@@ -134,7 +115,6 @@ describe('callbacks that throw', () => {
     (slot) => {
       const strategy: Strategy = {
         name: 'custom',
-        scoreMeaning: 'none',
         update: () => {},
         choose: () => untyped(slot),
       };
@@ -163,17 +143,16 @@ describe('values of the wrong type', () => {
         ),
     ],
     ['random is undefined', () => new RoundRobin(untyped({}))],
-    ['random is 7', () => new EarliestDeadline(untyped({ random: 7 }))],
+    ['random is 7', () => new SmoothWeightedRoundRobin(untyped({ random: 7 }))],
     ['random is undefined', () => new PowerOfChoices(untyped({}))],
-    ['random.float is undefined', () => new Rendezvous(untyped({ random: {} }))],
+    ['random.float is undefined', () => new Maglev(untyped({ random: {} }))],
     ['failureMs is "5"', () => new LeastRequest(untyped({ random, failureMs: '5' }))],
     ['failureMs is null', () => new LeastRequest(untyped({ random, failureMs: null }))],
     ['ejection.intervalMs is "5"', () => new EndpointHealth(untyped({ ejection: { intervalMs: '5' } }))],
     ['whenInPanic is "all"', () => new EndpointHealth(untyped({ whenInPanic: 'all' }))],
     ['onEvent is 5', () => new EndpointHealth(untyped({ onEvent: 5 }))],
     ['healthy is "unhealthy"', () => new EndpointHealth().mark('a', untyped('unhealthy'))],
-    ['healthy is undefined', () => new HealthMarks().set('a', untyped(undefined))],
-    ['whenAllUnhealthy is "ignore"', () => new HealthMarks(untyped({ whenAllUnhealthy: 'ignore' }))],
+    ['healthy is undefined', () => new EndpointHealth().mark('a', untyped(undefined))],
     ['freePerSecond is "10"', () => new RetryBudget(untyped({ freePerSecond: '10' }))],
     ['budget is undefined', () => new Hedging(untyped({}))],
     ['waitLeastMs is 2147483648', () => new Hedging({ budget, waitLeastMs: 2 ** 31 })],

@@ -1,7 +1,5 @@
 /** Arguments and results of picks. The caller supplies the time. */
-import type { Endpoint } from './endpoint.js';
-import type { PickExplanation } from './pick-explanation.js';
-import { noSlot, type Slot } from './slot.js';
+import { type Endpoint, noSlot, type Slot } from './endpoint.js';
 
 /** What a balancer knows about a request when it picks an endpoint. The same object can be reused for each request. */
 export interface PickContext {
@@ -17,10 +15,6 @@ export interface PickContext {
   readonly key?: string | number;
   /** Ids of endpoints that must not be picked, such as those that this request has already tried. */
   readonly excluded?: readonly string[];
-  /** Locality that the request comes from, for `LocalityTiers`. */
-  readonly locality?: string;
-  /** Object that receives an explanation of the pick. */
-  readonly explanation?: PickExplanation;
 }
 
 /** How a request ended. The same object can be reused for each request. */
@@ -102,7 +96,6 @@ export class Pick<E extends Endpoint = Endpoint> {
    *
    * @param owner - The balancer.
    * @param endpoint - Destination of the request.
-   * @param slot - Slot of the endpoint.
    * @param nowMs - Time in milliseconds.
    */
   begin(owner: object, endpoint: E, slot: Slot, nowMs: number): void {

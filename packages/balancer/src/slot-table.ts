@@ -3,11 +3,9 @@
  * keeps one slot from when it joins until it has left and its last request has ended. Strategies and health policies
  * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
-import { describeValue, InvalidArgumentError } from '@synod/core';
-import { checkEndpoints, type Endpoint, type EndpointStatus } from './endpoint.js';
-import type { HealthVerdicts } from './health.js';
-import type { Slot } from './slot.js';
-import { isNumber } from './value-checks.js';
+import { parseNumber } from '@synod/core';
+import { checkEndpoints, type Endpoint, type EndpointStatus, type Slot } from './endpoint.js';
+import type { HealthVerdicts } from './health/health.js';
 
 /** The endpoints of one balancer. */
 export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts {
@@ -52,20 +50,12 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     return this.#excluded;
   }
 
-  /**
-   * Returns the effective weight: 0 for an endpoint that must not be picked.
-   *
-   * @param slot - Slot of the endpoint.
-   */
+  /** Returns the effective weight: 0 for an endpoint that must not be picked. */
   effectiveWeight(slot: Slot): number {
     return this.#effective[slot] ?? 0;
   }
 
-  /**
-   * Returns the configured weight.
-   *
-   * @param slot - Slot of the endpoint.
-   */
+  /** Returns the configured weight. */
   weight(slot: Slot): number {
     return this.#weights[slot] ?? 0;
   }
@@ -91,29 +81,19 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     return slot !== undefined && this.isListed(slot) ? slot : undefined;
   }
 
-  /**
-   * Returns whether an endpoint is in the set. If not, its slot is kept only for its requests in flight.
-   *
-   * @param slot - Slot of the endpoint.
-   */
+  /** Returns whether an endpoint is in the set. If not, its slot is kept only for its requests in flight. */
   isListed(slot: Slot): boolean {
     return this.#listed[slot] === 1;
   }
 
-  /**
-   * Returns the endpoint, as passed to the last update.
-   *
-   * @param slot - Slot of the endpoint.
-   */
+  /** Returns the endpoint, as passed to the last update. */
   endpoint(slot: Slot): E | undefined {
     return this.#endpoints[slot];
   }
 
   /** {@inheritDoc HealthVerdicts.setShare} */
   setShare(slot: Slot, share: number): void {
-    if (!isNumber(share, 0, 1)) {
-      throw new InvalidArgumentError(`share is ${describeValue(share)}: it must be a number from 0 to 1`);
-    }
+    parseNumber(share, 'share', 0, 1);
     if (this.#listed[slot] !== 1 || this.#shares[slot] === share) return;
     this.#shares[slot] = share;
     this.#effective[slot] = this.weight(slot) * share;
@@ -181,11 +161,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.#excludedWeights.length = 0;
   }
 
-  /**
-   * Counts a new request.
-   *
-   * @param slot - Slot of its endpoint.
-   */
+  /** Counts a new request. */
   begin(slot: Slot): void {
     this.#inFlight[slot] = this.inFlight(slot) + 1;
   }
@@ -193,8 +169,6 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   /**
    * Removes a finished request from the count. If its endpoint has left the set and this was its last request, the slot
    * is released.
-   *
-   * @param slot - Slot of its endpoint.
    */
   end(slot: Slot): void {
     const left = this.inFlight(slot) - 1;
@@ -249,4 +223,107 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.#inFlight = grown(new Int32Array(capacity), this.#inFlight);
     this.#listed = grown(new Uint8Array(capacity), this.#listed);
   }
+}
+
+/** The endpoints that a strategy can see: all endpoints of a balancer, or those of one tier. */
+export class EndpointView {
+  readonly #table: SlotTable;
+  #slots: readonly Slot[] = [];
+  #added: readonly Slot[] = [];
+
+  /** @param table - Table that stores the endpoints. */
+  constructor(table: SlotTable) {
+    this.#table = table;
+  }
+
+  /** Slots of the endpoints, in round-robin order. Each update creates a new array; an array is never modified. */
+  get slots(): readonly Slot[] {
+    return this.#slots;
+  }
+
+  /** Slots that the last update added. */
+  get added(): readonly Slot[] {
+    return this.#added;
+  }
+
+  /** Upper bound of all slots (exclusive): an array of this length has an element for each slot. */
+  get capacity(): number {
+    return this.#table.capacity;
+  }
+
+  /**
+   * A number that changes with the set of endpoints or their weights. Excluding endpoints from one request does not
+   * change it.
+   */
+  get version(): number {
+    return this.#table.version;
+  }
+
+  /** Slots that the current pick excludes, including those of other views. Their weight is 0 until the pick is over. */
+  get excluded(): readonly Slot[] {
+    return this.#table.excluded;
+  }
+
+  /**
+   * Returns the effective weight: the configured weight times the fraction set by the health policy; 0 when the
+   * endpoint must not be picked.
+   */
+  weight(slot: Slot): number {
+    return this.#table.effectiveWeight(slot);
+  }
+
+  /** Returns the configured weight, regardless of health: 0 only when the endpoint is drained. */
+  ownWeight(slot: Slot): number {
+    return this.#table.weight(slot);
+  }
+
+  /** Returns the number of requests in flight. */
+  inFlight(slot: Slot): number {
+    return this.#table.inFlight(slot);
+  }
+
+  /** Returns the id of an endpoint. */
+  idOf(slot: Slot): string {
+    return this.#table.idOf(slot);
+  }
+
+  /** Returns an endpoint. */
+  endpoint(slot: Slot): Endpoint | undefined {
+    return this.#table.endpoint(slot);
+  }
+
+  /** Creates an empty view of the same table. */
+  part(): EndpointView {
+    return new EndpointView(this.#table);
+  }
+
+  /**
+   * Sets the endpoints of this view.
+   *
+   * @param slots - Slots of all its endpoints.
+   * @param renewed - Slots that start with new state even if they were in the view before.
+   */
+  show(slots: readonly Slot[], renewed: readonly Slot[]): void {
+    const before = new Set(this.#slots);
+    for (const slot of renewed) before.delete(slot);
+    this.#slots = slots;
+    this.#added = slots.filter((slot) => !before.has(slot));
+  }
+}
+
+/**
+ * Ensures that an array has an element for each slot of a view, and resets the elements of new endpoints.
+ *
+ * @param numbers - The current array.
+ * @param newcomers - Initial value for new endpoints.
+ * @returns The same array, or a longer copy of it.
+ */
+export function numbersFor(numbers: Float64Array, view: EndpointView, newcomers = 0): Float64Array {
+  let resized = numbers;
+  if (numbers.length < view.capacity) {
+    resized = new Float64Array(view.capacity);
+    resized.set(numbers);
+  }
+  for (const slot of view.added) resized[slot] = newcomers;
+  return resized;
 }

@@ -1,6 +1,4 @@
-/**
- * Argument checks by type and range, for callers without TypeScript: `null` is not accepted as 0, nor "5" as a number.
- */
+/** Argument checks that several classes of this package need, beyond those of `@synod/core`. */
 import { describeValue, InvalidArgumentError, parseFunctions, timerDelayMsMax } from '@synod/core';
 
 /** Returns whether a value is a finite number within a range, both ends included. */
@@ -19,20 +17,6 @@ export function checkDelay(name: string, value: unknown): void {
   if (!isNumber(value, Number.MIN_VALUE, timerDelayMsMax))
     throw new InvalidArgumentError(
       `${name} is ${describeValue(value)}: it must be a number above 0 and up to ${timerDelayMsMax}`,
-    );
-}
-
-/** @throws InvalidArgumentError unless the value is from 0 to 1. */
-export function checkShare(name: string, value: unknown): void {
-  if (!isNumber(value, 0, 1))
-    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number from 0 to 1`);
-}
-
-/** @throws InvalidArgumentError unless the value is a positive integer. */
-export function checkCount(name: string, value: unknown): void {
-  if (!Number.isSafeInteger(value) || !isNumber(value, 1))
-    throw new InvalidArgumentError(
-      `${name} is ${describeValue(value)}: it must be a whole number, 1 or greater`,
     );
 }
 

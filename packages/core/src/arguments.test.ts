@@ -1,6 +1,14 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { isBytes, parseArray, parseBytes, parseFunction, parseFunctions, parseObject } from './arguments.js';
+import {
+  isBytes,
+  parseArray,
+  parseBytes,
+  parseFunction,
+  parseFunctions,
+  parseNumber,
+  parseObject,
+} from './arguments.js';
 import { ByteReader, ByteWriter, compareBytes } from './bytes.js';
 import { CallbackGuard } from './callback-guard.js';
 import { timerDelayMs, timerDelayMsMax } from './clock.js';
@@ -130,6 +138,13 @@ describe('timer delays', () => {
     expect(() => Reflect.apply(timerDelayMs, undefined, ['5'])).toThrow(InvalidArgumentError);
     expect(() => new ManualClock().after(Number.NaN, () => {})).toThrow(InvalidArgumentError);
   });
+});
+
+it('parseNumber accepts only finite numbers within the range, both ends included', () => {
+  expect([0, 0.5, 1].map((share) => parseNumber(share, 'share', 0, 1))).toEqual([0, 0.5, 1]);
+  expect(() => parseNumber(2, 'share', 0, 1)).toThrow('share is 2: it must be a number from 0 to 1');
+  for (const value of [-1, Number.NaN, Number.POSITIVE_INFINITY, '5', null])
+    expect(() => parseNumber(value, 'rate', 0)).toThrow('it must be a number, 0 or greater');
 });
 
 describe('CallbackGuard', () => {

@@ -106,6 +106,22 @@ export function parseChoice<const Choice extends string | boolean>(
   throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${choices.join(' or ')}`);
 }
 
+/**
+ * Checks that a value is a finite number within a range.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @param least - Smallest allowed value.
+ * @param most - Largest allowed value. Default: no limit.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseNumber(value: unknown, subject: string, least: number, most?: number): number {
+  if (typeof value === 'number' && value >= least && value <= (most ?? Number.MAX_VALUE)) return value;
+  const allowed = most === undefined ? `a number, ${least} or greater` : `a number from ${least} to ${most}`;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${allowed}`);
+}
+
 const typedArrayPrototype: unknown = Object.getPrototypeOf(Uint8Array.prototype);
 const typedArrayName = Object.getOwnPropertyDescriptor(typedArrayPrototype, Symbol.toStringTag)?.get;
 

@@ -28,6 +28,7 @@ export {
   parseFunction,
   parseFunctions,
   parseKnown,
+  parseNumber,
   parseObject,
 } from './arguments.js';
 export { BytePool } from './byte-pool.js';

@@ -5,7 +5,7 @@
  */
 
 import type { NodeId } from '@synod/core';
-import { PhiAccrualDetector } from '@synod/failure-detector';
+import { PhiAccrualDetector } from '@synod/balancer';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient } from '../client/node-client.js';
 import { readAddress } from '../members/node-addresses.js';

@@ -4,8 +4,6 @@ import {
   Maglev,
   PeakEwma,
   PowerOfChoices,
-  RandomChoice,
-  Rendezvous,
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
@@ -20,10 +18,8 @@ export const readStrategies = [
   'least-request',
   'power-of-two-choices',
   'peak-ewma',
-  'random',
   'ring-hash',
   'maglev',
-  'rendezvous',
 ] as const;
 
 /** Name of a balancing strategy. */
@@ -53,14 +49,10 @@ export function createStrategy(name: ReadStrategy, random: Random): Strategy {
       return new PowerOfChoices({ random });
     case 'peak-ewma':
       return new PeakEwma({ random });
-    case 'random':
-      return new RandomChoice({ random });
     case 'ring-hash':
       return new RingHash({ random, loadFactor });
     case 'maglev':
       return new Maglev({ random, loadFactor });
-    case 'rendezvous':
-      return new Rendezvous({ random, loadFactor });
   }
 }
 

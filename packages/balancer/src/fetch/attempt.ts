@@ -1,0 +1,191 @@
+/**
+ * One attempt: a `fetch` from one server. The attempt counts as in flight in the balancer until the response has
+ * arrived completely.
+ */
+
+import { timerDelayMs } from '@synod/core';
+import type { Pick } from '../pick.js';
+import { Exchange, wasNeverSent } from './exchange.js';
+import { FetchObserver } from './observers.js';
+import type { OutgoingRequest } from './outgoing-request.js';
+import type { ServerEndpoint } from './server.js';
+import type { Balancing } from './settings.js';
+
+/** Result of an attempt. */
+export type AttemptResult =
+  | {
+      readonly type: 'response';
+      /** Response of `fetch`. */
+      readonly response: Response;
+      /** Whether its status counts as a failure of the server. */
+      readonly failed: boolean;
+      /** Time until the status line arrived, in milliseconds. */
+      readonly latencyMs: number;
+    }
+  | {
+      readonly type: 'error';
+      /** Error of `fetch`. */
+      readonly error: unknown;
+      /** Whether the server caused the error, so that another server may succeed. */
+      readonly isServerFault: boolean;
+      /** Whether the error occurred before any part of the request was sent. */
+      readonly wasNeverSent: boolean;
+    };
+
+/** An attempt in flight. */
+export interface Attempt {
+  /** Settles when the status line has arrived or the attempt has failed. Never rejects. */
+  readonly result: Promise<AttemptResult>;
+  /** Cancels the request. Call this when the attempt's result is no longer needed. */
+  readonly cancel: () => void;
+}
+
+/** Settings of attempts. */
+interface AttemptSettings extends Balancing {
+  /** Sends the request. */
+  readonly fetch: typeof fetch;
+  /** Time limit until the status line arrives, in milliseconds; `undefined` for no limit. */
+  readonly attemptTimeoutMs: number | undefined;
+  /** Whether hedging is enabled, so that attempts may be cancelled. */
+  readonly isHedging: boolean;
+}
+
+/**
+ * Sends a request to one server.
+ *
+ * @param outgoing - The request.
+ * @param pick - The balancer's choice of server. It is reported to the balancer as done when the attempt ends.
+ * @param settings - Settings of the attempt.
+ */
+export function startAttempt(
+  outgoing: OutgoingRequest,
+  pick: Pick<ServerEndpoint>,
+  settings: AttemptSettings,
+): Attempt {
+  const { origin, prefix } = pick.endpoint;
+  const { attemptTimeoutMs, isHedging } = settings;
+  const exchange = new Exchange(pick, settings);
+  const observer = new FetchObserver(exchange, origin);
+  // Only hedging and the attempt timeout need a separate AbortController. Without them, `fetch` gets the caller's
+  // signal directly.
+  const own = isHedging || attemptTimeoutMs !== undefined ? new AbortController() : undefined;
+  const followUntil = own && outgoing.signal && followSignal(outgoing.signal, own);
+  const timer =
+    attemptTimeoutMs === undefined
+      ? undefined
+      : setTimeout(() => {
+          exchange.ended('failure');
+          own?.abort(new DOMException(`no response within ${attemptTimeoutMs} ms`, 'TimeoutError'));
+        }, timerDelayMs(attemptTimeoutMs));
+  const send = async (): Promise<AttemptResult> => {
+    let response: Response | undefined;
+    try {
+      response = await settings.fetch(
+        `${origin}${prefix}${outgoing.path}`,
+        initOf(outgoing, observer, own?.signal),
+      );
+      return resultOf(response, exchange, observer, origin);
+    } catch (error) {
+      observer.settled();
+      // If the request did not pass through the observed dispatcher, the cause of the error is unknown. The error
+      // counts as a failure of the server, because the arguments were already validated.
+      const isUnknown = response === undefined && !observer.isUsed && outgoing.signal?.aborted !== true;
+      exchange.ended(isUnknown ? 'failure' : 'cancelled');
+      if (response !== undefined) discard(response);
+      return {
+        type: 'error',
+        error,
+        isServerFault: exchange.result === 'failure',
+        wasNeverSent: response === undefined && !observer.isRedirected && wasNeverSent(error),
+      };
+    } finally {
+      clearTimeout(timer);
+      followUntil?.(response?.body ?? undefined);
+    }
+  };
+  return {
+    result: send(),
+    cancel: () => {
+      exchange.ended('cancelled');
+      own?.abort();
+    },
+  };
+}
+
+function initOf(
+  outgoing: OutgoingRequest,
+  observer: FetchObserver,
+  own: AbortSignal | undefined,
+): RequestInit {
+  const dispatcher = observer.dispatcher(Reflect.get(outgoing.init, 'dispatcher'));
+  const init: RequestInit = { ...outgoing.init, signal: own ?? outgoing.signal ?? null };
+  return Object.assign(init, dispatcher === undefined ? {} : { dispatcher });
+}
+
+function resultOf(
+  response: Response,
+  exchange: Exchange,
+  observer: FetchObserver,
+  origin: string,
+): AttemptResult {
+  const isFromServer = !response.redirected || new URL(response.url).origin === origin;
+  if (!observer.isUsed && isFromServer) exchange.statusReceived(response.status);
+  observer.settled();
+  // If the end of the body cannot be observed, the request counts as in flight only until the status line arrives.
+  if (!observer.isUsed || response.body === null) exchange.ended('success');
+  const { hasFailingStatus: failed, latencyMs = 0 } = exchange;
+  return { type: 'response', response, failed, latencyMs };
+}
+
+/**
+ * Cancels the body of a response that is not used, so that its connection becomes free.
+ *
+ * @param response - The response.
+ */
+export function discard(response: Response): void {
+  response.body?.cancel().catch(() => {});
+}
+
+/**
+ * The attempts that one signal can abort. They share a listener, because Node.js warns about signals with many
+ * listeners.
+ */
+interface Followers {
+  readonly controllers: Set<AbortController>;
+  readonly listener: () => void;
+}
+
+const followersOf = new WeakMap<AbortSignal, Followers>();
+const bodies = new FinalizationRegistry<() => void>((release) => release());
+
+/**
+ * Propagates an abort from the caller's signal to an attempt. `AbortSignal.any` is not used, because it has two
+ * problems in Node 20. A signal from `AbortSignal.timeout` can be garbage-collected and then never aborts, and a
+ * long-lived signal leaks one entry per request.
+ *
+ * @returns A function to call when the attempt has settled. Pass it the response body, if there is one. The signal can
+ *   then still abort the controller until that body is garbage-collected.
+ */
+function followSignal(signal: AbortSignal, controller: AbortController): (body: object | undefined) => void {
+  if (signal.aborted) controller.abort(signal.reason);
+  const { controllers, listener } = followersOf.get(signal) ?? listenTo(signal);
+  controllers.add(controller);
+  const release = () => {
+    controllers.delete(controller);
+    if (controllers.size > 0) return;
+    signal.removeEventListener('abort', listener);
+    followersOf.delete(signal);
+  };
+  return (body) => (typeof body === 'object' ? bodies.register(body, release) : release());
+}
+
+function listenTo(signal: AbortSignal): Followers {
+  const controllers = new Set<AbortController>();
+  const listener = () => {
+    for (const controller of controllers) controller.abort(signal.reason);
+  };
+  signal.addEventListener('abort', listener);
+  const followers = { controllers, listener };
+  followersOf.set(signal, followers);
+  return followers;
+}

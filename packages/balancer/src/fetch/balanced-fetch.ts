@@ -1,0 +1,186 @@
+/** `fetch` over a set of servers. */
+
+import { parseInteger, timerDelayMs } from '@synod/core';
+import type { Balancer } from '../balancer.js';
+import type { Pick } from '../pick.js';
+import { RetryBudget } from '../retries.js';
+import { type Attempt, type AttemptResult, discard, startAttempt } from './attempt.js';
+import { type OutgoingRequest, readOutgoing } from './outgoing-request.js';
+import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
+import { type BalancedFetchOptions, checkFetchOptions, resolveBalancing } from './settings.js';
+
+/** Has the signature of `fetch`, but chooses the server itself: only the path and the query of a URL are used. */
+export interface BalancedFetch {
+  (input: string | URL | Request, init?: RequestInit): Promise<Response>;
+  /** Balancer that chooses the servers; its `status()` describes each of them. */
+  readonly balancer: Balancer<ServerEndpoint>;
+  /**
+   * Replaces the set of servers. Requests in flight continue, and the state of the remaining servers is kept.
+   *
+   * @param servers - The whole new set.
+   * @throws InvalidArgumentError when an address is not valid or is given twice.
+   */
+  update(servers: readonly (string | URL | Server)[]): void;
+}
+
+/**
+ * Creates a `fetch` that distributes requests over servers.
+ *
+ * If a server fails (no response, or 502, 503, 504), the request is retried on another server. This requires that the
+ * retry is safe, that the body is not a stream, and that the retry budget is not exhausted. A retry is safe if the
+ * method is idempotent (RFC 9110 §9.2.2), the request has an `Idempotency-Key`, or no part of the request was sent. If
+ * there is no retry, the caller gets the response or the error of `fetch`. Invalid arguments are rejected with the same
+ * errors as in `fetch`, without contacting a server.
+ *
+ * @param servers - Addresses of the servers.
+ * @param options - Strategy, health, retries, hedging.
+ * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
+ * @example
+ * ```ts
+ * const get = balancedFetch(['http://10.0.0.1:8080', 'http://10.0.0.2:8080']);
+ * const response = await get('/users/17');
+ * ```
+ */
+export function balancedFetch(
+  servers: readonly (string | URL | Server)[],
+  options: BalancedFetchOptions = {},
+): BalancedFetch {
+  checkFetchOptions(options);
+  const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 2 } = options;
+  parseInteger(retriesMax, 'retriesMax', 0, 1_000);
+  const balancing = resolveBalancing(servers, options);
+  const { balancer, nowMs, keyOf } = balancing;
+  const settings = {
+    ...balancing,
+    attemptTimeoutMs,
+    isHedging: hedging !== undefined,
+    fetch: options.fetch ?? ((...args) => fetch(...args)),
+  };
+
+  const pickFor = (
+    outgoing: OutgoingRequest,
+    excluded: readonly string[],
+  ): Pick<ServerEndpoint> | NoServerError => {
+    const key = keyOf(outgoing);
+    const context = { nowMs: nowMs(), excluded, ...(key === undefined ? {} : { key }) };
+    const picked = balancer.pick(context);
+    return picked.type === 'none' ? new NoServerError(picked.reason) : picked;
+  };
+
+  /**
+   * Sends one attempt. If it is slow and the request is safe to send twice, also sends a hedged attempt to another
+   * server.
+   */
+  const sendOnce = async (
+    outgoing: OutgoingRequest,
+    pick: Pick<ServerEndpoint>,
+    tried: string[],
+  ): Promise<AttemptResult> => {
+    const first = startAttempt(outgoing, pick, settings);
+    const waitMs = outgoing.isIdempotent && outgoing.isReplayable ? hedging?.waitMs : undefined;
+    if (hedging === undefined || waitMs === undefined) return await first.result;
+    const early = await within(first.result, waitMs);
+    if (early !== undefined) return early;
+    const other = hedging.tryHedge(nowMs()) ? pickFor(outgoing, tried) : undefined;
+    if (other === undefined || other instanceof NoServerError) return await first.result;
+    tried.push(other.endpoint.id);
+    return await firstGood(first, startAttempt(outgoing, other, settings));
+  };
+
+  const send = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
+    const read = readOutgoing(input, init);
+    // As with `fetch` itself, the first request is sent synchronously whenever possible.
+    const outgoing = read instanceof Promise ? await read : read;
+    throwIfAborted(outgoing);
+    budget.request(nowMs());
+    const tried: string[] = [];
+    let last: AttemptResult | undefined;
+    for (let attempts = 0; ; attempts++) {
+      const pick = pickFor(outgoing, tried);
+      if (pick instanceof NoServerError) {
+        if (last === undefined) throw pick;
+        return unwrap(last);
+      }
+      if (last?.type === 'response') discard(last.response);
+      tried.push(pick.endpoint.id);
+      last = await sendOnce(outgoing, pick, tried);
+      if (last.type === 'response' && !last.failed) {
+        hedging?.answered(last.latencyMs);
+        return last.response;
+      }
+      const mayRetry = attempts < retriesMax && isRetryable(outgoing, last);
+      if (!mayRetry || !budget.tryRetry(nowMs())) return unwrap(last);
+    }
+  };
+
+  return Object.assign(send, {
+    balancer,
+    update: (set: readonly (string | URL | Server)[]) => balancer.update(endpointsOf(set), nowMs()),
+  });
+}
+
+/** Throws the caller's abort reason, as `fetch` does. A body that is a stream is cancelled with the same reason. */
+function throwIfAborted({ signal, init: { body } }: OutgoingRequest): void {
+  if (signal?.aborted !== true) return;
+  if (body instanceof ReadableStream && !body.locked) body.cancel(signal.reason).catch(() => {});
+  throw signal.reason;
+}
+
+function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, last: AttemptResult): boolean {
+  if (signal?.aborted === true || !isReplayable) return false;
+  if (last.type === 'response') return isIdempotent;
+  return last.isServerFault && (isIdempotent || last.wasNeverSent);
+}
+
+function unwrap(result: AttemptResult): Response {
+  if (result.type === 'response') return result.response;
+  throw result.error;
+}
+
+/**
+ * Waits for a result with a time limit.
+ *
+ * @param result - The result.
+ * @param waitMs - Time limit in milliseconds.
+ * @returns The result; `undefined` when the limit has passed.
+ */
+async function within(result: Promise<AttemptResult>, waitMs: number): Promise<AttemptResult | undefined> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(() => resolve(undefined), timerDelayMs(waitMs));
+  });
+  try {
+    return await Promise.race([result, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/**
+ * Waits for the first good response and cancels the other attempt.
+ *
+ * @param one - An attempt.
+ * @param other - The other one.
+ * @returns The first good response, or the last result when there is none.
+ */
+async function firstGood(one: Attempt, other: Attempt): Promise<AttemptResult> {
+  const sides = [
+    { attempt: one, rival: other },
+    { attempt: other, rival: one },
+  ];
+  return await new Promise((resolve) => {
+    let left = sides.length;
+    let isDecided = false;
+    for (const { attempt, rival } of sides) {
+      void attempt.result.then((result) => {
+        left--;
+        const isGood = result.type === 'response' && !result.failed;
+        if (!isDecided && (isGood || left === 0)) {
+          isDecided = true;
+          if (isGood) rival.cancel();
+          resolve(result);
+        } else if (result.type === 'response') discard(result.response);
+      });
+    }
+  });
+}

@@ -1,0 +1,168 @@
+/**
+ * One request to one server, and how it ended. The outcome is reported to the balancer exactly once. Most errors are
+ * caused by the caller (options, bodies) or by this machine (no file descriptors left), so only known network and
+ * server errors count against a server.
+ */
+import type { Outcome, Pick } from '../pick.js';
+import type { ServerEndpoint } from './server.js';
+import type { Balancing } from './settings.js';
+
+/** How a request to a server ended, as {@link Outcome.result} defines it. */
+export type ExchangeEnd = Outcome['result'];
+
+/** A request to one server. It counts as in flight until {@link Exchange.ended}. */
+export class Exchange {
+  readonly #pick: Pick<ServerEndpoint>;
+  readonly #balancing: Balancing;
+  readonly #startedAtMs: number;
+  #latencyMs: number | undefined;
+  #hasFailingStatus = false;
+  #result: ExchangeEnd | undefined;
+
+  /**
+   * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
+   * @param balancing - Balancer, clock, and the statuses that count as failures.
+   */
+  constructor(pick: Pick<ServerEndpoint>, balancing: Balancing) {
+    this.#pick = pick;
+    this.#balancing = balancing;
+    this.#startedAtMs = balancing.nowMs();
+  }
+
+  /** How the request ended; `undefined` while it is in flight. */
+  get result(): ExchangeEnd | undefined {
+    return this.#result;
+  }
+
+  /** Time from the start to the status line, in milliseconds; `undefined` until the status line arrives. */
+  get latencyMs(): number | undefined {
+    return this.#latencyMs;
+  }
+
+  /** Whether the server has answered with a status that counts as a failure. */
+  get hasFailingStatus(): boolean {
+    return this.#hasFailingStatus;
+  }
+
+  /**
+   * Records that a status line has arrived. Informational responses (1xx) are ignored, because the final one follows.
+   *
+   * @param status - Status code.
+   * @throws Any exception that the caller's `isFailure` throws.
+   */
+  statusReceived(status: number): void {
+    if (status < 200 || this.#result !== undefined) return;
+    this.#latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
+    this.#hasFailingStatus = this.#balancing.isFailure(status);
+  }
+
+  /**
+   * Ends the request. Only the first call has an effect. Never throws, because it is called from event handlers of the
+   * runtime, where an exception would end the process.
+   *
+   * @param end - How the request ended. If the status code counted as a failure, a failure is reported regardless of
+   *   this value.
+   */
+  ended(end: ExchangeEnd): void {
+    if (this.#result !== undefined) return;
+    const result = this.#hasFailingStatus ? 'failure' : end;
+    this.#result = result;
+    const latencyMs = this.#latencyMs;
+    try {
+      const nowMs = this.#balancing.nowMs();
+      const outcome = { result, nowMs, ...(latencyMs === undefined ? {} : { latencyMs }) };
+      this.#balancing.balancer.done(this.#pick, outcome);
+    } catch {
+      // The caller's clock, strategy or health policy threw. Ignore the exception, so that it does not affect the
+      // request.
+    }
+  }
+}
+
+/** Codes for a server that cannot be reached or a broken connection. */
+const connectionCodes = new Set([
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'ECONNABORTED',
+  'EPIPE',
+  'ENOTCONN',
+  'ETIMEDOUT',
+  'EHOSTDOWN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ENETRESET',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EPROTO',
+  'UND_ERR_CONNECT_TIMEOUT',
+  'UND_ERR_HEADERS_TIMEOUT',
+  'UND_ERR_BODY_TIMEOUT',
+  'UND_ERR_HEADERS_OVERFLOW',
+  'UND_ERR_RES_CONTENT_LENGTH_MISMATCH',
+  'UND_ERR_SOCKET',
+  // Undici uses this code when a server resets an HTTP/2 stream.
+  'UND_ERR_INFO',
+]);
+/** Codes for a response that is not HTTP, a failed TLS handshake, or an invalid certificate. */
+const protocolCodes =
+  /^(HPE_|ERR_SSL_|ERR_HTTP2_(STREAM|SESSION|GOAWAY)_|ERR_TLS_CERT_ALTNAME_INVALID|CERT_|CRL_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|HOSTNAME_MISMATCH|INVALID_CA)/;
+/** Codes for a server that refuses the certificate of this client. */
+const clientCertificateCodes = /ALERT_.*(CERTIFICATE|UNKNOWN_CA)/;
+
+/** Codes reported while connecting, before the first byte of a request. Some are also reported for open connections. */
+const connectCodes = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'UND_ERR_CONNECT_TIMEOUT',
+]);
+
+/**
+ * Returns whether an error counts against the server that got the request.
+ *
+ * @param error - An error of undici or of a socket.
+ */
+export function isServerFault(error: unknown): boolean {
+  return someCause(error, ({ code }) => {
+    if (connectionCodes.has(code)) return true;
+    return protocolCodes.test(code) && !clientCertificateCodes.test(code);
+  });
+}
+
+/**
+ * Returns whether a request failed before any part of it was sent. Such a request can be retried regardless of its
+ * method.
+ *
+ * @param error - The error with which `fetch` rejected. The error of the connection is in its `cause`.
+ */
+export function wasNeverSent(error: unknown): boolean {
+  return someCause(error, ({ code, syscall }) => {
+    // If the failed system call is `read` or `write`, the connection was already open and may have carried the request.
+    return connectCodes.has(code) && (syscall === undefined || !['read', 'write'].includes(syscall));
+  });
+}
+
+interface CodedError {
+  readonly code: string;
+  readonly syscall: string | undefined;
+}
+
+/**
+ * Returns whether an error or one of its causes matches. An `AggregateError` has one error for each address of a host
+ * name; all of them must match.
+ */
+function someCause(error: unknown, matches: (error: CodedError) => boolean): boolean {
+  let at = error;
+  for (let depth = 0; depth < 5 && typeof at === 'object' && at !== null; depth++) {
+    if (at instanceof AggregateError && at.errors.length > 0)
+      return at.errors.every((each) => someCause(each, matches));
+    if ('code' in at && typeof at.code === 'string') {
+      const syscall = 'syscall' in at && typeof at.syscall === 'string' ? at.syscall : undefined;
+      if (matches({ code: at.code, syscall })) return true;
+    }
+    at = 'cause' in at ? at.cause : undefined;
+  }
+  return false;
+}

@@ -1,0 +1,10 @@
+/**
+ * `fetch` over a set of servers: load balancing with any strategy of `@synod/balancer`, health, safe retries within a
+ * budget, and hedging. `@synod/balancer/undici` provides load balancing for undici's dispatchers.
+ *
+ * @module fetch
+ */
+export { type BalancedFetch, balancedFetch } from './balanced-fetch.js';
+export type { Server, ServerEndpoint } from './server.js';
+export { NoServerError } from './server.js';
+export type { BalancedFetchOptions, BalancingOptions } from './settings.js';

@@ -1,0 +1,262 @@
+/**
+ * A request that can be sent to any server. Before a server is chosen, the arguments are validated and copied in the
+ * same way as in `fetch`. Later changes by the caller have no effect on the request.
+ */
+import { InvalidArgumentError } from '@synod/core';
+import { globalDispatcher } from './observers.js';
+
+/** A request before a server is chosen for it. */
+export interface OutgoingRequest {
+  /** Path and query. */
+  readonly path: string;
+  /** All other parts of the request, without the caller's signal. */
+  readonly init: RequestInit;
+  /** Method, normalized in the same way as in `fetch`. */
+  readonly method: string;
+  /** The caller's signal. */
+  readonly signal: AbortSignal | undefined;
+  /** Whether the request can be sent more than once, because its body is not a stream. */
+  readonly isReplayable: boolean;
+  /** Whether the method is idempotent (RFC 9110 §9.2.2) or the request has an idempotency key. */
+  readonly isIdempotent: boolean;
+}
+
+const idempotentMethods = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
+/** A server that supports this header answers a repeated request with the result of the first one. */
+const idempotencyKey = 'idempotency-key';
+/** Base for relative URLs. It is never contacted. */
+const placeholder = 'http://server.invalid';
+
+/** Members of `RequestInit` that can be getters on the prototype, as in `Request`. */
+const members = [
+  'method',
+  'headers',
+  'body',
+  'duplex',
+  'mode',
+  'credentials',
+  'cache',
+  'redirect',
+  'referrer',
+  'referrerPolicy',
+  'integrity',
+  'keepalive',
+  'signal',
+  'dispatcher',
+] as const;
+
+/**
+ * Parses the arguments of a `fetch`.
+ *
+ * @param input - A path, a URL (only its path and query are used), or a request.
+ * @param init - The second argument of `fetch`.
+ * @returns The request. If `input` is a `Request` with a body, returns a promise, because the body must be read first.
+ * @throws TypeError when the arguments are not valid. It is the same error that `fetch` would report.
+ * @throws InvalidArgumentError when `input` is a URL whose protocol is not HTTP or HTTPS.
+ */
+export function readOutgoing(
+  input: string | URL | Request,
+  init: RequestInit | null | undefined,
+): OutgoingRequest | Promise<OutgoingRequest> {
+  if (isRequest(input)) return readRequest(input, init ?? undefined);
+  // A path that starts with two slashes would be parsed as a host, and lose its first segment.
+  const url = new URL(String(input).replace(/^\//, `${placeholder}/`), placeholder);
+  checkProtocol(url);
+  if (typeof init !== 'object' && init !== undefined) new Request(url, init);
+  const { signal, ...parts } = partsOf(init ?? {});
+  if (parts.body !== undefined) Object.assign(parts, { body: copyBody(parts.body) });
+  if (parts.headers !== undefined) Object.assign(parts, { headers: copyHeaders(parts.headers) });
+  // Throws the error with which `fetch` would reject. A valid signal is left out, because each `Request` would add a
+  // listener to the signal.
+  const isSignal = signal === undefined || signal instanceof AbortSignal;
+  const checked = new Request(url, {
+    ...parts,
+    ...(isBinary(parts.body) ? { body: '' } : {}),
+    ...(isSignal ? {} : { signal }),
+  });
+  return describe(url, checked, parts, signal);
+}
+
+function readRequest(
+  input: Request,
+  init: RequestInit | undefined,
+): OutgoingRequest | Promise<OutgoingRequest> {
+  const url = new URL(input.url);
+  checkProtocol(url);
+  // Merges both arguments as `fetch` does, and marks the body of the input as used. Undici's `Request` is a different
+  // class than the global one, and a subclass may have different constructor parameters.
+  const base = input instanceof Request ? Request : Reflect.get(input, 'constructor');
+  const merged: Request = Reflect.construct(base, [input, init]);
+  const signal = init?.signal === undefined ? input.signal : init.signal;
+  const parts = { ...withoutBody(partsOf(init ?? {})), ...withoutBody(partsOf(merged)) };
+  const withBody = (body: RequestInit['body']): OutgoingRequest => {
+    const streamed = isReplayable(body) ? {} : { duplex: 'half' };
+    return describe(url, merged, Object.assign(parts, { body: body ?? null }, streamed), signal);
+  };
+  if (merged.body === null) return describe(url, merged, parts, signal);
+  return signal?.aborted === true ? withBody(merged.body) : readBody(merged).then(withBody);
+}
+
+function describe(
+  url: URL,
+  { method, headers }: Request,
+  init: RequestInit,
+  signal: AbortSignal | null | undefined,
+): OutgoingRequest {
+  return {
+    // `pathname` and `search` cannot be used: they do not distinguish "/a?" from "/a".
+    path: url.href.slice(url.origin.length).replace(/#.*$/, ''),
+    init,
+    method,
+    signal: signal ?? undefined,
+    isReplayable: isReplayable(init.body),
+    isIdempotent: idempotentMethods.has(method) || headers.has(idempotencyKey),
+  };
+}
+
+function isRequest(input: unknown): input is Request {
+  if (input instanceof Request) return true;
+  return (
+    typeof input === 'object' &&
+    input !== null &&
+    'url' in input &&
+    typeof input.url === 'string' &&
+    'clone' in input
+  );
+}
+
+function checkProtocol({ protocol, href }: URL): void {
+  if (protocol === 'http:' || protocol === 'https:') return;
+  throw new InvalidArgumentError(
+    `the URL of the request is "${href}": pass a path, or a URL with the protocol http or https (only its path and query are used)`,
+  );
+}
+
+/** Copies the members, including those that are getters. */
+function partsOf(given: RequestInit | Request): RequestInit {
+  const parts: RequestInit = { ...given };
+  for (const name of members) {
+    const value: unknown = Reflect.get(given, name);
+    if (value !== undefined) Object.assign(parts, { [name]: value });
+  }
+  return parts;
+}
+
+function withoutBody({ signal, body, duplex, ...parts }: RequestInit): RequestInit {
+  return parts;
+}
+
+/**
+ * Copies headers, and reads iterators only once. Unlike a `Headers` object, the copy preserves the case of header
+ * names. Invalid headers stay invalid.
+ */
+function copyHeaders(headers: unknown): unknown {
+  if (headers instanceof Headers) return new Headers(headers);
+  if (isIterable(headers)) return Array.from(headers, (pair) => (isIterable(pair) ? [...pair] : pair));
+  return typeof headers === 'object' && headers !== null ? { ...headers } : headers;
+}
+
+function isIterable(value: unknown): value is Iterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.iterator in value;
+}
+
+type Body = RequestInit['body'];
+
+/**
+ * Returns whether a body can be read again, which is true unless it is a stream.
+ *
+ * @param body - The body, as the caller passes it to `fetch`.
+ */
+function isReplayable(body: Body): boolean {
+  return !(typeof body === 'object' && body !== null && Symbol.asyncIterator in body);
+}
+
+/**
+ * Returns whether a body is an `ArrayBuffer` or a view of one, from any realm.
+ *
+ * @param body - The body.
+ */
+function isBinary(body: unknown): body is ArrayBuffer | ArrayBufferView {
+  return ArrayBuffer.isView(body) || Object.prototype.toString.call(body) === '[object ArrayBuffer]';
+}
+
+/**
+ * Copies a body that the caller could change after the call, as `fetch` does.
+ *
+ * @param body - The body.
+ * @returns A copy, or the same body when it is immutable or a stream.
+ */
+function copyBody(body: Body): Body {
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
+  if (isBinary(body)) return new Uint8Array(body).slice();
+  if (body instanceof URLSearchParams) return new URLSearchParams(body);
+  if (!(body instanceof FormData)) return body;
+  const copy = new FormData();
+  for (const [name, value] of body) copy.append(name, value);
+  return copy;
+}
+
+/**
+ * Reads the body of a request into bytes, which have a length and can be sent again. If the request was created with a
+ * stream, returns the stream.
+ *
+ * @param request - The request.
+ * @returns The body, or `null` when there is none. Some browsers reveal that there is no body only when it is read.
+ */
+async function readBody(request: Request): Promise<Body> {
+  if (await isStreamed(request)) return request.body;
+  const bytes = new Uint8Array(await request.arrayBuffer());
+  return request.body === undefined && bytes.length === 0 ? null : bytes;
+}
+
+/**
+ * Whether a given `fetch` uses the dispatcher that is passed to it. A `fetch` that the application has replaced may
+ * ignore the dispatcher and really send the copy of the request.
+ */
+const usesDispatcher = new WeakMap<typeof fetch, Promise<boolean>>();
+
+/**
+ * Finds out whether the body of a `Request` was created from a stream. The request does not expose this, but the
+ * headers that `fetch` generates do: only bodies that are not streams have a content length. So a copy of the request
+ * is passed to `fetch` with a dispatcher that sends nothing.
+ *
+ * @param request - A request with a body.
+ * @returns Whether the body is a stream. Also `true` when this is unknown: handling any body as a stream is always
+ * correct.
+ */
+async function isStreamed(request: Request): Promise<boolean> {
+  // The class belongs to another copy of undici; the global `fetch` does not accept it.
+  if (!(request instanceof Request)) return true;
+  // Browsers have no dispatcher, and few browsers can send a stream as a body.
+  if (globalDispatcher() === undefined) return false;
+  const send = fetch;
+  let isUsed = usesDispatcher.get(send);
+  if (isUsed === undefined) {
+    // The domain `.invalid` never resolves (RFC 6761), so nothing is sent even if the dispatcher is ignored.
+    const harmless = new Request('http://server.invalid', { method: 'POST', body: 'x' });
+    isUsed = headersOf(harmless, send).then((headers) => headers !== undefined);
+    usesDispatcher.set(send, isUsed);
+  }
+  if (!(await isUsed)) return true;
+  const headers = await headersOf(request.clone(), send);
+  return headers === undefined || !('content-length' in headers);
+}
+
+/** Returns the headers that a request would be sent with; `undefined` when the dispatcher is not used. */
+async function headersOf(request: Request, send: typeof fetch): Promise<object | undefined> {
+  const stop = new AbortController();
+  const headers = await new Promise<object | undefined>((resolve) => {
+    const dispatcher = {
+      dispatch: (options: { readonly headers: object }): boolean => {
+        resolve(options.headers);
+        return true;
+      },
+    };
+    const init: RequestInit = { signal: stop.signal };
+    const unused = () => resolve(undefined);
+    send(request, Object.assign(init, { dispatcher })).then(unused, unused);
+  });
+  // Also releases the copy of the body.
+  stop.abort();
+  return headers;
+}

@@ -1,0 +1,89 @@
+/** Servers as endpoints of a balancer, and the error for a request that no server can take. */
+
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import type { Endpoint } from '../endpoint.js';
+
+/** A server: its address, and the settings of its endpoint. */
+export interface Server extends Omit<Endpoint, 'id'> {
+  /**
+   * Address, such as `http://10.0.0.1:8080`, or `https://example.org/api` with a path that is prepended to all request
+   * paths.
+   */
+  readonly url: string | URL;
+  /** Unique name within the set. Default: the address. */
+  readonly id?: string;
+}
+
+/** A server as an endpoint. */
+export interface ServerEndpoint extends Endpoint {
+  /** Address without a path. */
+  readonly origin: string;
+  /** Prefix of every path: empty, or for example `/api`. */
+  readonly prefix: string;
+}
+
+/**
+ * Converts server addresses to endpoints.
+ *
+ * @param servers - Servers from the caller.
+ * @throws InvalidArgumentError when `servers` is not an array, or an element is not the address of an HTTP server.
+ */
+export function endpointsOf(servers: readonly (string | URL | Server)[]): readonly ServerEndpoint[] {
+  if (!Array.isArray(servers)) {
+    throw new InvalidArgumentError(
+      `servers is ${show(servers)}: it must be an array of addresses such as ["http://10.0.0.1:8080"]`,
+    );
+  }
+  return servers.map((server: string | URL | Server) => {
+    const isServer = typeof server === 'object' && server !== null && 'url' in server;
+    const { url: address, id, ...rest } = isServer ? server : { url: server };
+    const url = parse(address);
+    const prefix = url.pathname.replace(/\/$/, '');
+    return { ...rest, id: id ?? `${url.origin}${prefix}`, origin: url.origin, prefix };
+  });
+}
+
+function parse(address: unknown): URL {
+  let url: URL | undefined;
+  try {
+    url = new URL(String(address));
+  } catch {
+    // The error below says what is allowed.
+  }
+  if (url === undefined || !['http:', 'https:'].includes(url.protocol)) {
+    throw new InvalidArgumentError(
+      `server address is ${show(address)}: it must be a URL such as http://10.0.0.1:8080`,
+    );
+  }
+  if (url.username !== '' || url.password !== '' || url.search !== '' || url.hash !== '') {
+    // The message omits the value, because it can contain a password.
+    throw new InvalidArgumentError(
+      `the address of server ${url.host} contains credentials, a query or a fragment: pass only origin and path, and send credentials in a header`,
+    );
+  }
+  return url;
+}
+
+function show(value: unknown): string {
+  return value instanceof URL ? `"${value.href}"` : (JSON.stringify(value) ?? typeof value);
+}
+
+/** No server can take the request: the set is empty, or no server is available. Nothing was sent. */
+export class NoServerError extends SynodError {
+  /** @param reason - Reason that the balancer gave. */
+  constructor(reason: 'empty' | 'drained' | 'unavailable' | 'excluded') {
+    super({
+      code: 'NO_SERVER',
+      message: `no server can take this request: ${explanations[reason]}`,
+      effect: 'none',
+      retryable: reason !== 'empty',
+    });
+  }
+}
+
+const explanations = {
+  empty: 'the set of servers is empty; add servers with update()',
+  drained: 'all servers have weight 0',
+  unavailable: 'no server is healthy at the moment; try again later',
+  excluded: 'all healthy servers were already tried',
+} as const;

@@ -1,0 +1,136 @@
+/** Settings of `balancedFetch` and of the undici interceptor. */
+
+import {
+  describeValue,
+  InvalidArgumentError,
+  parseFunction,
+  parseFunctions,
+  parseObject,
+  Random,
+} from '@synod/core';
+import { Balancer } from '../balancer.js';
+import { EndpointHealth } from '../health/endpoint-health.js';
+import type { Health } from '../health/health.js';
+import type { Hedging, RetryBudget } from '../retries.js';
+import type { Strategy } from '../strategies/strategy.js';
+import { PowerOfChoices } from '../strategies/two-choices.js';
+import { checkDelay } from '../value-checks.js';
+import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
+
+/** Settings of load balancing. */
+export interface BalancingOptions {
+  /** Strategy that chooses the server. Default: `PowerOfChoices`, which uses the less busy of two random servers. */
+  readonly strategy?: Strategy;
+  /** Determines which servers are healthy. Default: `EndpointHealth` with its defaults. */
+  readonly health?: Health;
+  /** Clock, in milliseconds. Default `performance.now`. */
+  readonly nowMs?: () => number;
+  /**
+   * Returns whether a status counts as a failure of the server. Default: 502, 503 and 504. Exceptions that it throws
+   * propagate to the caller.
+   */
+  readonly isFailure?: (status: number) => boolean;
+  /**
+   * Returns the key of a request for hashing strategies. Default: no key, so a random one is used. Exceptions that it
+   * throws propagate to the caller.
+   */
+  readonly keyOf?: (request: { readonly method: string; readonly path: string }) => string | undefined;
+}
+
+/** Settings of `balancedFetch`. */
+export interface BalancedFetchOptions extends BalancingOptions {
+  /** Maximum number of retries for a request that may be sent again, 0 to 1,000. Default 2. */
+  readonly retriesMax?: number;
+  /**
+   * Limits retries. Clients of the same servers can share one budget. Default: a new `RetryBudget` with its defaults.
+   */
+  readonly budget?: RetryBudget;
+  /** Sends idempotent requests to a second server if the first is slow. Default: no hedging. */
+  readonly hedging?: Hedging;
+  /**
+   * Maximum time that an attempt waits for the status line, in milliseconds: above 0 and at most 2^31 - 1. Default:
+   * only the caller's signal limits the time.
+   */
+  readonly attemptTimeoutMs?: number;
+  /** Function that sends the requests. Default: the global `fetch`. */
+  readonly fetch?: typeof fetch;
+}
+
+/** Settings with the defaults filled in. */
+export interface Balancing {
+  readonly balancer: Balancer<ServerEndpoint>;
+  readonly nowMs: () => number;
+  readonly isFailure: (status: number) => boolean;
+  readonly keyOf: (request: { readonly method: string; readonly path: string }) => string | undefined;
+}
+
+const failures = new Set([502, 503, 504]);
+
+/**
+ * Creates the balancer for a set of servers.
+ *
+ * @param servers - The servers.
+ * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
+ */
+export function resolveBalancing(
+  servers: readonly (string | URL | Server)[],
+  options: BalancingOptions,
+): Balancing {
+  parseObject(options, 'options');
+  const { strategy = new PowerOfChoices({ random: new Random(crypto.randomUUID()) }) } = options;
+  const { health = new EndpointHealth(), nowMs = () => performance.now(), keyOf = () => undefined } = options;
+  const { isFailure = (status) => failures.has(status) } = options;
+  for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) parseFunction(value, name);
+  return {
+    balancer: new Balancer({
+      endpoints: endpointsOf(servers),
+      strategy,
+      health,
+    }),
+    nowMs: () => {
+      const now: unknown = nowMs();
+      if (typeof now === 'number') return now;
+      ignoreRejection(now);
+      throw new InvalidArgumentError(`nowMs returned ${describeValue(now)}: it must return a number`);
+    },
+    isFailure: (status) => {
+      const failed: unknown = isFailure(status);
+      if (typeof failed === 'boolean') return failed;
+      ignoreRejection(failed);
+      // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
+      throw new InvalidArgumentError(
+        `isFailure returned ${describeValue(failed)}: it must return true or false`,
+      );
+    },
+    keyOf: (request) => {
+      const key: unknown = keyOf(request);
+      if (key === undefined || typeof key === 'string') return key;
+      ignoreRejection(key);
+      throw new InvalidArgumentError(
+        `keyOf returned ${describeValue(key)}: it must return a string or undefined`,
+      );
+    },
+  };
+}
+
+/**
+ * Validates the options that only `balancedFetch` uses.
+ *
+ * @throws InvalidArgumentError that names the first invalid option.
+ */
+export function checkFetchOptions(options: BalancedFetchOptions): void {
+  parseObject(options, 'options');
+  const { budget, hedging, attemptTimeoutMs, fetch: sends } = options;
+  if (budget !== undefined) parseFunctions(budget, 'budget', ['request', 'tryRetry']);
+  if (hedging !== undefined) parseFunctions(hedging, 'hedging', ['answered', 'tryHedge']);
+  if (sends !== undefined) parseFunction(sends, 'fetch');
+  if (attemptTimeoutMs !== undefined) checkDelay('attemptTimeoutMs', attemptTimeoutMs);
+}
+
+/**
+ * Prevents an unhandled rejection when the caller passed an async function where a synchronous one is required. That
+ * mistake is reported by a separate error.
+ */
+function ignoreRejection(result: unknown): void {
+  if (result instanceof Promise) result.catch(() => {});
+}

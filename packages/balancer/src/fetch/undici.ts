@@ -1,0 +1,102 @@
+/**
+ * Load balancing for undici: an interceptor that chooses the origin of each request. For retries, add undici's own
+ * `interceptors.retry()` after this interceptor; each attempt then gets a newly picked server.
+ *
+ * @module undici
+ */
+
+import type { Dispatcher } from 'undici';
+import type { Balancer } from '../balancer.js';
+import type { Pick } from '../pick.js';
+import { Exchange } from './exchange.js';
+import { observeHandler } from './observers.js';
+import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
+import { type BalancingOptions, resolveBalancing } from './settings.js';
+
+export type { Server, ServerEndpoint } from './server.js';
+export { NoServerError } from './server.js';
+export type { BalancingOptions } from './settings.js';
+
+/** An interceptor with access to its balancer. */
+export interface BalanceInterceptor extends Dispatcher.DispatcherComposeInterceptor {
+  /** Balancer that chooses the servers; its `status()` describes each of them. */
+  readonly balancer: Balancer<ServerEndpoint>;
+  /**
+   * Replaces the set of servers.
+   *
+   * @param servers - The whole new set.
+   * @throws InvalidArgumentError when an address is not valid or is given twice.
+   */
+  update(servers: readonly (string | URL | Server)[]): void;
+}
+
+/**
+ * Creates an interceptor that sends each request to one of the servers, regardless of the request's origin.
+ *
+ * @param servers - Addresses of the servers.
+ * @param options - Strategy and health.
+ * @throws InvalidArgumentError when an address is not valid or is given twice.
+ * @example
+ * ```ts
+ * const dispatcher = new Agent().compose(balance(['http://10.0.0.1:8080', 'http://10.0.0.2:8080']));
+ * const { body } = await request('http://service/users/17', { dispatcher });
+ * ```
+ */
+export function balance(
+  servers: readonly (string | URL | Server)[],
+  options: BalancingOptions = {},
+): BalanceInterceptor {
+  const balancing = resolveBalancing(servers, options);
+  const { balancer, nowMs, keyOf } = balancing;
+  const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (request, handler) => {
+    let pick: Pick<ServerEndpoint>;
+    try {
+      const key = keyOf({ method: request.method, path: request.path });
+      const picked = balancer.pick({ nowMs: nowMs(), ...(key === undefined ? {} : { key }) });
+      if (picked.type === 'none') throw new NoServerError(picked.reason);
+      pick = picked;
+    } catch (error) {
+      return reportError(handler, error);
+    }
+    const { origin, prefix } = pick.endpoint;
+    const exchange = new Exchange(pick, balancing);
+    const path = isRelative(request.path) ? `${prefix}${request.path}` : request.path;
+    const observed = observeHandler(handler, {
+      statusReceived: (status) => exchange.statusReceived(status),
+      // An error of the request's own body does not count against the server.
+      ended: (end) => exchange.ended(end === 'failure' && hasFailed(request.body) ? 'cancelled' : end),
+    });
+    try {
+      return dispatch({ ...request, origin, path }, observed);
+    } catch (error) {
+      exchange.ended('cancelled');
+      throw error;
+    }
+  };
+  return Object.assign(interceptor, {
+    balancer,
+    update: (set: readonly (string | URL | Server)[]) => balancer.update(endpointsOf(set), nowMs()),
+  });
+}
+
+/**
+ * Passes an error to the handler, as undici does. Throwing it could end the process, because retries call the
+ * dispatcher from a timer.
+ */
+function reportError(handler: Dispatcher.DispatchHandler, error: unknown): boolean {
+  const report: unknown = Reflect.get(handler, 'onResponseError') ?? Reflect.get(handler, 'onError');
+  if (typeof report !== 'function') throw error;
+  const isCurrent = 'onResponseError' in handler;
+  Reflect.apply(report, handler, isCurrent ? [undefined, error] : [error]);
+  return false;
+}
+
+/** Returns whether a path starts with a slash. Anything else is a full URL or a value that undici rejects. */
+function isRelative(path: unknown): boolean {
+  return typeof path === 'string' && path.startsWith('/');
+}
+
+/** Returns whether the request body is a Node stream that has failed. */
+function hasFailed(body: unknown): boolean {
+  return typeof body === 'object' && body !== null && 'errored' in body && body.errored instanceof Error;
+}

@@ -1,0 +1,146 @@
+/**
+ * Schedules active health checks and decides from their results whether each endpoint is healthy. The caller sends the
+ * checks and supplies the time.
+ */
+import { parseChoice, parseInteger, parseNumber, type Random } from '@synod/core';
+import { LenientClock } from '../lenient-clock.js';
+import { checkDelay, checkRandom } from '../value-checks.js';
+
+/** Settings of {@link ActiveChecks}. */
+export interface ActiveChecksOptions {
+  /** Randomizes the time of each check, so that clients do not all check at the same moment. */
+  readonly random: Random;
+  /** Time between two checks of an endpoint, in milliseconds. Default 5,000. */
+  readonly intervalMs?: number;
+  /** Maximum random deviation from `intervalMs`, as a fraction from 0 to 1. Default 0.2. */
+  readonly jitterShare?: number;
+  /** Failed checks in a row that make an endpoint unhealthy. Default 3. */
+  readonly failuresToFall?: number;
+  /** Successful checks in a row that make an endpoint healthy again. Default 2. */
+  readonly successesToRise?: number;
+}
+
+interface Checked {
+  dueMs: number;
+  /** Whether a check is in flight. */
+  isInProgress: boolean;
+  isHealthy: boolean;
+  /** Number of consecutive check results that contradict the endpoint's current health state. */
+  contraryResults: number;
+}
+
+/**
+ * Schedules active health checks and decides from their results whether each endpoint is healthy.
+ *
+ * @example
+ * ```ts
+ * const checks = new ActiveChecks({ random: new Random(1) });
+ * checks.update(['n1', 'n2'], nowMs);
+ * for (const id of checks.due(nowMs)) ask(id); // and later:
+ * const verdict = checks.answered('n1', false, nowMs);
+ * if (verdict !== undefined) health.mark('n1', verdict === 'healthy', nowMs);
+ * ```
+ */
+export class ActiveChecks {
+  readonly #random: Random;
+  readonly #intervalMs: number;
+  readonly #jitterShare: number;
+  readonly #failuresToFall: number;
+  readonly #successesToRise: number;
+  readonly #endpoints = new Map<string, Checked>();
+  readonly #clock = new LenientClock();
+
+  /** @throws InvalidArgumentError that names the first option that is out of range. */
+  constructor({
+    random,
+    intervalMs = 5_000,
+    jitterShare = 0.2,
+    failuresToFall = 3,
+    successesToRise = 2,
+  }: ActiveChecksOptions) {
+    checkDelay('intervalMs', intervalMs);
+    parseNumber(jitterShare, 'jitterShare', 0, 1);
+    parseInteger(failuresToFall, 'failuresToFall', 1);
+    parseInteger(successesToRise, 'successesToRise', 1);
+    checkRandom(random);
+    this.#random = random;
+    this.#intervalMs = intervalMs;
+    this.#jitterShare = jitterShare;
+    this.#failuresToFall = failuresToFall;
+    this.#successesToRise = successesToRise;
+  }
+
+  /**
+   * Replaces the set of endpoints. Endpoints that remain in the set keep their health state. New endpoints count as
+   * healthy and are due for a check immediately.
+   *
+   * @param ids - Ids of all endpoints.
+   * @param nowMs - Time in milliseconds.
+   */
+  update(ids: readonly string[], nowMs: number): void {
+    const dueMs = this.#clock.at(nowMs);
+    const wanted = new Set(ids);
+    for (const id of this.#endpoints.keys()) if (!wanted.has(id)) this.#endpoints.delete(id);
+    for (const id of wanted) {
+      if (!this.#endpoints.has(id))
+        this.#endpoints.set(id, { dueMs, isInProgress: false, isHealthy: true, contraryResults: 0 });
+    }
+  }
+
+  /**
+   * Returns the endpoints to check now. An endpoint is not returned again until {@link answered} is called for it.
+   *
+   * @param nowMs - Time in milliseconds.
+   */
+  due(nowMs: number): readonly string[] {
+    const steadyMs = this.#clock.at(nowMs);
+    const due: string[] = [];
+    for (const [id, checked] of this.#endpoints) {
+      if (checked.isInProgress || checked.dueMs > steadyMs) continue;
+      checked.isInProgress = true;
+      due.push(id);
+    }
+    return due;
+  }
+
+  /** Time of the next check, in milliseconds; `undefined` while none is scheduled. */
+  get nextDueMs(): number | undefined {
+    let next: number | undefined;
+    for (const { dueMs, isInProgress } of this.#endpoints.values()) {
+      if (!isInProgress && (next === undefined || dueMs < next)) next = dueMs;
+    }
+    return next === undefined ? undefined : this.#clock.readingAt(next);
+  }
+
+  /**
+   * Records the result of a check.
+   *
+   * @param good - Whether the check succeeded. A timeout is a failure.
+   * @param nowMs - Time in milliseconds.
+   * @returns The new health state if this result changed it. `undefined` otherwise, and for an endpoint that is not in
+   *   the set or has no check in flight.
+   */
+  answered(id: string, good: boolean, nowMs: number): 'healthy' | 'unhealthy' | undefined {
+    parseChoice(good, 'good', [true, false]);
+    const steadyMs = this.#clock.at(nowMs);
+    const checked = this.#endpoints.get(id);
+    if (checked === undefined || !checked.isInProgress) return undefined;
+    checked.isInProgress = false;
+    checked.dueMs = steadyMs + this.#intervalMs * (1 + this.#jitterShare * (2 * this.#random.float() - 1));
+    if (good === checked.isHealthy) {
+      checked.contraryResults = 0;
+      return undefined;
+    }
+    checked.contraryResults++;
+    if (checked.contraryResults < (checked.isHealthy ? this.#failuresToFall : this.#successesToRise))
+      return undefined;
+    checked.isHealthy = good;
+    checked.contraryResults = 0;
+    return good ? 'healthy' : 'unhealthy';
+  }
+
+  /** Returns whether an endpoint is healthy; `undefined` if it is not in the set. */
+  isHealthy(id: string): boolean | undefined {
+    return this.#endpoints.get(id)?.isHealthy;
+  }
+}

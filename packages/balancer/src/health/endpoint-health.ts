@@ -1,0 +1,460 @@
+/**
+ * A health policy that combines outlier ejection (Envoy, gRPC A50), trial requests after each ejection, slow start, a
+ * limit on requests in flight, and the results of active health checks. It enters panic mode when too many endpoints
+ * seem to have failed. An endpoint is called fit if it is neither ejected nor marked unhealthy.
+ */
+import { parseChoice } from '@synod/core';
+import type { Slot } from '../endpoint.js';
+import type { Outcome } from '../pick.js';
+import { isNumber } from '../value-checks.js';
+import type { Health, HealthVerdicts } from './health.js';
+import {
+  type EndpointHealthOptions,
+  type HealthEvent,
+  type HealthSettings,
+  settleHealth,
+} from './health-settings.js';
+import { exceedsFailureShare, isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
+import { slowStartShare, slowStartStepMs } from './slow-start.js';
+
+type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
+
+/** Health of one endpoint. */
+export interface EndpointHealthStatus {
+  /** Id of the endpoint. */
+  readonly id: string;
+  /**
+   * - `fit`: gets its full weight.
+   * - `starting`: in slow start; gets a growing fraction of its weight.
+   * - `trial`: returned from an ejection; gets few requests until one has succeeded.
+   * - `ejected`: gets no requests because of its failures.
+   * - `unhealthy`: gets no requests because it was marked unhealthy.
+   */
+  readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
+  /**
+   * Factor that is currently applied to the endpoint's weight. In panic mode the factor is the same for all endpoints.
+   */
+  readonly share: number;
+  /** Number of recent ejections. */
+  readonly ejections: number;
+  /** Earliest end of the ejection, in milliseconds; absent while the endpoint is not ejected. */
+  readonly ejectedUntilMs?: number;
+  /** Failures in a row. */
+  readonly failuresInARow: number;
+  /** Fraction of requests that succeeded in the latest interval that had requests. */
+  readonly successRate?: number;
+}
+
+/**
+ * Decides on the health of endpoints by the results of their requests.
+ *
+ * @example
+ * ```ts
+ * const health = new EndpointHealth({ slowStart: { windowMs: 10_000 } });
+ * const balancer = new Balancer({ endpoints, strategy: new PeakEwma({ random }), health });
+ * // balancer.done(pick, { result: 'failure', nowMs }) five times in a row ejects that endpoint
+ * ```
+ */
+export class EndpointHealth implements Health {
+  readonly #settings: HealthSettings;
+  readonly #onEvent: ((event: HealthEvent) => void) | undefined;
+  #records = new Map<Slot, EndpointRecord>();
+  #verdicts: HealthVerdicts | undefined;
+  #sweptAtMs: number | undefined;
+  #steppedAtMs = 0;
+  #starting = 0;
+  /**
+   * Numbers of fit and of ejected endpoints. They are kept as counters because a set can have thousands of endpoints.
+   */
+  #fit = 0;
+  #ejected = 0;
+  #inPanic = false;
+  #nowMs = 0;
+
+  /** @throws InvalidArgumentError that names the first option that is out of range. */
+  constructor(options: EndpointHealthOptions = {}) {
+    this.#settings = settleHealth(options);
+    this.#onEvent = options.onEvent;
+  }
+
+  /**
+   * Marks an endpoint as healthy or unhealthy. Call this to apply the result of an active health check or an
+   * operator's decision. Requests in flight are not affected.
+   *
+   * @param healthy - `false` to stop picking it, `true` to allow it again.
+   * @param nowMs - Time in milliseconds. Default: the latest time given to any method.
+   * @returns `false` when no endpoint of the set has this id.
+   * @throws InvalidArgumentError when `healthy` is not a boolean.
+   */
+  mark(id: string, healthy: boolean, nowMs = this.#nowMs): boolean {
+    parseChoice(healthy, 'healthy', [true, false]);
+    const slot = this.#verdicts?.slotOf(id);
+    const record = slot === undefined ? undefined : this.#records.get(slot);
+    if (record === undefined) return false;
+    if (isNumber(nowMs, this.#nowMs)) this.#nowMs = nowMs;
+    if (record.isMarkedUnhealthy !== healthy) return true;
+    const wasFit = record.isFit;
+    record.isMarkedUnhealthy = !healthy;
+    this.#countFit(record, wasFit);
+    if (healthy) this.#startSlowStart(record);
+    this.#emit({ type: 'marked', id, nowMs: this.#nowMs, healthy });
+    this.#updateShare(record);
+    return true;
+  }
+
+  /**
+   * Whether panic mode is active: so few endpoints are healthy that all endpoints are treated alike, regardless of
+   * their health.
+   */
+  get inPanic(): boolean {
+    return this.#inPanic;
+  }
+
+  /** Returns a copy of the health of each endpoint, in the order of the set. */
+  status(): readonly EndpointHealthStatus[] {
+    return (this.#verdicts?.slots ?? []).flatMap((slot) => {
+      const record = this.#records.get(slot);
+      return record === undefined ? [] : [this.#statusOf(record)];
+    });
+  }
+
+  /** {@inheritDoc Health.update} */
+  update(verdicts: HealthVerdicts, nowMs: number): void {
+    const isFirst = this.#verdicts === undefined;
+    this.#nowMs = nowMs;
+    this.#sweptAtMs ??= nowMs;
+    this.#verdicts = verdicts;
+    const newcomers = new Set(verdicts.added);
+    const records = new Map<Slot, EndpointRecord>();
+    for (const slot of verdicts.slots) {
+      const known = newcomers.has(slot) ? undefined : this.#records.get(slot);
+      const record = known ?? new EndpointRecord(slot, verdicts.idOf(slot));
+      records.set(slot, record);
+      if (known === undefined && !isFirst) this.#startSlowStart(record);
+    }
+    this.#records = records;
+    this.#count();
+    this.#updateAllShares();
+  }
+
+  /** {@inheritDoc Health.advance} */
+  advance(nowMs: number): void {
+    if (nowMs < this.#nowMs) this.#onClockSetBack(nowMs);
+    this.#nowMs = nowMs;
+    const { ejection, slowStart } = this.#settings;
+    if (ejection !== undefined && this.#sweptAtMs !== undefined) {
+      const intervals = Math.floor((nowMs - this.#sweptAtMs) / ejection.intervalMs);
+      if (intervals > 0) {
+        this.#sweptAtMs += intervals * ejection.intervalMs;
+        this.#sweep(intervals);
+      }
+    }
+    if (
+      slowStart !== undefined &&
+      this.#starting > 0 &&
+      nowMs >= this.#steppedAtMs + slowStartStepMs(slowStart)
+    )
+      this.#step();
+  }
+
+  /** {@inheritDoc Health.picked} */
+  picked(slot: Slot): void {
+    const record = this.#records.get(slot);
+    if (record === undefined) return;
+    if (record.isOnTrial) record.trialInFlight++;
+    if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
+  }
+
+  /** {@inheritDoc Health.ended} */
+  ended(slot: Slot, result: Outcome['result']): void {
+    const record = this.#records.get(slot);
+    if (record === undefined) return;
+    if (record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
+    if (result === 'success') this.#succeeded(record);
+    else if (result === 'failure') this.#failed(record);
+    if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
+  }
+
+  #succeeded(record: EndpointRecord): void {
+    record.successes++;
+    record.failuresInARow = 0;
+    if (!record.isOnTrial) return;
+    record.isOnTrial = false;
+    this.#startSlowStart(record);
+    this.#write(record);
+  }
+
+  #failed(record: EndpointRecord): void {
+    const { ejection } = this.#settings;
+    record.failures++;
+    record.failuresInARow++;
+    // Ignore failures once the endpoint is ejected: those requests were already in flight, and reveal nothing new.
+    if (ejection === undefined || record.ejectedAtMs !== undefined) return;
+    if (record.isOnTrial) return this.#eject(record, 'trialFailed');
+    const { consecutiveFailures } = ejection;
+    if (consecutiveFailures !== undefined && record.failuresInARow >= consecutiveFailures && this.#mayEject())
+      this.#eject(record, 'consecutiveFailures');
+  }
+
+  /** Evaluates the interval that has ended (gRPC A50, "Outlier Detection Behavior"). */
+  #sweep(intervals: number): void {
+    const { ejection } = this.#settings;
+    if (ejection === undefined) return;
+    const records = [...this.#records.values()];
+    this.#ejectBySuccessRate(records);
+    this.#ejectByFailureShare(records);
+    for (const record of records) {
+      record.closeInterval();
+      if (record.ejectedAtMs === undefined) record.ejections = Math.max(0, record.ejections - intervals);
+      else if (this.#nowMs > record.ejectedAtMs + this.#ejectionMs(record)) this.#readmit(record);
+    }
+  }
+
+  #ejectBySuccessRate(records: readonly EndpointRecord[]): void {
+    const rule = this.#settings.ejection?.successRate;
+    const bound = rule === undefined ? undefined : successRateBound(records, rule);
+    if (rule === undefined || bound === undefined) return;
+    for (const record of records) {
+      if (!this.#mayEject()) return;
+      if (record.ejectedAtMs === undefined && isBelowSuccessRate(record, bound, rule))
+        this.#eject(record, 'successRate');
+    }
+  }
+
+  #ejectByFailureShare(records: readonly EndpointRecord[]): void {
+    const rule = this.#settings.ejection?.failureShare;
+    if (rule === undefined || records.length < rule.endpointsLeast) return;
+    for (const record of records) {
+      if (!this.#mayEject()) return;
+      if (record.ejectedAtMs === undefined && exceedsFailureShare(record, rule))
+        this.#eject(record, 'failureShare');
+    }
+  }
+
+  /**
+   * Returns whether the fraction of ejected endpoints is below its limit. The limit is checked before an ejection, not
+   * after it, so that even a small set can eject one endpoint.
+   */
+  #mayEject(): boolean {
+    const most = this.#settings.ejection?.ejectedShareMost ?? 0;
+    return this.#ejected / this.#records.size < most;
+  }
+
+  #eject(record: EndpointRecord, reason: Reason): void {
+    const wasFit = record.isFit;
+    record.ejectedAtMs = this.#nowMs;
+    this.#ejected++;
+    this.#countFit(record, wasFit);
+    record.ejections++;
+    record.isOnTrial = false;
+    record.trialInFlight = 0;
+    this.#endSlowStart(record);
+    const forMs = this.#ejectionMs(record);
+    this.#emit({ type: 'ejected', id: record.id, nowMs: this.#nowMs, reason, forMs });
+    this.#updateShare(record);
+  }
+
+  #readmit(record: EndpointRecord): void {
+    const wasFit = record.isFit;
+    record.ejectedAtMs = undefined;
+    this.#ejected--;
+    this.#countFit(record, wasFit);
+    record.failuresInARow = 0;
+    record.isOnTrial = this.#settings.trialRequests !== undefined;
+    if (!record.isOnTrial) this.#startSlowStart(record);
+    this.#emit({ type: 'returned', id: record.id, nowMs: this.#nowMs });
+    this.#updateShare(record);
+  }
+
+  #ejectionMs({ ejections }: EndpointRecord): number {
+    const { ejectionMs = 0, ejectionMostMs = 0 } = this.#settings.ejection ?? {};
+    return Math.min(ejectionMs * ejections, ejectionMostMs);
+  }
+
+  #startSlowStart(record: EndpointRecord): void {
+    if (this.#settings.slowStart === undefined) return;
+    if (record.startedAtMs === undefined) this.#starting++;
+    record.startedAtMs = this.#nowMs;
+  }
+
+  #endSlowStart(record: EndpointRecord): void {
+    if (record.startedAtMs === undefined) return;
+    record.startedAtMs = undefined;
+    this.#starting--;
+  }
+
+  /**
+   * Clamps all stored times to `nowMs`. A stored time can be later than `nowMs` if `mark` was called with another
+   * clock, or if the clock was set back.
+   */
+  #onClockSetBack(nowMs: number): void {
+    this.#steppedAtMs = Math.min(this.#steppedAtMs, nowMs);
+    if (this.#sweptAtMs !== undefined) this.#sweptAtMs = Math.min(this.#sweptAtMs, nowMs);
+    for (const record of this.#records.values()) {
+      if (record.startedAtMs !== undefined) record.startedAtMs = Math.min(record.startedAtMs, nowMs);
+      if (record.ejectedAtMs !== undefined) record.ejectedAtMs = Math.min(record.ejectedAtMs, nowMs);
+    }
+  }
+
+  #step(): void {
+    this.#steppedAtMs = this.#nowMs;
+    for (const record of this.#records.values()) {
+      if (record.startedAtMs === undefined) continue;
+      if (this.#startShare(record) === 1) this.#endSlowStart(record);
+      this.#write(record);
+    }
+  }
+
+  #startShare({ startedAtMs }: EndpointRecord): number {
+    const { slowStart } = this.#settings;
+    if (slowStart === undefined || startedAtMs === undefined) return 1;
+    return slowStartShare(this.#nowMs - startedAtMs, slowStart);
+  }
+
+  /**
+   * Sets the factor that is applied to an endpoint's weight. If the change starts or ends panic mode, updates all
+   * endpoints.
+   */
+  #updateShare(record: EndpointRecord): void {
+    if (this.#isPanic() === this.#inPanic) this.#write(record);
+    else this.#updateAllShares();
+  }
+
+  #updateAllShares(): void {
+    const begins = this.#isPanic();
+    if (begins !== this.#inPanic) {
+      this.#inPanic = begins;
+      this.#emit({ type: 'panic', nowMs: this.#nowMs, begins, fit: this.#fit, all: this.#records.size });
+    }
+    for (const record of this.#records.values()) this.#write(record);
+  }
+
+  /**
+   * Updates the number of fit endpoints. Must be called immediately after `record` changes and before any event is
+   * emitted, because an event listener may call `mark`.
+   */
+  #countFit(record: EndpointRecord, wasFit: boolean): void {
+    this.#fit += Number(record.isFit) - Number(wasFit);
+  }
+
+  /** Recounts, because endpoints may have left the set. */
+  #count(): void {
+    this.#starting = 0;
+    this.#fit = 0;
+    this.#ejected = 0;
+    for (const record of this.#records.values()) {
+      if (record.startedAtMs !== undefined) this.#starting++;
+      if (record.isFit) this.#fit++;
+      if (record.ejectedAtMs !== undefined) this.#ejected++;
+    }
+  }
+
+  #isPanic(): boolean {
+    return this.#fit < this.#settings.panicShare * this.#records.size;
+  }
+
+  #write(record: EndpointRecord): void {
+    this.#verdicts?.setShare(record.slot, this.#shareOf(record));
+  }
+
+  #shareOf(record: EndpointRecord): number {
+    if (this.#isFull(record)) return 0;
+    if (this.#inPanic) return this.#settings.usesAllInPanic ? 1 : 0;
+    return record.isFit ? this.#startShare(record) : 0;
+  }
+
+  #isFull({ slot, isOnTrial, trialInFlight }: EndpointRecord): boolean {
+    const { trialRequests, inFlightMost } = this.#settings;
+    if (isOnTrial && !this.#inPanic && trialRequests !== undefined && trialInFlight >= trialRequests)
+      return true;
+    return inFlightMost !== undefined && (this.#verdicts?.inFlight(slot) ?? 0) >= inFlightMost;
+  }
+
+  #statusOf(record: EndpointRecord): EndpointHealthStatus {
+    const { ejectedAtMs, latestRate } = record;
+    return {
+      id: record.id,
+      state: this.#stateOf(record),
+      share: this.#shareOf(record),
+      ejections: record.ejections,
+      ...(ejectedAtMs === undefined ? {} : { ejectedUntilMs: ejectedAtMs + this.#ejectionMs(record) }),
+      failuresInARow: record.failuresInARow,
+      ...(latestRate === undefined ? {} : { successRate: latestRate }),
+    };
+  }
+
+  #stateOf(record: EndpointRecord): EndpointHealthStatus['state'] {
+    if (record.isMarkedUnhealthy) return 'unhealthy';
+    if (record.ejectedAtMs !== undefined) return 'ejected';
+    if (record.isOnTrial) return 'trial';
+    return record.startedAtMs === undefined ? 'fit' : 'starting';
+  }
+
+  #emit(event: HealthEvent): void {
+    if (this.#onEvent !== undefined) notify(this.#onEvent, event);
+  }
+}
+
+/**
+ * Calls a listener with an event. Exceptions and rejected promises of the listener are discarded: they must neither
+ * fail a request nor end the process.
+ *
+ * @param listener - The listener.
+ * @param event - The event.
+ */
+function notify<Event>(listener: (event: Event) => unknown, event: Event): void {
+  try {
+    const answer = listener(event);
+    if (typeof answer !== 'object' || answer === null || !('then' in answer)) return;
+    const ignore = () => {};
+    if (typeof answer.then === 'function') answer.then(ignore, ignore);
+  } catch {
+    // Discarded, see above.
+  }
+}
+
+/** State that the health policy keeps for one endpoint. */
+class EndpointRecord {
+  /** Slot of the endpoint in the balancer. */
+  readonly slot: Slot;
+  /** Id of the endpoint. */
+  readonly id: string;
+  /** Whether the caller has marked the endpoint as unhealthy. */
+  isMarkedUnhealthy = false;
+  /** Time of the ejection; `undefined` while the endpoint is not ejected. */
+  ejectedAtMs: number | undefined;
+  /** Number of recent ejections. The duration of an ejection grows in proportion to this number. */
+  ejections = 0;
+  /** Whether the endpoint has returned from an ejection and no request has succeeded since. */
+  isOnTrial = false;
+  /** Requests in flight that were sent during the trial. */
+  trialInFlight = 0;
+  /** Time at which slow start began; `undefined` while the endpoint has its full weight. */
+  startedAtMs: number | undefined;
+  /** Failures in a row. */
+  failuresInARow = 0;
+  /** Successful requests in the current interval. */
+  successes = 0;
+  /** Failed requests in the current interval. */
+  failures = 0;
+  /** Success rate in the latest interval that had requests. */
+  latestRate: number | undefined;
+
+  constructor(slot: Slot, id: string) {
+    this.slot = slot;
+    this.id = id;
+  }
+
+  /** Whether the endpoint may be picked, regardless of its requests in flight. */
+  get isFit(): boolean {
+    return !this.isMarkedUnhealthy && this.ejectedAtMs === undefined;
+  }
+
+  /** Ends the current interval: stores its success rate and resets its counters. */
+  closeInterval(): void {
+    const requests = this.successes + this.failures;
+    if (requests > 0) this.latestRate = this.successes / requests;
+    this.successes = 0;
+    this.failures = 0;
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Outlier rules of Envoy's outlier detection and gRPC's proposal A50. Both rules evaluate one interval at a time and
+ * consider only endpoints that had enough requests in that interval.
+ */
+
+/** Outcomes of an endpoint's requests in one interval. */
+interface IntervalCounts {
+  /** Number of successful requests. */
+  readonly successes: number;
+  /** Number of failed requests. */
+  readonly failures: number;
+}
+
+/** Settings of the success rate rule. */
+export interface SuccessRateSettings {
+  /** Number of standard deviations that a success rate may be below the mean. Default 1.9. */
+  readonly deviationFactor: number;
+  /** Minimum number of endpoints with enough requests for the rule to apply. Default 5. */
+  readonly endpointsLeast: number;
+  /** Minimum number of requests in the interval for an endpoint to be considered. Default 100. */
+  readonly requestsLeast: number;
+}
+
+/** Settings of the failure share rule. */
+export interface FailureShareSettings {
+  /** Maximum fraction of failed requests, from 0 to 1. Default 0.85. */
+  readonly failureShareMost: number;
+  /** Minimum number of endpoints in the set for the rule to apply. Default 5. */
+  readonly endpointsLeast: number;
+  /** Minimum number of requests in the interval for an endpoint to be considered. Default 50. */
+  readonly requestsLeast: number;
+}
+
+/**
+ * Returns the success rate below which an endpoint is an outlier: the mean of all rates minus `deviationFactor`
+ * standard deviations of the population (gRPC A50, "Success Rate Algorithm").
+ *
+ * @param all - Outcomes of each endpoint.
+ * @param settings - Settings of the rule.
+ * @returns A rate. It can be negative: then no endpoint is an outlier. `undefined` when too few endpoints had enough
+ * requests.
+ */
+export function successRateBound(
+  all: readonly IntervalCounts[],
+  { deviationFactor, endpointsLeast, requestsLeast }: SuccessRateSettings,
+): number | undefined {
+  let count = 0;
+  let sum = 0;
+  let squares = 0;
+  for (const { successes, failures } of all) {
+    const requests = successes + failures;
+    if (requests < requestsLeast || requests === 0) continue;
+    const rate = successes / requests;
+    count++;
+    sum += rate;
+    squares += rate * rate;
+  }
+  if (count < endpointsLeast || count === 0) return undefined;
+  const mean = sum / count;
+  const variance = Math.max(0, squares / count - mean * mean);
+  return mean - deviationFactor * Math.sqrt(variance);
+}
+
+/**
+ * Returns whether an endpoint is an outlier by its success rate.
+ *
+ * @param counts - Outcomes of the endpoint.
+ * @param bound - Result of {@link successRateBound}.
+ * @param settings - Settings of the rule.
+ */
+export function isBelowSuccessRate(
+  { successes, failures }: IntervalCounts,
+  bound: number,
+  { requestsLeast }: SuccessRateSettings,
+): boolean {
+  const requests = successes + failures;
+  return requests >= requestsLeast && requests > 0 && successes / requests < bound;
+}
+
+/**
+ * Returns whether the fraction of failures of an endpoint exceeds the limit (gRPC A50, "Failure Percentage Algorithm").
+ *
+ * @param counts - Outcomes of the endpoint.
+ * @param settings - Settings of the rule.
+ */
+export function exceedsFailureShare(
+  { successes, failures }: IntervalCounts,
+  { failureShareMost, requestsLeast }: FailureShareSettings,
+): boolean {
+  const requests = successes + failures;
+  return requests >= requestsLeast && requests > 0 && failures / requests > failureShareMost;
+}

@@ -1,0 +1,88 @@
+/** Options of the phi-accrual failure detector, with their ranges and validation. */
+import { parseChoice, parseInteger, parseNumber, parseObject } from '@synod/core';
+import type { PhiForm } from './suspicion-level.js';
+
+/** Settings of a {@link PhiAccrualDetector}. Times are in milliseconds. */
+export interface PhiOptions {
+  /** Assumed distribution of the heartbeat intervals. Default `normal`. */
+  readonly form?: PhiForm;
+  /** Suspicion level at which a peer becomes suspected, above 0. Default 8. */
+  readonly threshold?: number;
+  /** Number of stored intervals for each peer, 2 to 100 000. Default 1000. */
+  readonly windowSize?: number;
+  /** Initial estimate of the interval, above 0. Set it to the peer's configured heartbeat interval. Default 1000. */
+  readonly firstEstimateMs?: number;
+  /**
+   * Lower limit of the standard deviation, above 0. Without this limit, very regular heartbeats would turn a slight
+   * delay into a failure. Default a tenth of `firstEstimateMs`.
+   */
+  readonly minDeviationMs?: number;
+  /**
+   * Additional silence that is tolerated, to allow for lost heartbeats and pauses of the peer. At least 0. Default
+   * three times `firstEstimateMs`.
+   */
+  readonly acceptablePauseMs?: number;
+  /**
+   * A suspected peer is trusted again once it has sent regular heartbeats for this long. At least 0. Reduces flapping.
+   * Default twice `firstEstimateMs`.
+   */
+  readonly minUpTimeMs?: number;
+  /**
+   * Interval at which the caller calls `verdicts`. If this is set and a call is late, the delay counts as a pause of
+   * this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
+   */
+  readonly verdictsEveryMs?: number;
+  /** Maximum number of watched peers, 1 to 1 000 000. Heartbeats of further peers are ignored. Default 10 000. */
+  readonly peersMax?: number;
+}
+
+/** Settings with all defaults filled in. */
+export interface PhiSettings {
+  readonly form: PhiForm;
+  readonly threshold: number;
+  readonly windowSize: number;
+  readonly firstEstimateMs: number;
+  readonly minDeviationMs: number;
+  readonly acceptablePauseMs: number;
+  readonly minUpTimeMs: number;
+  readonly verdictsEveryMs: number;
+  readonly peersMax: number;
+}
+
+/** Largest accepted time, about 31 years. Its square is far from overflow. */
+const msMax = 1e12;
+const msMin = 1e-3;
+
+/**
+ * Validates options and fills in defaults.
+ *
+ * @param options - The caller's options.
+ * @throws InvalidArgumentError when an option is invalid.
+ */
+export function parsePhiOptions(options: PhiOptions): PhiSettings {
+  parseObject(options, 'options');
+  const firstEstimateMs = parseMs(options.firstEstimateMs ?? 1000, 'firstEstimateMs', msMin);
+  return {
+    form: parseChoice(options.form ?? 'normal', 'form', ['normal', 'logistic', 'exponential']),
+    threshold: parseNumber(options.threshold ?? 8, 'threshold', Number.MIN_VALUE, 1e9),
+    windowSize: parseInteger(options.windowSize ?? 1000, 'windowSize', 2, 100_000),
+    firstEstimateMs,
+    minDeviationMs: parseMs(options.minDeviationMs ?? firstEstimateMs / 10, 'minDeviationMs', msMin / 10),
+    acceptablePauseMs: parseMs(options.acceptablePauseMs ?? 3 * firstEstimateMs, 'acceptablePauseMs', 0),
+    minUpTimeMs: parseMs(options.minUpTimeMs ?? 2 * firstEstimateMs, 'minUpTimeMs', 0),
+    verdictsEveryMs:
+      options.verdictsEveryMs === undefined
+        ? Number.POSITIVE_INFINITY
+        : parseMs(options.verdictsEveryMs, 'verdictsEveryMs', msMin),
+    peersMax: parseInteger(options.peersMax ?? 10_000, 'peersMax', 1, 1_000_000),
+  };
+}
+
+/**
+ * Checks a time in milliseconds.
+ *
+ * @throws InvalidArgumentError when it is below `least`, or too large to compute with.
+ */
+export function parseMs(value: number, subject: string, least: number): number {
+  return parseNumber(value, subject, least, msMax);
+}

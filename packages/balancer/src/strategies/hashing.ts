@@ -1,0 +1,187 @@
+/**
+ * What ring hash and Maglev share. Each builds a table of endpoints, in which every key has a position. A request goes
+ * to the first endpoint from that position on that can be picked and is below the load bound.
+ */
+import { parseInteger, parseNumber, type Random } from '@synod/core';
+import { noSlot, type Slot } from '../endpoint.js';
+import type { PickContext } from '../pick.js';
+import type { EndpointView } from '../slot-table.js';
+import { checkRandom } from '../value-checks.js';
+import { hashKey } from './hash.js';
+import type { Strategy } from './strategy.js';
+
+/** Settings of the hashing strategies. */
+export interface HashOptions {
+  /** Draws a random key for each request that has no key. */
+  readonly random: Random;
+  /**
+   * Seed of the hashes, 0 to 2^32 - 1. Clients that should map keys to the same endpoints need the same seed. Default
+   * 0.
+   */
+  readonly seed?: number;
+  /**
+   * Maximum load of an endpoint as a multiple of its fair share (c in the paper): 1.001 to 1000, usually 1.25. Values
+   * near 1 distribute the load more evenly but move more keys to other endpoints. Default: no limit.
+   */
+  readonly loadFactor?: number;
+}
+
+/** A strategy that maps keys to endpoints. */
+export abstract class Hashing implements Strategy {
+  /** {@inheritDoc Strategy.name} */
+  abstract readonly name: string;
+  /** Seed of the hashes. Clients that should map keys to the same endpoints need the same seed. */
+  protected readonly seed: number;
+  readonly #bound: LoadBound;
+  readonly #random: Random;
+  #view: EndpointView | undefined;
+  /** The table: the endpoint at each position. */
+  #owners: Int32Array = new Int32Array(0);
+
+  /** @throws InvalidArgumentError when an option is out of range. */
+  constructor({ random, seed = 0, loadFactor }: HashOptions) {
+    checkRandom(random);
+    this.#random = random;
+    this.seed = parseInteger(seed, 'seed', 0, 2 ** 32 - 1);
+    this.#bound = new LoadBound(loadFactor);
+  }
+
+  /** {@inheritDoc Strategy.update} */
+  update(view: EndpointView): void {
+    this.#view = view;
+    // Sorted by id, so that clients agree regardless of the order of their lists.
+    const slots = view.slots
+      .filter((slot) => view.ownWeight(slot) > 0)
+      .sort((left, right) => (view.idOf(left) < view.idOf(right) ? -1 : 1));
+    this.#owners = slots.length === 0 ? new Int32Array(0) : this.arrange(view, slots);
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose({ key }: PickContext): Slot {
+    const view = this.#view;
+    if (view === undefined || this.#owners.length === 0) return noSlot;
+    this.#bound.prepare(view);
+    const hash = key === undefined ? this.#random.uint32() | 0 : hashKey(key, this.seed);
+    const found = this.#findFrom(view, this.positionOf(hash >>> 0));
+    return found === noSlot ? this.#search(view) : found;
+  }
+
+  /** {@inheritDoc Strategy.picked} */
+  picked(): void {
+    this.#bound.picked();
+  }
+
+  /** {@inheritDoc Strategy.ended} */
+  ended(slot: Slot): void {
+    if (this.#view !== undefined) this.#bound.ended(this.#view, slot);
+  }
+
+  /** Maps each endpoint's id to the fraction of the keys that it gets while all endpoints are healthy. */
+  keyShares(): ReadonlyMap<string, number> {
+    const shares = new Map<string, number>();
+    for (const [position, slot] of this.#owners.entries()) {
+      const id = this.#view?.idOf(slot) ?? '';
+      shares.set(id, (shares.get(id) ?? 0) + this.keyShareAt(position));
+    }
+    return shares;
+  }
+
+  /**
+   * Builds the table from the endpoints that are not drained, and returns the slot at each position. The table ignores
+   * health, so that a change in one endpoint's health does not move the keys of other endpoints.
+   */
+  protected abstract arrange(view: EndpointView, slots: readonly Slot[]): Int32Array;
+
+  /** Returns the position of a key in the table, from the key's unsigned hash. */
+  protected abstract positionOf(hash: number): number;
+
+  /** Returns the fraction of the keys that have a position. */
+  protected abstract keyShareAt(position: number): number;
+
+  #findFrom(view: EndpointView, start: number): Slot {
+    const size = this.#owners.length;
+    let last = noSlot;
+    for (let step = 0; step < size; step++) {
+      const position = start + step;
+      const slot = this.#owners[position < size ? position : position - size] ?? noSlot;
+      if (slot === last) continue;
+      last = slot;
+      if (this.#bound.accepts(view, slot)) return slot;
+    }
+    return noSlot;
+  }
+
+  /**
+   * Searches all endpoints for one that is below the load bound. This fallback is needed because an endpoint with a
+   * very small weight may have no entry in the table.
+   */
+  #search(view: EndpointView): Slot {
+    for (const slot of view.slots) if (this.#bound.accepts(view, slot)) return slot;
+    return noSlot;
+  }
+}
+
+/**
+ * Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2016): an endpoint that has reached its
+ * limit is skipped, so that a popular key cannot overload it. With m requests in flight and one more to place, the
+ * limit of an endpoint is ⌈c · w/W · (m + 1)⌉, where c is the load factor, w the endpoint's weight and W the sum of all
+ * weights.
+ */
+class LoadBound {
+  readonly #factor: number | undefined;
+  #version = -1;
+  /** Totals over the endpoints that can be picked: requests in flight, and weight. */
+  #inFlight = 0;
+  #weights = 0;
+  /** Limit of requests in flight for each unit of weight, for the current pick. */
+  #perWeight = 0;
+
+  /**
+   * @param factor - See {@link HashOptions.loadFactor}.
+   * @throws InvalidArgumentError when it is out of range.
+   */
+  constructor(factor: number | undefined) {
+    this.#factor = factor === undefined ? undefined : parseNumber(factor, 'loadFactor', 1.001, 1000);
+  }
+
+  /** Computes the limit for the next pick. */
+  prepare(view: EndpointView): void {
+    if (this.#factor === undefined) return;
+    if (view.excluded.length > 0) {
+      this.#count(view);
+      this.#version = -1;
+    } else if (view.version !== this.#version) {
+      this.#count(view);
+      this.#version = view.version;
+    }
+    this.#perWeight = (this.#factor * (this.#inFlight + 1)) / this.#weights;
+  }
+
+  /** Returns whether an endpoint can be picked and is below its limit. */
+  accepts(view: EndpointView, slot: Slot): boolean {
+    const weight = view.weight(slot);
+    if (weight === 0) return false;
+    return this.#factor === undefined || view.inFlight(slot) < Math.ceil(this.#perWeight * weight);
+  }
+
+  /** Counts a new request. */
+  picked(): void {
+    this.#inFlight += 1;
+  }
+
+  /** Removes a finished request from the count. */
+  ended(view: EndpointView, slot: Slot): void {
+    if (view.weight(slot) > 0) this.#inFlight -= 1;
+  }
+
+  #count(view: EndpointView): void {
+    this.#inFlight = 0;
+    this.#weights = 0;
+    for (const slot of view.slots) {
+      const weight = view.weight(slot);
+      if (weight === 0) continue;
+      this.#weights += weight;
+      this.#inFlight += view.inFlight(slot);
+    }
+  }
+}

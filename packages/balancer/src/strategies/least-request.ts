@@ -1,0 +1,207 @@
+/**
+ * Least request: picks the endpoint with the fewest requests in flight relative to its weight. A slow endpoint keeps
+ * its requests longer, so it gets fewer. The weighted form lets requests in flight reduce the weights of a round robin.
+ */
+
+import { parseNumber } from '@synod/core';
+import { noSlot, type Slot } from '../endpoint.js';
+import type { Outcome, PickContext } from '../pick.js';
+import { type EndpointView, numbersFor } from '../slot-table.js';
+import { type RoundRobinOptions, Turn } from './round-robin.js';
+import type { Strategy } from './strategy.js';
+import { SmoothTurns } from './weighted-round-robin.js';
+
+/** Settings of strategies that count requests in flight. */
+export interface FailurePenaltyOptions {
+  /**
+   * Latency attributed to a failed request, in milliseconds: 0 or more. With 0, failures have no effect on the load,
+   * and another mechanism must detect endpoints that fail fast. Default 10,000.
+   */
+  readonly failureMs?: number;
+}
+
+/**
+ * Picks the least loaded of all endpoints. The load is (a + f + 1) / w, where a is the number of this balancer's
+ * requests in flight, f the decaying count of recent failures (see {@link FailurePenaltyOptions}), and w the weight.
+ *
+ * @remarks
+ * A pick compares all endpoints; for thousands of them, use `PowerOfChoices`. Equally loaded endpoints take turns,
+ * starting at a random one: k endpoints that stay tied get ⌊m/k⌋ or ⌈m/k⌉ of m picks each.
+ *
+ * @example
+ * ```ts
+ * const strategy = new LeastRequest({ random: new Random(7) });
+ * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2' }], strategy });
+ * ```
+ */
+export class LeastRequest implements Strategy {
+  readonly name = 'least request';
+  readonly #turn: Turn;
+  readonly #penalty: FailurePenalty;
+  #view: EndpointView | undefined;
+
+  /**
+   * @param options - Random source, and how failures count.
+   * @throws InvalidArgumentError when `failureMs` is out of range.
+   */
+  constructor(options: RoundRobinOptions & FailurePenaltyOptions) {
+    this.#turn = new Turn(options.random);
+    this.#penalty = new FailurePenalty(options);
+  }
+
+  /** {@inheritDoc Strategy.update} */
+  update(view: EndpointView): void {
+    this.#view = view;
+    this.#turn.update(view);
+    this.#penalty.update(view);
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose(_context: PickContext, nowMs: number): Slot {
+    const view = this.#view;
+    if (view === undefined) return noSlot;
+    const { slots } = view;
+    let chosen = noSlot;
+    let chosenPlace = 0;
+    let least = Number.POSITIVE_INFINITY;
+    for (let step = 0, place = this.#turn.next; step < slots.length; step++) {
+      const slot = slots[place] ?? noSlot;
+      const weight = view.weight(slot);
+      if (weight > 0) {
+        const load = (view.inFlight(slot) + this.#penalty.of(slot, nowMs) + 1) / weight;
+        if (load < least) {
+          chosen = slot;
+          chosenPlace = place;
+          least = load;
+        }
+      }
+      place = place + 1 === slots.length ? 0 : place + 1;
+    }
+    if (chosen !== noSlot) this.#turn.passed(chosenPlace);
+    return chosen;
+  }
+
+  /** {@inheritDoc Strategy.ended} */
+  ended(slot: Slot, result: Outcome['result'], _latencyMs: number, nowMs: number): void {
+    if (result === 'failure') this.#penalty.add(slot, nowMs);
+  }
+}
+
+/** Settings of {@link WeightedLeastRequest}. */
+export interface WeightedLeastRequestOptions extends FailurePenaltyOptions {
+  /**
+   * How strongly requests in flight reduce a weight, 0 to 100. With 0, the strategy is plain smooth weighted round
+   * robin. Greater values make it behave more like `LeastRequest`. Default 1.
+   */
+  readonly bias?: number;
+}
+
+/**
+ * Smooth weighted round robin with the weights w / (a + f + 1)^bias, where a is the number of requests in flight and f
+ * the decaying count of recent failures. This is what Envoy does for endpoints of unequal weight (API
+ * `LeastRequestLbConfig.active_request_bias`), except that all weights are recomputed for each pick.
+ *
+ * @remarks Idle endpoints share requests by weight, whereas `LeastRequest` and `PowerOfChoices` would send all requests
+ *   to the endpoint with the greatest weight. Busy endpoints get fewer requests. A pick visits all endpoints.
+ */
+export class WeightedLeastRequest implements Strategy {
+  readonly name = 'weighted least request';
+  readonly #bias: number;
+  readonly #penalty: FailurePenalty;
+  readonly #turns = new SmoothTurns();
+  readonly #weightOf = (slot: Slot): number => this.#weight(slot);
+  #view: EndpointView | undefined;
+  #nowMs = 0;
+
+  /** @throws InvalidArgumentError when an option is out of range. */
+  constructor(options: WeightedLeastRequestOptions = {}) {
+    this.#bias = parseNumber(options.bias ?? 1, 'bias', 0, 100);
+    this.#penalty = new FailurePenalty(options);
+  }
+
+  /** {@inheritDoc Strategy.update} */
+  update(view: EndpointView): void {
+    this.#view = view;
+    this.#turns.update(view);
+    this.#penalty.update(view);
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose(_context: PickContext, nowMs: number): Slot {
+    this.#nowMs = nowMs;
+    return this.#view === undefined ? noSlot : this.#turns.next(this.#view, this.#weightOf);
+  }
+
+  /** {@inheritDoc Strategy.ended} */
+  ended(slot: Slot, result: Outcome['result'], _latencyMs: number, nowMs: number): void {
+    if (result === 'failure') this.#penalty.add(slot, nowMs);
+  }
+
+  #weight(slot: Slot): number {
+    const view = this.#view;
+    if (view === undefined) return 0;
+    return (
+      view.weight(slot) / busyness(view.inFlight(slot) + this.#penalty.of(slot, this.#nowMs), this.#bias)
+    );
+  }
+}
+
+/**
+ * Returns (active + 1)^bias, by which an endpoint's weight is divided to account for its requests in flight.
+ *
+ * @param active - Requests in flight.
+ * @param bias - The exponent.
+ */
+export function busyness(active: number, bias: number): number {
+  return bias === 1 ? active + 1 : (active + 1) ** bias;
+}
+
+/**
+ * Decaying count of the failures of each endpoint.
+ *
+ * An endpoint that fails fast has few requests in flight, so it would attract most of the requests. Therefore each
+ * failure keeps counting as a request in flight, and this count decays exponentially. By Little's law (1961) this has
+ * the same effect as if each failed request took `failureMs`: an endpoint whose requests all fail gets as much traffic
+ * as an endpoint whose latency is `failureMs`.
+ */
+export class FailurePenalty {
+  readonly #failureMs: number;
+  #penalties: Float64Array = new Float64Array(0);
+  #stampsMs: Float64Array = new Float64Array(0);
+
+  /** @throws InvalidArgumentError when `failureMs` is below 0 or not finite. */
+  constructor({ failureMs = 10_000 }: FailurePenaltyOptions) {
+    this.#failureMs = parseNumber(failureMs, 'failureMs', 0);
+  }
+
+  /** Adds room for new slots and resets the counts of new endpoints. */
+  update(view: EndpointView): void {
+    this.#penalties = numbersFor(this.#penalties, view);
+    this.#stampsMs = numbersFor(this.#stampsMs, view);
+  }
+
+  /**
+   * Returns the current count of an endpoint's failures, in requests.
+   *
+   * @param nowMs - Time in milliseconds.
+   */
+  of(slot: Slot, nowMs: number): number {
+    const penalty = this.#penalties[slot] ?? 0;
+    if (penalty === 0) return 0;
+    const left = penalty * Math.exp(((this.#stampsMs[slot] ?? 0) - nowMs) / this.#failureMs);
+    // Round a negligible count down to 0, so that later calls skip the exponential function.
+    if (left < 1e-6) this.#penalties[slot] = 0;
+    return left;
+  }
+
+  /**
+   * Counts a failure.
+   *
+   * @param nowMs - Time in milliseconds.
+   */
+  add(slot: Slot, nowMs: number): void {
+    if (this.#failureMs === 0) return;
+    this.#penalties[slot] = this.of(slot, nowMs) + 1;
+    this.#stampsMs[slot] = nowMs;
+  }
+}

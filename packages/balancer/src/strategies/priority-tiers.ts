@@ -1,0 +1,160 @@
+/**
+ * Priority tiers: the first tier gets all requests while enough of its endpoints are available; otherwise requests
+ * spill over to the next tier. The formula is Envoy's ("Priority levels" in its documentation). If a fraction h of a
+ * tier's endpoints is available, the tier can take min(1, 1.4 h) of all requests. Each tier takes the requests that
+ * remain after the earlier tiers, up to this limit. If all tiers together cannot take all requests, the load is divided
+ * in proportion to what each can take.
+ */
+import { parseNumber, type Random } from '@synod/core';
+import { noSlot, type Slot } from '../endpoint.js';
+import type { Outcome, PickContext } from '../pick.js';
+import type { EndpointView } from '../slot-table.js';
+import { checkRandom } from '../value-checks.js';
+import type { Strategy } from './strategy.js';
+
+/** Settings of {@link PriorityTiers}. */
+export interface PriorityTiersOptions {
+  /** Creates the strategy that chooses within a tier. */
+  readonly strategy: (priority: number) => Strategy;
+  /** Random source for the choice of the tier. */
+  readonly random: Random;
+  /** Assumed ratio of a tier's capacity to the capacity that it needs, 1 to 100. Default 1.4. */
+  readonly overprovisioning?: number;
+}
+
+/** The endpoints of one priority. */
+interface Tier {
+  /** Chooses within the tier. */
+  readonly strategy: Strategy;
+  readonly view: EndpointView;
+}
+
+/**
+ * Groups endpoints into tiers by their `priority`; 0 is preferred.
+ *
+ * @example
+ * ```ts
+ * const strategy = new PriorityTiers({ random, strategy: () => new PowerOfChoices({ random }) });
+ * const endpoints = [{ id: 'near' }, { id: 'far', priority: 1 }];
+ * const balancer = new Balancer({ endpoints, strategy });
+ * ```
+ */
+export class PriorityTiers implements Strategy {
+  readonly name: string;
+  readonly #createStrategy: (priority: number) => Strategy;
+  readonly #first: Strategy;
+  readonly #random: Random;
+  readonly #overprovisioning: number;
+  #byPriority = new Map<number, Tier>();
+  /** The tiers that have endpoints, in the order of their priorities. */
+  #tiers: readonly Tier[] = [];
+  /** Tier of each endpoint, by slot. */
+  readonly #tierOf: (Tier | undefined)[] = [];
+  /** Result of {@link loads} for the view's version `#version`. */
+  #loads: readonly number[] = [];
+  #version = -1;
+
+  /** @throws InvalidArgumentError when `overprovisioning` is out of range. */
+  constructor({ strategy, random, overprovisioning = 1.4 }: PriorityTiersOptions) {
+    this.#createStrategy = strategy;
+    this.#first = strategy(0);
+    this.name = `${this.#first.name} within tiers`;
+    checkRandom(random);
+    this.#random = random;
+    this.#overprovisioning = parseNumber(overprovisioning, 'overprovisioning', 1, 100);
+  }
+
+  /** {@inheritDoc Strategy.check} */
+  check(weights: readonly number[]): void {
+    // It is enough to check the whole set, because each tier is a subset of it.
+    this.#first.check?.(weights);
+  }
+
+  /** Assigns the endpoints to tiers. An endpoint that moves to another tier starts there with new state. */
+  update(view: EndpointView): void {
+    const priorityOf = (slot: Slot) => view.endpoint(slot)?.priority ?? 0;
+    const priorities = [...new Set(view.slots.map(priorityOf))].sort((left, right) => left - right);
+    const before = this.#byPriority;
+    this.#byPriority = new Map();
+    for (const priority of priorities) {
+      const tier = before.get(priority) ?? { strategy: this.#createStrategy(priority), view: view.part() };
+      const slots = view.slots.filter((slot) => priorityOf(slot) === priority);
+      for (const slot of slots) this.#tierOf[slot] = tier;
+      tier.view.show(slots, view.added);
+      tier.strategy.update(tier.view);
+      this.#byPriority.set(priority, tier);
+    }
+    this.#tiers = [...this.#byPriority.values()];
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose(context: PickContext, nowMs: number): Slot {
+    const drawn = this.#tiers[drawTier(this.loads(), this.#random.float())];
+    let found = drawn?.strategy.choose(context, nowMs) ?? noSlot;
+    // The request may exclude all endpoints of the drawn tier. Then the other tiers are tried in order.
+    for (let place = 0; place < this.#tiers.length && found === noSlot; place++) {
+      const tier = this.#tiers[place];
+      if (tier !== drawn) found = tier?.strategy.choose(context, nowMs) ?? noSlot;
+    }
+    return found;
+  }
+
+  /** {@inheritDoc Strategy.picked} */
+  picked(slot: Slot, nowMs: number): void {
+    this.#tierOf[slot]?.strategy.picked?.(slot, nowMs);
+  }
+
+  /** {@inheritDoc Strategy.ended} */
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void {
+    this.#tierOf[slot]?.strategy.ended?.(slot, result, latencyMs, nowMs);
+  }
+
+  /** Returns the fraction of the requests that each tier gets now, in the order of their priorities. */
+  loads(): readonly number[] {
+    const version = this.#tiers[0]?.view.version ?? -1;
+    if (version !== this.#version) {
+      this.#loads = tierLoads(this.#tiers.map(({ view }) => healthOf(view, this.#overprovisioning)));
+      this.#version = version;
+    }
+    return this.#loads;
+  }
+}
+
+/** Returns the fraction of all requests that a tier can take, from 0 to 1. */
+function healthOf(view: EndpointView, overprovisioning: number): number {
+  const undrained = view.slots.filter((slot) => view.ownWeight(slot) > 0);
+  // An endpoint that is excluded only for the current request still counts as healthy.
+  const available = undrained.filter((slot) => view.weight(slot) > 0 || view.excluded.includes(slot));
+  return undrained.length === 0 ? 0 : Math.min(1, (overprovisioning * available.length) / undrained.length);
+}
+
+/**
+ * Divides the requests among tiers.
+ *
+ * @param healths - Fraction of all requests that each tier can take, 0 to 1, in the order of the tiers.
+ * @returns Fractions whose sum is 1, or all 0 when no tier can take any request.
+ */
+export function tierLoads(healths: readonly number[]): readonly number[] {
+  const total = Math.min(
+    1,
+    healths.reduce((sum, health) => sum + health, 0),
+  );
+  let left = 1;
+  return healths.map((health) => {
+    const load = total === 0 ? 0 : Math.min(left, health / total);
+    left -= load;
+    return load;
+  });
+}
+
+/** Returns the index of the tier whose load contains a point from 0 to 1. */
+function drawTier(loads: readonly number[], point: number): number {
+  let left = point;
+  let last = 0;
+  for (let place = 0; place < loads.length && left >= 0; place++) {
+    const load = loads[place] ?? 0;
+    if (load > 0) last = place;
+    left -= load;
+  }
+  return last;
+}

@@ -1,0 +1,108 @@
+/**
+ * Ring hash: consistent hashing (Karger and others, 1997). Each endpoint has a number of points on a ring, in
+ * proportion to its weight. A key belongs to the first point at or after its own position. The points depend only on
+ * the endpoint's id, its weight and the seed, so an endpoint that leaves or joins moves only its own keys.
+ */
+import { InvalidArgumentError, parseInteger } from '@synod/core';
+import { noSlot, type Slot } from '../endpoint.js';
+import type { EndpointView } from '../slot-table.js';
+import { hashEndpoint, hashPair } from './hash.js';
+import { Hashing, type HashOptions } from './hashing.js';
+
+/** Settings of {@link RingHash}. */
+export interface RingHashOptions extends HashOptions {
+  /**
+   * Number of points on the ring per unit of weight: 1 to 10,000. With v points, the most loaded of n endpoints has
+   * about 1 + √(2 ln n / v) times its share of the keys. Default 160.
+   */
+  readonly pointsPerWeight?: number;
+  /** Maximum number of points on the ring, 8 bytes each: 1 to 8,388,608 (default). */
+  readonly pointsMost?: number;
+}
+
+/** Same limit as Envoy's `maximum_ring_size`. */
+const pointsMostAllowed = 8_388_608;
+/** Maximum number of endpoints. A point and the rank of its endpoint are packed into one number below 2^53. */
+const ranks = 2 ** 20;
+
+/**
+ * Sends the same key to the same endpoint, and moves only the necessary keys when the set changes. The keys of an
+ * endpoint that is unhealthy or at its load bound go to the next endpoints on the ring.
+ *
+ * @example
+ * ```ts
+ * const strategy = new RingHash({ random: new Random(7), loadFactor: 1.25 });
+ * const balancer = new Balancer({ endpoints, strategy });
+ * balancer.pick({ nowMs, key: 'user 17' });
+ * ```
+ */
+export class RingHash extends Hashing {
+  readonly name = 'ring hash';
+  readonly #pointsPerWeight: number;
+  readonly #pointsMost: number;
+  #points = new Uint32Array(0);
+
+  /** @throws InvalidArgumentError when an option is out of range. */
+  constructor(options: RingHashOptions) {
+    super(options);
+    this.#pointsPerWeight = parseInteger(options.pointsPerWeight ?? 160, 'pointsPerWeight', 1, 10_000);
+    this.#pointsMost = parseInteger(
+      options.pointsMost ?? pointsMostAllowed,
+      'pointsMost',
+      1,
+      pointsMostAllowed,
+    );
+  }
+
+  /** {@inheritDoc Strategy.check} */
+  check(weights: readonly number[]): void {
+    if (weights.length > ranks) {
+      throw new InvalidArgumentError(
+        `the set has ${weights.length} endpoints: a ring can have at most ${ranks}`,
+      );
+    }
+    const points = weights.reduce((sum, weight) => sum + this.#pointsOf(weight), 0);
+    if (points <= this.#pointsMost) return;
+    throw new InvalidArgumentError(
+      `the ring would have ${points} points, but pointsMost is ${this.#pointsMost}: use smaller weights or a smaller pointsPerWeight`,
+    );
+  }
+
+  /** Builds the ring. */
+  protected override arrange(view: EndpointView, byId: readonly Slot[]): Int32Array {
+    const size = byId.reduce((sum, slot) => sum + this.#pointsOf(view.ownWeight(slot)), 0);
+    // Sorted by point, and by id where two points are equal, so that the order of the list has no effect.
+    const keys = new Float64Array(size);
+    let at = 0;
+    for (const [rank, slot] of byId.entries()) {
+      const hash = hashEndpoint(view.idOf(slot), this.seed);
+      const count = this.#pointsOf(view.ownWeight(slot));
+      for (let point = 0; point < count; point++) keys[at++] = (hashPair(point, hash) >>> 0) * ranks + rank;
+    }
+    keys.sort();
+    this.#points = Uint32Array.from(keys, (key) => Math.floor(key / ranks));
+    return Int32Array.from(keys, (key) => byId[key % ranks] ?? noSlot);
+  }
+
+  /** Returns the first point at or after the hash, by binary search. */
+  protected override positionOf(hash: number): number {
+    let from = 0;
+    let to = this.#points.length;
+    while (from < to) {
+      const middle = (from + to) >>> 1;
+      if ((this.#points[middle] ?? 0) < hash) from = middle + 1;
+      else to = middle;
+    }
+    return from === this.#points.length ? 0 : from;
+  }
+
+  /** Returns the length of the arc that ends at a point. */
+  protected override keyShareAt(position: number): number {
+    const before = this.#points[position - 1] ?? (this.#points.at(-1) ?? 0) - 2 ** 32;
+    return ((this.#points[position] ?? 0) - before) / 2 ** 32;
+  }
+
+  #pointsOf(weight: number): number {
+    return weight === 0 ? 0 : Math.max(1, Math.round(weight * this.#pointsPerWeight));
+  }
+}

@@ -1,0 +1,57 @@
+/** Interface between a balancer and its strategy. */
+
+import type { Slot } from '../endpoint.js';
+import type { Outcome, PickContext } from '../pick.js';
+import type { EndpointView } from '../slot-table.js';
+
+/**
+ * Chooses among endpoints. Each instance is used by a single balancer. A strategy keeps its state by {@link Slot} and
+ * reads weights, availability and requests in flight from its view. Endpoints that are ejected or excluded simply have
+ * the weight 0 in the view.
+ */
+export interface Strategy {
+  /** Name for error messages. */
+  readonly name: string;
+
+  /**
+   * Called when the set has changed. Slots that were in `view.slots` before keep their state; slots in `view.added`
+   * start with new state.
+   *
+   * @param view - The same object in each call. This method must not throw: `check` refuses sets that the strategy
+   * cannot handle.
+   */
+  update(view: EndpointView): void;
+
+  /**
+   * Validates a set before it is applied.
+   *
+   * @param weights - Weight of each endpoint, with the default filled in.
+   * @throws InvalidArgumentError when the strategy cannot handle the set.
+   */
+  check?(weights: readonly number[]): void;
+
+  /**
+   * Chooses an endpoint.
+   *
+   * @param context - Context of the request.
+   * @param nowMs - Time in milliseconds; never decreases.
+   * @returns A slot that has a weight above 0 in the view; {@link noSlot} when there is none.
+   */
+  choose(context: PickContext, nowMs: number): Slot;
+
+  /**
+   * Called after an endpoint was chosen and the request was counted as in flight.
+   *
+   * @param nowMs - Time in milliseconds.
+   */
+  picked?(slot: Slot, nowMs: number): void;
+
+  /**
+   * Called when a request has ended, unless its endpoint has left the set.
+   *
+   * @param result - How the request ended.
+   * @param latencyMs - Duration of the request in milliseconds, 0 or more.
+   * @param nowMs - Time in milliseconds.
+   */
+  ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void;
+}

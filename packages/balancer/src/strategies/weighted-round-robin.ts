@@ -1,0 +1,149 @@
+/**
+ * Smooth weighted round robin: endpoints take turns in proportion to their weights, and the picks of one endpoint are
+ * spread out instead of consecutive.
+ */
+import type { Random } from '@synod/core';
+import { noSlot, type Slot } from '../endpoint.js';
+import { type EndpointView, numbersFor } from '../slot-table.js';
+import { checkRandom } from '../value-checks.js';
+import type { Strategy } from './strategy.js';
+
+/** Settings of {@link SmoothWeightedRoundRobin}. */
+export interface SmoothWeightedRoundRobinOptions {
+  /**
+   * Chooses a random starting point in the cycle, so that clients do not all pick the same endpoints at the same time.
+   * By default, the cycle starts at its beginning, as in nginx. Endpoints with the weights 5, 1, 1 are then picked in
+   * the order `a a b a c a a`.
+   */
+  readonly random?: Random;
+}
+
+/**
+ * Maximum number of turns that a random start skips. It is high enough to desynchronize clients, and it bounds the cost
+ * for large sets.
+ */
+const skippedMost = 128;
+
+/**
+ * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. The picks of an endpoint
+ * are spread as evenly as possible.
+ *
+ * @remarks
+ * With integer weights whose sum is W, and while the set and its health do not change, each endpoint gets exactly w of
+ * the W picks of a cycle. In sets of up to nine endpoints, each is always less than 1.5 picks away from its share. A
+ * pick visits all endpoints.
+ *
+ * @example
+ * ```ts
+ * const endpoints = [{ id: 'a', weight: 5 }, { id: 'b' }, { id: 'c' }];
+ * const balancer = new Balancer({ endpoints, strategy: new SmoothWeightedRoundRobin() }); // a a b a c a a
+ * ```
+ */
+export class SmoothWeightedRoundRobin implements Strategy {
+  readonly name = 'smooth weighted round robin';
+  readonly #random: Random | undefined;
+  readonly #turns = new SmoothTurns();
+  readonly #weightOf = (slot: Slot): number => this.#view?.weight(slot) ?? 0;
+  #view: EndpointView | undefined;
+  #began = false;
+
+  constructor({ random }: SmoothWeightedRoundRobinOptions = {}) {
+    if (random !== undefined) checkRandom(random);
+    this.#random = random;
+  }
+
+  /** {@inheritDoc Strategy.update} */
+  update(view: EndpointView): void {
+    this.#view = view;
+    this.#turns.update(view);
+    if (view.slots.length === 0) this.#began = false;
+    else if (!this.#began) this.#begin(view);
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose(): Slot {
+    const view = this.#view;
+    return view === undefined ? noSlot : this.#turns.next(view, this.#weightOf);
+  }
+
+  #begin(view: EndpointView): void {
+    this.#began = true;
+    const skipped = this.#random?.integer(0, skippedMost) ?? 0;
+    for (let turn = 0; turn < skipped; turn++) this.#turns.next(view, this.#weightOf);
+  }
+}
+
+/**
+ * The credit of each endpoint, as in nginx (`ngx_http_upstream_round_robin.c`, since 1.3.1). At each turn every
+ * candidate's credit grows by its weight. The candidate with the most credit is picked, and the sum of all weights is
+ * subtracted from its credit. The credit of endpoints that are not candidates does not change.
+ *
+ * Credit is relative to the sum of weights: a credit of 1000 is worth half a pick when the weights sum to 2000, and a
+ * hundred picks when they sum to 10. So when the sum changes, all credits are scaled by the same factor.
+ */
+export class SmoothTurns {
+  #credits: Float64Array = new Float64Array(0);
+  /** Weight of each endpoint in the current turn. */
+  #weights: Float64Array = new Float64Array(0);
+  /** Sum of the weights of the last turn. */
+  #total = 1;
+
+  /**
+   * Ensures room for new endpoints. New endpoints start with a credit of 0, so the existing credits are shifted to a
+   * mean of 0. Otherwise the mean would drift as endpoints leave, and a new endpoint could wait a long time for its
+   * first pick.
+   */
+  update(view: EndpointView): void {
+    this.#credits = numbersFor(this.#credits, view);
+    this.#weights = numbersFor(this.#weights, view);
+    const added = new Set(view.added);
+    const stayed = view.slots.filter((slot) => !added.has(slot));
+    const sum = stayed.reduce((total, slot) => total + (this.#credits[slot] ?? 0), 0);
+    if (sum === 0) return;
+    for (const slot of stayed) this.#credits[slot] = (this.#credits[slot] ?? 0) - sum / stayed.length;
+  }
+
+  /**
+   * Picks the next endpoint.
+   *
+   * @param weightOf - Returns the weight of an endpoint in this turn; 0 leaves it out.
+   */
+  next(view: EndpointView, weightOf: (slot: Slot) => number): Slot {
+    const { slots } = view;
+    const credits = this.#credits;
+    const weights = this.#weights;
+    let total = 0;
+    for (let place = 0; place < slots.length; place++) {
+      const slot = slots[place] ?? noSlot;
+      const weight = weightOf(slot);
+      weights[slot] = weight;
+      total += weight;
+    }
+    if (!(total > 0)) return noSlot;
+    if (total !== this.#total) this.#scale(slots, total);
+    let most = Number.NEGATIVE_INFINITY;
+    let chosen = noSlot;
+    for (let place = 0; place < slots.length; place++) {
+      const slot = slots[place] ?? noSlot;
+      const weight = weights[slot] ?? 0;
+      if (weight === 0) continue;
+      const credit = (credits[slot] ?? 0) + weight;
+      credits[slot] = credit;
+      if (credit > most) {
+        most = credit;
+        chosen = slot;
+      }
+    }
+    credits[chosen] = most - total;
+    return chosen;
+  }
+
+  #scale(slots: readonly Slot[], total: number): void {
+    const factor = total / this.#total;
+    for (let place = 0; place < slots.length; place++) {
+      const slot = slots[place] ?? noSlot;
+      this.#credits[slot] = (this.#credits[slot] ?? 0) * factor;
+    }
+    this.#total = total;
+  }
+}

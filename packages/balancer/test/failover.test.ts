@@ -1,0 +1,303 @@
+/** Retries on other servers, and how they affect the health of the servers. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Random } from '@synod/core';
+import { MockAgent, fetch as undiciFetch } from 'undici';
+import { afterEach, describe, expect, it } from 'vitest';
+import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
+import { EndpointHealth, Hedging, RetryBudget, RoundRobin } from '../src/index.js';
+import { collectUntil } from './collect-garbage.js';
+import { bodies } from './fetch-cases.js';
+import { startServers, status, type TestServer } from './servers.js';
+
+let servers: readonly TestServer[] = [];
+
+afterEach(async () => {
+  for (const server of servers) await server.stop().catch(() => {});
+  servers = [];
+});
+
+async function clientOf(count: number, options: BalancedFetchOptions = {}) {
+  servers = await startServers(count);
+  const health = new EndpointHealth({ ejection: undefined });
+  const strategy = new RoundRobin({ random: new Random(1) });
+  const client = balancedFetch(
+    servers.map(({ url }) => url),
+    { strategy, health, ...options },
+  );
+  const failures = () => health.status().map(({ failuresInARow }) => failuresInARow);
+  const inFlight = () => client.balancer.status().reduce((sum, each) => sum + each.inFlight, 0);
+  return { client, failures, inFlight };
+}
+
+/** Casts a value to any type, for calls that TypeScript would reject. */
+function untyped<T>(value: unknown): T {
+  return value as T;
+}
+
+const counts = () => servers.map(({ requests }) => requests.length);
+
+describe('a retried request', () => {
+  it.each(Object.entries(bodies).filter(([name]) => name !== 'a stream'))(
+    'has the same headers and body: %s',
+    async (_, body) => {
+      const { client } = await clientOf(2);
+      const arrived: unknown[] = [];
+      const given = body();
+      for (const server of servers) {
+        server.handler = ({ headers }, response, text) => {
+          const boundary = headers['content-type']?.split('boundary=')[1] ?? 'none';
+          const length = headers['content-length'];
+          arrived.push({
+            ...headers,
+            host: '',
+            'content-type': '',
+            length,
+            text: text.replaceAll(boundary, ''),
+          });
+          response.writeHead(arrived.length === 1 ? 503 : 200).end();
+        };
+      }
+      const init = {
+        method: 'PUT',
+        headers: { 'X-One': '1' },
+        ...(given === undefined ? {} : { body: given }),
+      };
+      expect((await client('/', init)).status).toBe(200);
+      expect((await client(new Request('http://service/', { ...init, body: body() ?? null }))).status).toBe(
+        200,
+      );
+      expect(arrived).toHaveLength(3);
+      expect(arrived[1]).toEqual(arrived[0]);
+      expect(arrived[2]).toEqual(arrived[0]);
+    },
+  );
+
+  it('is not affected by changes that the caller made after the call', async () => {
+    const { client } = await clientOf(2);
+    const body = new TextEncoder().encode('before');
+    const headers = { 'x-when': 'before' };
+    const arrived: unknown[] = [];
+    for (const server of servers) {
+      server.handler = (request, response, text) => {
+        body.fill(65);
+        headers['x-when'] = 'after';
+        arrived.push([text, request.headers['x-when']]);
+        response.writeHead(503).end();
+      };
+    }
+    await client('/', { method: 'PUT', body, headers });
+    expect(arrived).toEqual([
+      ['before', 'before'],
+      ['before', 'before'],
+    ]);
+  });
+});
+
+describe('a request is not retried', () => {
+  it('if the server redirected it to an unreachable server', async () => {
+    const { client, failures } = await clientOf(2);
+    for (const server of servers)
+      server.handler = (_, response) =>
+        void response.writeHead(303, { location: 'http://127.0.0.1:2/' }).end();
+    await expect(client('/order', { method: 'POST', body: 'x' })).rejects.toThrow('fetch failed');
+    expect(counts().sort()).toEqual([0, 1]);
+    await expect(client('/')).rejects.toThrow('fetch failed');
+    expect(counts()).toEqual([1, 1]);
+    expect(failures()).toEqual([0, 0]);
+  });
+
+  it('if the server redirected it to itself and then became unreachable', async () => {
+    const { client } = await clientOf(2);
+    const dispatcher = new MockAgent();
+    let orders = 0;
+    for (const { url } of servers) {
+      const server = dispatcher.get(url);
+      const moved = () => {
+        orders += 1;
+        return { statusCode: 303, responseOptions: { headers: { location: '/next' } } };
+      };
+      server.intercept({ path: '/order', method: 'POST' }).reply(moved).persist();
+      const error = Object.assign(new Error('refused'), { code: 'ECONNREFUSED', syscall: 'connect' });
+      server.intercept({ path: '/next' }).replyWithError(error).persist();
+    }
+    const init: RequestInit = { method: 'POST', body: 'x' };
+    await expect(client('/order', Object.assign(init, { dispatcher }))).rejects.toThrow('fetch failed');
+    expect(orders).toBe(1);
+  });
+
+  it('if this machine has no file descriptors left, which does not count as a failure of the server', async () => {
+    const { client, failures } = await clientOf(2);
+    const dispatcher = new MockAgent();
+    dispatcher.disableNetConnect();
+    for (const { url } of servers) {
+      const error = Object.assign(new Error('connect EMFILE'), { code: 'EMFILE', syscall: 'connect' });
+      dispatcher.get(url).intercept({ path: '/' }).replyWithError(error).persist();
+    }
+    const init: RequestInit = {};
+    await expect(client('/', Object.assign(init, { dispatcher }))).rejects.toMatchObject({
+      cause: { code: 'EMFILE' },
+    });
+    expect(failures()).toEqual([0, 0]);
+  });
+});
+
+describe('exceptions of callbacks', () => {
+  it.each([
+    [
+      'isFailure that throws',
+      {
+        isFailure: () => {
+          throw new RangeError('oops');
+        },
+      },
+      'oops',
+    ],
+    [
+      'isFailure that is async',
+      { isFailure: async () => await Promise.reject(new Error('x')) },
+      'isFailure returned',
+    ],
+    [
+      'keyOf that throws',
+      {
+        keyOf: () => {
+          throw new RangeError('oops');
+        },
+      },
+      'oops',
+    ],
+    ['keyOf that is async', { keyOf: async () => await Promise.reject(new Error('x')) }, 'keyOf returned'],
+  ])(
+    '%s: rejects with the error, which does not count as a failure of the server',
+    async (_, options, message) => {
+      for (const more of [{}, { fetch: async (url: string | URL | Request) => new Response(String(url)) }]) {
+        const { client, failures, inFlight } = await clientOf(2, untyped({ ...options, ...more }));
+        const error: unknown = await client('/').catch((thrown: unknown) => thrown);
+        expect(`${error} ${error instanceof Error ? error.cause : ''}`).toContain(message);
+        await expect.poll(inFlight).toBe(0);
+        expect(failures()).toEqual([0, 0]);
+        for (const server of servers) await server.stop();
+      }
+    },
+  );
+});
+
+describe('requests in flight', () => {
+  it('are counted until the response has arrived completely, even if it is not read', async () => {
+    const { client, inFlight } = await clientOf(1);
+    const [server] = servers;
+    if (server === undefined) return;
+    let finish = () => {};
+    server.handler = (_, response) => {
+      response.write('first part');
+      finish = () => void response.end();
+    };
+    const response = await client('/');
+    expect(inFlight()).toBe(1);
+    finish();
+    await expect.poll(inFlight).toBe(0);
+    expect(await response.text()).toBe('first part');
+  });
+
+  it('are no longer counted when an unread response is garbage-collected', async () => {
+    const { client, inFlight } = await clientOf(1);
+    for (const server of servers)
+      server.handler = (_, response) => void response.end(Buffer.alloc(3_000_000));
+    // In a separate function, because the stack frame of this one would keep the last response alive.
+    const drop = async () => {
+      for (let request = 0; request < 5; request++) await client('/');
+    };
+    await drop();
+    expect(await collectUntil(() => inFlight() === 0)).toBe(true);
+  });
+
+  it('are counted while the response is not read, and backpressure reaches the server', async () => {
+    const { client, inFlight } = await clientOf(1);
+    let written = 0;
+    for (const server of servers)
+      server.handler = (_, response) => {
+        const write = () => {
+          do written += 65_536;
+          while (response.write(Buffer.alloc(65_536)) && written < 1e9);
+        };
+        response.on('drain', write);
+        write();
+      };
+    const response = await client('/');
+    // Enough time for hundreds of megabytes without backpressure.
+    await sleep(500);
+    expect(written).toBeLessThan(1e8);
+    expect(inFlight()).toBe(1);
+    await response.body?.cancel();
+    await expect.poll(inFlight).toBe(0);
+  });
+});
+
+it('completed requests are garbage-collected while the client and the signal still exist', async () => {
+  const { client } = await clientOf(2, { attemptTimeoutMs: 10_000 });
+  const { signal } = new AbortController();
+  const references: WeakRef<object>[] = [];
+  await (async () => {
+    for (let request = 0; request < 5; request++) {
+      const headers = new Headers({ 'x-one': '1' });
+      const body = new Blob(['x'.repeat(1000)]);
+      const response = await client('/', { method: 'POST', headers, body, signal });
+      await response.text();
+      references.push(new WeakRef(headers), new WeakRef(body), new WeakRef(response));
+    }
+  })();
+  // Each connection may keep its last request until it gets the next one.
+  const alive = () => references.slice(0, -6).filter((each) => each.deref() !== undefined).length;
+  expect(await collectUntil(() => alive() === 0)).toBe(true);
+});
+
+it('if both hedged attempts succeed at the same time, the first response is used and the other one cancelled', async () => {
+  const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 1 });
+  const resolvers: ((value: Response) => void)[] = [];
+  const signals: (AbortSignal | null | undefined)[] = [];
+  const send: typeof fetch = async (_, init) => {
+    signals.push(init?.signal);
+    return await new Promise((resolve) => void resolvers.push(resolve));
+  };
+  hedging.answered(1);
+  const client = balancedFetch(['http://a', 'http://b'], { hedging, fetch: send });
+  const response = client('/');
+  await expect.poll(() => resolvers.length).toBe(2);
+  for (const [index, resolve] of resolvers.entries()) resolve(new Response(`response ${index}`));
+  expect(await (await response).text()).toBe('response 0');
+  expect(signals.map((signal) => signal?.aborted)).toEqual([false, true]);
+});
+
+it('the fetch of undici can be used', async () => {
+  const { client, inFlight } = await clientOf(2, { fetch: untyped(undiciFetch) });
+  for (const server of servers.slice(0, 1)) server.handler = status(503);
+  for (let request = 0; request < 3; request++) expect(await (await client('/')).text()).toBe('b');
+  await expect.poll(inFlight).toBe(0);
+});
+
+it.each([
+  [{ attemptTimeoutMs: Number.NaN }, 'attemptTimeoutMs is NaN'],
+  [{ attemptTimeoutMs: 2 ** 31 }, 'attemptTimeoutMs is 2147483648'],
+  [{ attemptTimeoutMs: '100' }, 'attemptTimeoutMs is "100"'],
+  [{ retriesMax: '2' }, 'retriesMax is "2"'],
+  [{ nowMs: 5 }, 'nowMs is 5: it must be a function'],
+  [{ strategy: 'RoundRobin' }, 'strategy is "RoundRobin": it must be an object'],
+  [{ health: {} }, 'health.update is undefined'],
+  [{ budget: 10 }, 'budget is 10'],
+  [{ hedging: true }, 'hedging is true'],
+  [{ fetch: 'fetch' }, 'fetch is "fetch"'],
+  ['options', 'options is "options": it must be an object'],
+])('invalid options are refused: %j', (options, message) => {
+  expect(() => balancedFetch(['http://a'], untyped(options))).toThrow(message);
+});
+
+it.each([
+  ['http://a', 'servers is "http://a": it must be an array'],
+  [[5], 'server address is 5'],
+  [[null], 'server address is null'],
+  [[{ url: 'http://a', weight: '2' }], 'weight of endpoint "http://a" is "2"'],
+  [['http://user:secret@a'], 'the address of server a contains credentials'],
+  [['http://a/api?key=1'], 'contains credentials, a query or a fragment'],
+])('invalid servers are refused: %j', (given, message) => {
+  expect(() => balancedFetch(untyped(given))).toThrow(message);
+});

@@ -1,0 +1,103 @@
+import { Random } from '@synod/core';
+import { Agent, fetch, interceptors, request } from 'undici';
+import { afterEach, expect, it } from 'vitest';
+import { balance } from '../src/fetch/undici.js';
+import { EndpointHealth, RoundRobin } from '../src/index.js';
+import { startServers, status, type TestServer } from './servers.js';
+
+let servers: readonly TestServer[] = [];
+let dispatcher: ReturnType<Agent['compose']> | undefined;
+
+afterEach(async () => {
+  await dispatcher?.destroy();
+  for (const server of servers) await server.stop().catch(() => {});
+});
+
+async function balancing(count: number, retries = false) {
+  servers = await startServers(count);
+  const health = new EndpointHealth();
+  const balanced = balance(
+    servers.map(({ url }) => url),
+    { strategy: new RoundRobin({ random: new Random(1) }), health },
+  );
+  const agent = new Agent();
+  const composed = retries
+    ? agent.compose(balanced, interceptors.retry({ maxRetries: 2, minTimeout: 1 }))
+    : agent.compose(balanced);
+  dispatcher = composed;
+  return { balanced, health, dispatcher: composed };
+}
+
+const service = 'http://service';
+
+it('requests are distributed over the servers, regardless of their origin', async () => {
+  const { balanced, dispatcher: balancedDispatcher } = await balancing(3);
+  for (let count = 0; count < 6; count++) {
+    const pending = request(`${service}/a?b=1`, { dispatcher: balancedDispatcher });
+    expect(balanced.balancer.status().reduce((sum, { inFlight }) => sum + inFlight, 0)).toBe(1);
+    const { statusCode, body } = await pending;
+    expect(statusCode).toBe(200);
+    await body.text();
+  }
+  expect(servers.map(({ requests }) => requests)).toEqual([
+    ['GET /a?b=1', 'GET /a?b=1'],
+    ['GET /a?b=1', 'GET /a?b=1'],
+    ['GET /a?b=1', 'GET /a?b=1'],
+  ]);
+  expect(balanced.balancer.status().map(({ inFlight }) => inFlight)).toEqual([0, 0, 0]);
+});
+
+it("fetch of undici is balanced, and each of undici's retries uses another server", async () => {
+  const { dispatcher: balancedDispatcher } = await balancing(3, true);
+  for (const server of servers.slice(0, 2)) server.handler = status(503);
+  for (let count = 0; count < 3; count++) {
+    const response = await fetch(`${service}/`, { dispatcher: balancedDispatcher });
+    expect([response.status, await response.text()]).toEqual([200, 'c']);
+  }
+});
+
+it('failing servers are ejected, but aborted requests do not count as failures', async () => {
+  const { health, dispatcher: balancedDispatcher } = await balancing(2);
+  await servers[0]?.stop();
+  let refused = 0;
+  for (let count = 0; count < 20; count++) {
+    try {
+      await (await request(service, { dispatcher: balancedDispatcher })).body.text();
+    } catch {
+      refused++;
+    }
+  }
+  expect(refused).toBe(5);
+  expect(health.status().map(({ state }) => state)).toEqual(['ejected', 'fit']);
+  for (const server of servers) server.handler = () => {};
+  await expect(
+    request(service, { dispatcher: balancedDispatcher, signal: AbortSignal.timeout(50) }),
+  ).rejects.toThrow();
+  expect(health.status()[1]).toMatchObject({ failuresInARow: 0 });
+});
+
+it('without servers, a request is rejected with NO_SERVER', async () => {
+  const { balanced, dispatcher: balancedDispatcher } = await balancing(1);
+  balanced.update([]);
+  await expect(request(service, { dispatcher: balancedDispatcher })).rejects.toMatchObject({
+    code: 'NO_SERVER',
+  });
+});
+
+it('an exception of a callback during a retry rejects the request and does not end the process', async () => {
+  servers = await startServers(1);
+  for (const server of servers) server.handler = status(503);
+  let calls = 0;
+  const keyOf = () => {
+    if (++calls > 1) throw new RangeError('no key');
+    return undefined;
+  };
+  const agent = new Agent();
+  const balanced = balance(
+    servers.map(({ url }) => url),
+    { keyOf },
+  );
+  dispatcher = agent.compose(balanced, interceptors.retry({ maxRetries: 2, minTimeout: 1 }));
+  await expect(request(service, { dispatcher })).rejects.toThrow('no key');
+  expect(balanced.balancer.status()[0]?.inFlight).toBe(0);
+});
