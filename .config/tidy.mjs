@@ -31,9 +31,8 @@ const allowedInPure = {
     'crypto',
     'globalThis',
   ],
-  // Detects the platform's checksum functions without importing them. Streams are processed asynchronously.
-  'packages/integrity/src/checksums/platform.ts': ['globalThis', 'node:'],
-  'packages/integrity/src/checksums/digest-stream.ts': ['async', 'await'],
+  // Detects the native checksum function without importing it.
+  'packages/integrity/src/crc32c-native.ts': ['globalThis', 'node:'],
   // A separate entry point that keeps blocks in a file.
   'packages/kv/src/lmdb.ts': ['node:', 'async', 'await'],
   // A separate entry point that starts processes and opens ports for tests.

@@ -45,7 +45,7 @@ const damageTexts: Readonly<Record<FrameDamage, string>> = {
   magic: 'the first byte is not 0xA7',
   header: 'the header checksum is wrong',
   version: 'the header is valid, but has an unknown version',
-  checksum: 'the header is valid, but specifies a checksum that is not accepted',
+  checksum: 'the header is valid, but specifies a checksum other than CRC-32C',
   tooLarge: 'the frame is above the limit',
   payload: 'the payload checksum is wrong',
 };
@@ -93,7 +93,7 @@ export class FrameDecoder {
   #failure: Error | undefined;
 
   /**
-   * @param expectation - Maximum frame size, the salt and the accepted checksums.
+   * @param expectation - Maximum frame size and the salt.
    * @throws InvalidArgumentError when a limit is out of range.
    */
   constructor(expectation: FrameExpectation) {
@@ -182,7 +182,7 @@ export class FrameDecoder {
     end: number,
     deliver: (payload: Uint8Array) => void,
   ): void {
-    if (!frameCheckHolds(bytes, start, end, this.#expectation)) {
+    if (!frameCheckHolds(bytes, start, end)) {
       throw new FrameDamagedError('payload', this.#frameOffset);
     }
     this.#frameOffset += end - start;

@@ -6,13 +6,12 @@
  * offset  bytes  what
  *      0      1  magic 0xA7
  *      1      1  version 1
- *      2      1  checksum of the frame: 0 for CRC-32C, otherwise the id of the algorithm
+ *      2      1  checksum algorithm: 0 for CRC-32C, the only one
  *      3      1  reserved, 0
  *      4      4  payload length
  *      8      4  header check: CRC-32C of bytes 0 to 7
- *     12      4  frame check: CRC-32C of bytes 0 to 7 and of the payload; 0 with another checksum
+ *     12      4  frame check: CRC-32C of bytes 0 to 7 and of the payload
  *     16         payload
- *                digest of bytes 0 to 11 and of the payload; absent with CRC-32C
  * ```
  *
  * The header has its own checksum because the length field is used before the payload has arrived. Without this
@@ -22,10 +21,8 @@
  * older file, for one of its own records (for the same reason, RocksDB's recyclable log has the log number in each
  * record). Later versions of the format will keep this 16-byte header.
  */
-import { type ByteWriter, InvalidArgumentError, isBytes, parseBytes } from '@synod/core';
-import type { ChecksumAlgorithm } from './checksums/algorithm.js';
-import { signedWordAt } from './checksums/crc-tables.js';
-import { crc32cOfRange } from './checksums/crc32c.js';
+import { type ByteWriter, InvalidArgumentError, isBytes, parseBytes, parseInteger } from '@synod/core';
+import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */
 export const frameOverheadBytes = 16;
@@ -44,7 +41,7 @@ const frameCheckOffset = 12;
  * - `magic`: the first byte is not that of a frame.
  * - `header`: the header check fails: the header is corrupted, or was sealed with another salt.
  * - `version`: the header is valid, but has a version that this code does not know.
- * - `checksum`: the header is valid, but names a checksum algorithm that the reader does not accept.
+ * - `checksum`: the header is valid, but names a checksum algorithm other than CRC-32C.
  * - `tooLarge`: the header is valid, but announces a frame above `frameBytesMax`.
  * - `payload`: the frame check fails: the payload is corrupted.
  */
@@ -86,14 +83,12 @@ const damaged: Readonly<Record<FrameDamage, OpenedFrame>> = {
   payload: { type: 'damaged', reason: 'payload' },
 };
 
-/** What a reader accepts: the maximum size, the salt and the checksums. */
+/** What a reader accepts: the maximum size and the salt. */
 export interface FrameExpectation {
-  /** Maximum size of a frame in bytes, including its header and digest: 16 to 2^32 + 15. */
+  /** Maximum size of a frame in bytes, including its header: 16 to 2^32 + 15. */
   readonly frameBytesMax: number;
   /** The salt with which the frames were sealed, 0 to 2^32 - 1. Default 0. */
   readonly salt?: number;
-  /** All checksum algorithms with which a frame may be sealed. Default: only CRC-32C. */
-  readonly checksums?: readonly ChecksumAlgorithm[];
 }
 
 /**
@@ -102,8 +97,7 @@ export interface FrameExpectation {
  *
  * @param payload - The bytes, or parts that are concatenated. Copied.
  * @param salt - A number that writer and reader agree on out of band, 0 to 2^32 - 1. Default 0.
- * @param checksum - Algorithm to use instead of CRC-32C; readers must accept it. Its digest follows the payload.
- * @returns The frame: 16 bytes longer than the payload, plus the digest if the algorithm is not CRC-32C.
+ * @returns The frame: 16 bytes longer than the payload.
  * @throws InvalidArgumentError when the payload is neither a `Uint8Array` nor an array of them, or is longer than
  * 2^32 - 1 bytes, or the salt is out of range.
  *
@@ -114,11 +108,7 @@ export interface FrameExpectation {
  * if (opened.type === 'whole') console.log(opened.payload, opened.end); // Uint8Array [1, 2, 3], 19
  * ```
  */
-export function sealFrame(
-  payload: Uint8Array | readonly Uint8Array[],
-  salt = 0,
-  checksum?: ChecksumAlgorithm,
-): Uint8Array {
+export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0): Uint8Array {
   const parts = isBytes(payload)
     ? [payload]
     : Array.isArray(payload)
@@ -127,9 +117,9 @@ export function sealFrame(
   let payloadBytes = 0;
   for (const part of parts) payloadBytes += parseBytes(part, 'payload').length;
   checkPayloadLength(payloadBytes);
-  checkSalt(salt);
+  parseInteger(salt, 'salt', 0, wordMax);
   const end = frameOverheadBytes + payloadBytes;
-  const frame = new Uint8Array(end + digestBytesOf(checksum));
+  const frame = new Uint8Array(end);
   let position = frameOverheadBytes;
   for (const part of parts) {
     frame.set(part, position);
@@ -137,11 +127,9 @@ export function sealFrame(
   }
   frame[0] = magic;
   frame[1] = version;
-  frame[checksumOffset] = checksum?.id ?? 0;
   setWord(frame, lengthOffset, payloadBytes);
   setWord(frame, headerCheckOffset, headerCheck(frame, 0, salt));
-  if (frame.length === end) setWord(frame, frameCheckOffset, frameCheck(frame, 0, end));
-  else if (checksum !== undefined) frame.set(digestOf(checksum, frame, 0, end), end);
+  setWord(frame, frameCheckOffset, frameCheck(frame, 0, end));
   return frame;
 }
 
@@ -180,12 +168,11 @@ export function beginFrame(writer: ByteWriter): number {
  * @param writer - The writer passed to {@link beginFrame}.
  * @param start - The value that {@link beginFrame} returned.
  * @param salt - See {@link sealFrame}. Default 0.
- * @param checksum - See {@link sealFrame}.
  * @returns Length of the frame in bytes, including its header.
  * @throws InvalidArgumentError when no frame begins at `start`, the payload is longer than 2^32 - 1 bytes or the salt
  * is out of range.
  */
-export function endFrame(writer: ByteWriter, start: number, salt = 0, checksum?: ChecksumAlgorithm): number {
+export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
   const bytes = writer.view();
   const frameBytes = bytes.length - start;
   if (bytes[start] !== magic || frameBytes < frameOverheadBytes) {
@@ -194,16 +181,11 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0, checksum?:
     );
   }
   checkPayloadLength(frameBytes - frameOverheadBytes);
-  checkSalt(salt);
-  if (checksum !== undefined) writer.patchU32(start, magic | (version << 8) | (checksum.id << 16));
+  parseInteger(salt, 'salt', 0, wordMax);
   writer.patchU32(start + lengthOffset, frameBytes - frameOverheadBytes);
   writer.patchU32(start + headerCheckOffset, headerCheck(bytes, start, salt));
-  if (checksum === undefined || digestBytesOf(checksum) === 0) {
-    writer.patchU32(start + frameCheckOffset, frameCheck(bytes, start, bytes.length));
-    return frameBytes;
-  }
-  writer.raw(digestOf(checksum, bytes, start, bytes.length));
-  return frameBytes + checksum.digestBytes;
+  writer.patchU32(start + frameCheckOffset, frameCheck(bytes, start, bytes.length));
+  return frameBytes;
 }
 
 /**
@@ -221,14 +203,12 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0, checksum?:
 export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameExpectation): OpenedFrame {
   if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   checkExpectation(expectation);
-  if (!Number.isSafeInteger(offset) || offset < 0) {
-    throw new InvalidArgumentError(`offset is ${offset}: it must be an integer, 0 or greater`);
-  }
+  parseInteger(offset, 'offset', 0);
   const needed = neededBytes(bytes, offset, bytes.length, expectation);
   if (typeof needed === 'string') return damaged[needed];
   const end = offset + needed;
   if (end > bytes.length) return { type: 'incomplete', needed };
-  if (!frameCheckHolds(bytes, offset, end, expectation)) return damaged.payload;
+  if (!frameCheckHolds(bytes, offset, end)) return damaged.payload;
   return { type: 'whole', payload: payloadOf(bytes, offset), end };
 }
 
@@ -253,10 +233,8 @@ export function neededBytes(
   if (wordAt(bytes, start + headerCheckOffset) !== headerCheck(bytes, start, expectation.salt ?? 0))
     return 'header';
   if (bytes[start + 1] !== version || bytes[start + 3] !== 0) return 'version';
-  const id = bytes[start + checksumOffset] ?? 0;
-  const checksum = acceptedChecksum(id, expectation);
-  if (checksum === undefined && (id !== 0 || expectation.checksums !== undefined)) return 'checksum';
-  const frameBytes = frameOverheadBytes + wordAt(bytes, start + lengthOffset) + digestBytesOf(checksum);
+  if (bytes[start + checksumOffset] !== 0) return 'checksum';
+  const frameBytes = frameOverheadBytes + wordAt(bytes, start + lengthOffset);
   return frameBytes > expectation.frameBytesMax ? 'tooLarge' : frameBytes;
 }
 
@@ -266,22 +244,9 @@ export function neededBytes(
  * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
  * @param end - Offset after the frame.
- * @param expectation - What the reader accepts.
  */
-export function frameCheckHolds(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  expectation: FrameExpectation,
-): boolean {
-  const check = wordAt(bytes, start + frameCheckOffset);
-  const id = bytes[start + checksumOffset] ?? 0;
-  if (id === 0) return check === frameCheck(bytes, start, end);
-  const checksum = acceptedChecksum(id, expectation);
-  if (checksum === undefined || check !== 0) return false;
-  const payloadEnd = end - checksum.digestBytes;
-  const digest = digestOf(checksum, bytes, start, payloadEnd);
-  return digest.every((byte, place) => byte === bytes[payloadEnd + place]);
+export function frameCheckHolds(bytes: Uint8Array, start: number, end: number): boolean {
+  return wordAt(bytes, start + frameCheckOffset) === frameCheck(bytes, start, end);
 }
 
 /**
@@ -304,12 +269,8 @@ export function payloadOf(bytes: Uint8Array, start: number): Uint8Array {
  */
 export function checkExpectation(expectation: FrameExpectation): void {
   const { frameBytesMax, salt } = expectation;
-  if (!isIntegerWithin(frameBytesMax, frameOverheadBytes, frameOverheadBytes + wordMax)) {
-    throw new InvalidArgumentError(
-      `frameBytesMax is ${frameBytesMax}: it must be an integer from ${frameOverheadBytes} to ${frameOverheadBytes + wordMax}`,
-    );
-  }
-  if (salt !== undefined) checkSalt(salt);
+  parseInteger(frameBytesMax, 'frameBytesMax', frameOverheadBytes, frameOverheadBytes + wordMax);
+  if (salt !== undefined) parseInteger(salt, 'salt', 0, wordMax);
 }
 
 function headerCheck(bytes: Uint8Array, start: number, salt: number): number {
@@ -325,44 +286,15 @@ function frameCheck(bytes: Uint8Array, start: number, end: number): number {
   return crc32cOfRange(bytes, start + frameOverheadBytes, end, wordAt(bytes, start + headerCheckOffset));
 }
 
-/**
- * Computes the digest over the header, including its check, and the payload. So the digest depends on the salt, too.
- */
-function digestOf(checksum: ChecksumAlgorithm, bytes: Uint8Array, start: number, end: number): Uint8Array {
-  return checksum
-    .create()
-    .update(bytes.subarray(start, start + frameCheckOffset))
-    .update(bytes.subarray(start + frameOverheadBytes, end))
-    .digest();
-}
-
-/** Returns the size of the digest after the payload. It is 0 for CRC-32C, which is stored in the header. */
-function digestBytesOf(checksum: ChecksumAlgorithm | undefined): number {
-  return checksum === undefined || checksum.id === 0 ? 0 : checksum.digestBytes;
-}
-
-function acceptedChecksum(id: number, { checksums }: FrameExpectation): ChecksumAlgorithm | undefined {
-  return checksums?.find((checksum) => checksum.id === id);
-}
-
 function checkPayloadLength(payloadBytes: number): void {
   if (payloadBytes > wordMax) {
     throw new InvalidArgumentError(`payload has ${payloadBytes} bytes: at most ${wordMax} are allowed`);
   }
 }
 
-function checkSalt(salt: number): void {
-  if (!isIntegerWithin(salt, 0, wordMax)) {
-    throw new InvalidArgumentError(`salt is ${salt}: it must be an integer from 0 to ${wordMax}`);
-  }
-}
-
-function isIntegerWithin(value: number, least: number, most: number): boolean {
-  return Number.isSafeInteger(value) && value >= least && value <= most;
-}
-
 function wordAt(bytes: Uint8Array, position: number): number {
-  return signedWordAt(bytes, position) >>> 0;
+  const low = (bytes[position] ?? 0) | ((bytes[position + 1] ?? 0) << 8);
+  return (low | ((bytes[position + 2] ?? 0) << 16) | ((bytes[position + 3] ?? 0) << 24)) >>> 0;
 }
 
 function setWord(bytes: Uint8Array, position: number, value: number): void {

@@ -1,7 +1,7 @@
 /**
- * Integrity checks for stored and transmitted data: checksum algorithms by name, CRC-32C with the fastest
- * implementation of the platform, a textbook prime-modulus sum, and the sealed frames that Synod uses in its log and on
- * the wire. Works on any JavaScript platform, and uses native code where available.
+ * Integrity checks for stored and transmitted data: CRC-32C, a textbook sum modulo a prime, the sealed frames that
+ * Synod uses in its log and on the wire, and exactly-once delivery over a lossy link. Works on any JavaScript platform,
+ * and uses native code where available.
  *
  * @example Detect a changed byte in a sealed frame.
  * ```ts
@@ -23,14 +23,14 @@ export type {
   SenderCheckpoint,
   SenderOptions,
 } from './ack-retry/options.js';
-export { DeliveryReceiver } from './ack-retry/receiver.js';
 export type {
   ReceiverEffects,
   ReceiverEvent,
   ReceiverInput,
   ReceiverStatus,
-} from './ack-retry/receiver-values.js';
-export type { RetryBudgetOptions } from './ack-retry/retry-budget.js';
+} from './ack-retry/receiver.js';
+export { DeliveryReceiver } from './ack-retry/receiver.js';
+export type { RetryBudgetOptions } from './ack-retry/retransmission.js';
 export { encodeSegment } from './ack-retry/segment-codec.js';
 export type {
   AcceptSegment,
@@ -51,18 +51,8 @@ export type {
   SenderState,
   SenderStatus,
 } from './ack-retry/sender-values.js';
-export { adler32, combineAdler32 } from './checksums/adler32.js';
-export type { ChecksumAlgorithm, ChecksumName, RunningChecksum } from './checksums/algorithm.js';
-export type { BackendReport, ChecksumBackend } from './checksums/crc-backends.js';
-export { combineCrc32, crc32, crc32Backends } from './checksums/crc32.js';
-export { combineCrc32c, crc32c, crc32cBackends } from './checksums/crc32c.js';
-export { digestStream } from './checksums/digest-stream.js';
-export {
-  checksumAlgorithm,
-  checksumAlgorithmById,
-  checksumNames,
-  UnknownChecksumError,
-} from './checksums/registry.js';
+export { crc32c, crc32cBackends } from './crc32c.js';
+export type { BackendReport, ChecksumBackend } from './crc32c-native.js';
 export {
   beginFrame,
   endFrame,
@@ -74,5 +64,4 @@ export {
   sealFrame,
 } from './frame.js';
 export { FrameDamagedError, FrameDecoder, FrameTooLargeError } from './frame-decoder.js';
-export { FrameSearch, type FrameSearchOptions } from './frame-search.js';
 export { checksum } from './prime-sum.js';

@@ -3,16 +3,11 @@ import { runInNewContext } from 'node:vm';
 import { InvalidArgumentError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import {
-  adler32,
   checksum,
-  checksumAlgorithm,
-  checksumNames,
-  crc32,
   crc32c,
   DeliveryReceiver,
   DeliverySender,
   FrameDecoder,
-  FrameSearch,
   openFrame,
   sealFrame,
 } from '../src/index.js';
@@ -35,30 +30,21 @@ function foreignBytes(length: number): Uint8Array {
 }
 
 describe('a checksum', () => {
-  const functions = { crc32, crc32c, adler32, checksum: (data: Uint8Array) => checksum(data, 251) };
+  const functions = { crc32c, checksum: (data: Uint8Array) => checksum(data, 251) };
 
   it('of anything but bytes is rejected', () => {
     for (const value of notBytes) {
       for (const [name, digest] of Object.entries(functions))
         expect(() => Reflect.apply(digest, undefined, [value]), name).toThrow(InvalidArgumentError);
-      for (const name of checksumNames) {
-        const algorithm = checksumAlgorithm(name);
-        expect(() => Reflect.apply(algorithm.digest, algorithm, [value]), name).toThrow(
-          'must be a Uint8Array',
-        );
-        const running = algorithm.create();
-        expect(() => Reflect.apply(running.update, running, [value]), name).toThrow(InvalidArgumentError);
-      }
     }
-    expect(() => Reflect.apply(crc32, undefined, ['abc'])).toThrow('data is "abc": it must be a Uint8Array');
+    expect(() => Reflect.apply(crc32c, undefined, ['abc'])).toThrow('data is "abc": it must be a Uint8Array');
   });
 
   it('accepts only a checksum as the previous value', () => {
     for (const previous of [null, '1', Number.NaN, -1, 0.5, 2 ** 32])
-      for (const digest of [crc32, crc32c, adler32])
-        expect(() => Reflect.apply(digest, undefined, [new Uint8Array(1), previous])).toThrow(
-          InvalidArgumentError,
-        );
+      expect(() => Reflect.apply(crc32c, undefined, [new Uint8Array(1), previous])).toThrow(
+        InvalidArgumentError,
+      );
   });
 
   it('does not depend on the realm of the byte array', () => {
@@ -66,10 +52,6 @@ describe('a checksum', () => {
       const foreign = foreignBytes(length);
       const own = Uint8Array.from(foreign);
       for (const digest of Object.values(functions)) expect(digest(foreign)).toBe(digest(own));
-      for (const name of checksumNames) {
-        const algorithm = checksumAlgorithm(name);
-        expect(algorithm.digest(foreign)).toEqual(algorithm.digest(own));
-      }
     }
   });
 });
@@ -92,18 +74,14 @@ describe('a frame', () => {
 
   it('is decoded correctly after a call with invalid arguments', () => {
     const frame = sealFrame(Uint8Array.of(1, 2));
-    for (const decoder of [
-      new FrameDecoder({ frameBytesMax }),
-      new FrameSearch({ frameBytesMax, onSkipped: () => {} }),
-    ]) {
-      const payloads: number[][] = [];
-      decoder.push(frame.subarray(0, 9), () => {});
-      for (const value of notBytes)
-        expect(() => Reflect.apply(decoder.push, decoder, [value, () => {}])).toThrow(InvalidArgumentError);
-      expect(() => Reflect.apply(decoder.push, decoder, [frame, undefined])).toThrow(InvalidArgumentError);
-      decoder.push(frame.subarray(9), (payload) => payloads.push([...payload]));
-      expect(payloads).toEqual([[1, 2]]);
-    }
+    const decoder = new FrameDecoder({ frameBytesMax });
+    const payloads: number[][] = [];
+    decoder.push(frame.subarray(0, 9), () => {});
+    for (const value of notBytes)
+      expect(() => Reflect.apply(decoder.push, decoder, [value, () => {}])).toThrow(InvalidArgumentError);
+    expect(() => Reflect.apply(decoder.push, decoder, [frame, undefined])).toThrow(InvalidArgumentError);
+    decoder.push(frame.subarray(9), (payload) => payloads.push([...payload]));
+    expect(payloads).toEqual([[1, 2]]);
   });
 });
 

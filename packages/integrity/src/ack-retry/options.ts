@@ -1,7 +1,6 @@
 /** Options of senders and receivers, with their ranges and validation. */
-import { describeValue, InvalidArgumentError, parseInteger, parseObject } from '@synod/core';
-import type { TimeoutBounds } from './retransmission-timer.js';
-import type { RetryBudgetOptions } from './retry-budget.js';
+import { describeValue, InvalidArgumentError, parseInteger, parseNumber, parseObject } from '@synod/core';
+import type { RetryBudgetOptions, TimeoutBounds } from './retransmission.js';
 import type { SegmentLimits } from './segment-codec.js';
 
 /**
@@ -188,8 +187,8 @@ export function parseSenderOptions(options: SenderOptions): SenderSettings {
       'timeoutMaxMs',
       timeoutMinMs,
     ),
-    clockGranularityMs: parseReal(options.clockGranularityMs ?? 1, 'clockGranularityMs', 0, 1000),
-    jitter: parseReal(options.jitter ?? 0.25, 'jitter', 0, 1),
+    clockGranularityMs: parseNumber(options.clockGranularityMs ?? 1, 'clockGranularityMs', 0, 1000),
+    jitter: parseNumber(options.jitter ?? 0.25, 'jitter', 0, 1),
     deadAfterMs: parseInteger(options.deadAfterMs ?? 60_000, 'deadAfterMs', 1),
     retryBudget: parseBudget(options.retryBudget ?? {}, windowBlocks),
   };
@@ -240,15 +239,8 @@ function parseEpoch(given: number, restored: number | undefined): number {
 
 function parseBudget(options: RetryBudgetOptions, windowBlocks: number): Required<RetryBudgetOptions> {
   return {
-    perBlock: parseReal(options.perBlock ?? 1, 'retryBudget.perBlock', 0, 100),
-    perSecond: parseReal(options.perSecond ?? 10, 'retryBudget.perSecond', 0.001, 1_000_000),
-    burst: parseReal(options.burst ?? windowBlocks, 'retryBudget.burst', 1, 2 ** 30),
+    perBlock: parseNumber(options.perBlock ?? 1, 'retryBudget.perBlock', 0, 100),
+    perSecond: parseNumber(options.perSecond ?? 10, 'retryBudget.perSecond', 0.001, 1_000_000),
+    burst: parseNumber(options.burst ?? windowBlocks, 'retryBudget.burst', 1, 2 ** 30),
   };
-}
-
-function parseReal(value: number, subject: string, least: number, most: number): number {
-  if (Number.isFinite(value) && value >= least && value <= most) return value;
-  throw new InvalidArgumentError(
-    `${subject} is ${describeValue(value)}: it must be a number from ${least} to ${most}`,
-  );
 }

@@ -5,7 +5,7 @@
  */
 
 /** State of a block. */
-export type BlockState = 'offered' | 'inFlight' | 'lost' | 'received';
+type BlockState = 'offered' | 'inFlight' | 'lost' | 'received';
 
 const offered = 0;
 const inFlight = 1;

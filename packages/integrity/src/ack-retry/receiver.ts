@@ -1,7 +1,6 @@
 /** The receiving end: delivers each block once and acknowledges what it has received. */
 
 import { parseBytes, parseObject } from '@synod/core';
-import { Arrivals } from './arrivals.js';
 import {
   checkTime,
   parseReceiverOptions,
@@ -9,10 +8,83 @@ import {
   type ReceiverOptions,
   type ReceiverSettings,
 } from './options.js';
-import type { ReceiverEffects, ReceiverEvent, ReceiverInput, ReceiverStatus } from './receiver-values.js';
 import { readForReceiver, type SegmentSink } from './segment-codec.js';
-import type { DataSegment, OpenSegment, ResetReason, Segment, SegmentToReceiver } from './segments.js';
-import { fromSerial, toSerial } from './serial.js';
+import {
+  type DataSegment,
+  fromSerial,
+  type OpenSegment,
+  type ResetReason,
+  type Segment,
+  type SegmentToReceiver,
+  toSerial,
+} from './segments.js';
+
+/** Inputs of a receiver. `nowMs` is the time of a monotonic clock, in milliseconds. */
+export type ReceiverInput =
+  /** Bytes were received: one or more segments. */
+  | { readonly type: 'receive'; readonly nowMs: number; readonly bytes: Uint8Array }
+  /** The time `wakeAtMs` has come. */
+  | { readonly type: 'tick'; readonly nowMs: number };
+
+/** An event of a receiver. */
+export type ReceiverEvent =
+  /** A sender opened a new session. `lost` counts the blocks that were still missing from the previous session. */
+  | {
+      readonly type: 'sessionOpened';
+      readonly senderEpoch: number;
+      readonly first: number;
+      readonly previousEpoch: number;
+      readonly lost: number;
+    }
+  /** The same sender reconnected. It continues from `next`. */
+  | { readonly type: 'sessionResumed'; readonly senderEpoch: number; readonly next: number }
+  /** The last block of the session was delivered. */
+  | { readonly type: 'ended'; readonly next: number }
+  /** A segment with a valid checksum was dropped because its content is invalid. */
+  | { readonly type: 'segmentRefused'; readonly reason: string };
+
+/**
+ * Effects that the receiver has produced since the last call of `takeEffects`. Execute them in this order: deliver the
+ * blocks, persist the state that must survive a crash, and only then send. If blocks are acknowledged before they are
+ * durable, a crash can lose them.
+ */
+export interface ReceiverEffects {
+  /**
+   * Blocks to deliver to the application. Each block appears exactly once. Blocks received in order are views of the
+   * bytes passed to `step`.
+   */
+  readonly deliver: readonly Uint8Array[];
+  /** Segments to send, in order. */
+  readonly send: readonly Segment[];
+  /** Events to report. At most 64 of them are `segmentRefused` events. */
+  readonly events: readonly ReceiverEvent[];
+}
+
+/** Status of a receiver. Counters start when the receiver is created. */
+export interface ReceiverStatus {
+  readonly epoch: number;
+  /** 0 when no sender has connected yet. */
+  readonly senderEpoch: number;
+  /** Sequence number of the next block in order. */
+  readonly next: number;
+  /** Blocks that arrived out of order and still follow a missing block. */
+  readonly heldBlocks: number;
+  readonly heldBytes: number;
+  readonly delivered: number;
+  /** Blocks received more than once. */
+  readonly duplicates: number;
+  /** Total number of blocks received out of order. */
+  readonly outOfOrder: number;
+  /** Blocks dropped because the window had no room for them, or because out-of-order blocks are not kept. */
+  readonly unheld: number;
+  readonly acknowledgements: number;
+  /** Number of `receive` inputs whose bytes failed a checksum. */
+  readonly corrupt: number;
+  /** Segments with a valid checksum but invalid content. */
+  readonly refused: number;
+  /** Segments of another session, or of a session that must be reopened first. */
+  readonly stale: number;
+}
 
 /**
  * While a block is missing, every second received block is acknowledged, because the sender detects losses from these
@@ -357,5 +429,119 @@ export class DeliveryReceiver {
   #report(event: ReceiverEvent): void {
     this.#events ??= [];
     if (this.#events.length < eventsMax || event.type !== 'segmentRefused') this.#events.push(event);
+  }
+}
+
+/** The blocks received beyond `next`, as ranges for a selective acknowledgement. */
+interface ReceivedRanges {
+  readonly ranges: readonly number[];
+  readonly hasMore: boolean;
+}
+
+/**
+ * Tracks which blocks a receiver has received out of order and, in an ordered channel, holds the blocks themselves.
+ * Stored in a ring buffer that never grows beyond the window.
+ */
+class Arrivals {
+  #next: number;
+  /** One more than the highest received sequence number. */
+  #highest: number;
+  #blocks: Uint8Array[] = new Array<Uint8Array>(16).fill(noBlock);
+  #isReceived = new Uint8Array(16);
+  #held = 0;
+  #bytes = 0;
+
+  constructor(next: number) {
+    this.#next = next;
+    this.#highest = next;
+  }
+
+  /** Sequence number of the next block in order. */
+  get next(): number {
+    return this.#next;
+  }
+
+  /** One more than the highest received sequence number. */
+  get highest(): number {
+    return this.#highest;
+  }
+
+  /** Number of blocks received out of order. */
+  get held(): number {
+    return this.#held;
+  }
+
+  /** Total size of the blocks that are held, in bytes. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether the block with this sequence number was received. The number must be greater than `next`. */
+  has(sequence: number): boolean {
+    return sequence < this.#highest && this.#isReceived[sequence % this.#isReceived.length] === 1;
+  }
+
+  /** Stores a block that was received out of order and is not stored yet. */
+  hold(sequence: number, block: Uint8Array): void {
+    while (sequence - this.#next >= this.#isReceived.length) this.#grow();
+    const place = sequence % this.#isReceived.length;
+    this.#isReceived[place] = 1;
+    this.#blocks[place] = block;
+    this.#held++;
+    this.#bytes += block.length;
+    this.#highest = Math.max(this.#highest, sequence + 1);
+  }
+
+  /** Advances past the next block, which was received in order. */
+  advance(): void {
+    this.#next++;
+    this.#highest = Math.max(this.#highest, this.#next);
+  }
+
+  /**
+   * If the next block in order has already arrived, removes it from the buffer, advances `next` and returns the block.
+   */
+  takeNext(): Uint8Array | undefined {
+    if (this.#held === 0) return undefined;
+    const place = this.#next % this.#isReceived.length;
+    if (this.#isReceived[place] === 0) return undefined;
+    const block = this.#blocks[place] ?? noBlock;
+    this.#isReceived[place] = 0;
+    this.#blocks[place] = noBlock;
+    this.#held--;
+    this.#bytes -= block.length;
+    this.#next++;
+    return block;
+  }
+
+  /**
+   * Returns the ranges received beyond the next block, in ascending order, as pairs: number of missing blocks, then
+   * number of received blocks.
+   */
+  ranges(most: number): ReceivedRanges {
+    if (this.#held === 0) return { ranges: nothing, hasMore: false };
+    const ranges: number[] = [];
+    const room = this.#isReceived.length;
+    let sequence = this.#next;
+    while (sequence < this.#highest) {
+      if (ranges.length === 2 * most) return { ranges, hasMore: true };
+      const missingFrom = sequence;
+      while (this.#isReceived[sequence % room] === 0) sequence++;
+      const receivedFrom = sequence;
+      while (sequence < this.#highest && this.#isReceived[sequence % room] === 1) sequence++;
+      ranges.push(receivedFrom - missingFrom, sequence - receivedFrom);
+    }
+    return { ranges, hasMore: false };
+  }
+
+  #grow(): void {
+    const [blocks, isReceived] = [this.#blocks, this.#isReceived];
+    this.#blocks = new Array<Uint8Array>(isReceived.length * 2).fill(noBlock);
+    this.#isReceived = new Uint8Array(isReceived.length * 2);
+    for (let sequence = this.#next; sequence < this.#highest; sequence++) {
+      const [old, place] = [sequence % isReceived.length, sequence % this.#isReceived.length];
+      this.#blocks[place] = blocks[old] ?? noBlock;
+      this.#isReceived[place] = isReceived[old] ?? 0;
+    }
   }
 }

@@ -170,7 +170,7 @@ function readSegments<Accepted>(
     const isForThisEnd =
       (decode === decodeForReceiver) === (type === typeNumbers.open || type === typeNumbers.data);
     if (isForThisEnd) {
-      if (!frameCheckHolds(bytes, start, end, expectation)) return sink.onDamaged();
+      if (!frameCheckHolds(bytes, start, end)) return sink.onDamaged();
       readOne(type, payloadOf(bytes, start), limits, sink, decode);
     }
     start = end;

@@ -1,20 +1,32 @@
 /** The sending end: holds each block until the receiver has acknowledged it, and retransmits it when necessary. */
 import { parseArray, parseBytes, parseObject, Random } from '@synod/core';
-import { refusalOf } from './offer-refusal.js';
 import {
   checkTime,
+  type DeliveryLimits,
   parseSenderOptions,
   type SenderCheckpoint,
   type SenderOptions,
   type SenderSettings,
 } from './options.js';
-import { RetransmissionTimer, RoundTripTime } from './retransmission-timer.js';
+import { RetransmissionTimer, RoundTripTime } from './retransmission.js';
 import { readForSender, type SegmentSink } from './segment-codec.js';
-import type { AcceptSegment, AcknowledgementSegment, ResetSegment, SegmentToSender } from './segments.js';
-import { SenderOutbox } from './sender-outbox.js';
-import type { SenderEffects, SenderInput, SenderState, SenderStatus } from './sender-values.js';
+import {
+  type AcceptSegment,
+  type AcknowledgementSegment,
+  fromSerial,
+  type ResetSegment,
+  type SegmentToSender,
+  toSerial,
+} from './segments.js';
+import {
+  type OfferRefusal,
+  type SenderEffects,
+  type SenderInput,
+  SenderOutbox,
+  type SenderState,
+  type SenderStatus,
+} from './sender-values.js';
 import { Sending } from './sending.js';
-import { fromSerial, toSerial } from './serial.js';
 
 /**
  * A connection number consists of a counter and a random part. This value is the exclusive upper bound of the random
@@ -409,4 +421,50 @@ export class DeliverySender {
     this.#refused++;
     this.#outbox.report({ type: 'segmentRefused', reason });
   }
+}
+
+/** State of a sender when blocks are offered. */
+interface OfferState {
+  readonly isLost: boolean;
+  readonly isFinished: boolean;
+  readonly freeBlocks: number;
+  readonly freeBytes: number;
+}
+
+/** Returns why blocks are refused, or `undefined` when they are accepted. An offer is refused as a whole. */
+function refusalOf(
+  blocks: readonly Uint8Array[],
+  { blockBytesMax, windowBlocks, windowBytes }: Required<DeliveryLimits>,
+  { isLost, isFinished, freeBlocks, freeBytes }: OfferState,
+): OfferRefusal | undefined {
+  let bytes = 0;
+  let largest = 0;
+  for (const block of blocks) {
+    bytes += block.length;
+    largest = Math.max(largest, block.length);
+  }
+  if (isLost)
+    return {
+      code: 'SESSION_LOST',
+      message: 'the session is lost: create a sender with a greater epoch',
+      blocks,
+    };
+  if (isFinished)
+    return {
+      code: 'FINISHED',
+      message: 'the sender is finished: offer all blocks before the "finish" input',
+      blocks,
+    };
+  if (largest > blockBytesMax) {
+    const message = `a block has ${largest} bytes: at most ${blockBytesMax} (blockBytesMax) are allowed`;
+    return { code: 'TOO_LARGE', message, blocks };
+  }
+  const offered = `${blocks.length} blocks of ${bytes} bytes are offered`;
+  if (blocks.length > windowBlocks || bytes > windowBytes) {
+    const message = `${offered} at once: the window has room for ${windowBlocks} blocks and ${windowBytes} bytes`;
+    return { code: 'TOO_LARGE', message, blocks };
+  }
+  if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
+  const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the "writable" event`;
+  return { code: 'WINDOW_FULL', message, blocks };
 }

@@ -5,15 +5,14 @@
  * retransmissions (packet numbers, RFC 9002 sections 3 and 6.1). Second, if no more acknowledgements arrive, the
  * retransmission timer expires.
  */
-import { NumberQueue } from './number-queue.js';
 import type { SenderSettings } from './options.js';
 import { Outstanding } from './outstanding.js';
-import { RetryBudget } from './retry-budget.js';
-import type { SenderOutbox } from './sender-outbox.js';
-import { toSerial } from './serial.js';
+import { RetryBudget } from './retransmission.js';
+import { toSerial } from './segments.js';
+import type { SenderOutbox } from './sender-values.js';
 
 /** The receive window of the peer. */
-export interface PeerWindow {
+interface PeerWindow {
   readonly windowBlocks: number;
   readonly windowBytes: number;
   /** Whether the peer keeps blocks that arrive out of order. */
@@ -21,7 +20,7 @@ export interface PeerWindow {
 }
 
 /** Content of an acknowledgement, with full numbers instead of serial numbers. */
-export interface AcknowledgedBlocks {
+interface AcknowledgedBlocks {
   /** All blocks before this one were delivered. */
   readonly next: number;
   /** Blocks received beyond `next`, as pairs: number of missing blocks, then number of received ones. */
@@ -361,5 +360,62 @@ class Acknowledged {
     if (tries !== 1 || transmission <= this.#transmission) return;
     this.#transmission = transmission;
     this.sentAtMs = sentAtMs;
+  }
+}
+
+/**
+ * A first-in, first-out queue of numbers in a growing ring buffer. An array would move all remaining elements on each
+ * `shift`.
+ */
+class NumberQueue {
+  #ring = new Float64Array(16);
+  #taken = 0;
+  #pushed = 0;
+
+  /** Number of queued elements. */
+  get length(): number {
+    return this.#pushed - this.#taken;
+  }
+
+  /** Total number of elements pushed so far. */
+  get pushed(): number {
+    return this.#pushed;
+  }
+
+  /** Total number of elements removed so far, which is also the position of the oldest queued one. */
+  get taken(): number {
+    return this.#taken;
+  }
+
+  /** The oldest number; 0 when the queue is empty. */
+  get oldest(): number {
+    return this.#ring[this.#taken % this.#ring.length] ?? 0;
+  }
+
+  /** Adds a number at the end. */
+  push(number: number): void {
+    if (this.length === this.#ring.length) this.#grow();
+    this.#ring[this.#pushed % this.#ring.length] = number;
+    this.#pushed++;
+  }
+
+  /** Removes and returns the oldest number. */
+  shift(): number {
+    const { oldest } = this;
+    if (this.#taken < this.#pushed) this.#taken++;
+    return oldest;
+  }
+
+  /** Removes all numbers. */
+  clear(): void {
+    this.#taken = this.#pushed;
+  }
+
+  #grow(): void {
+    const grown = new Float64Array(this.#ring.length * 2);
+    for (let place = this.#taken; place < this.#pushed; place++) {
+      grown[place % grown.length] = this.#ring[place % this.#ring.length] ?? 0;
+    }
+    this.#ring = grown;
   }
 }

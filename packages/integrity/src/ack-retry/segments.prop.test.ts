@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fromSerial, toSerial } from './serial.js';
+import { fromSerial, toSerial } from './segments.js';
 
 describe('32-bit serial numbers (RFC 1982)', () => {
   it('can be converted back with any known number that is less than 2^31 away', () => {

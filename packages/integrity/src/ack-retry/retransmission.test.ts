@@ -1,6 +1,6 @@
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { RetransmissionTimer, RoundTripTime } from './retransmission-timer.js';
+import { RetransmissionTimer, RoundTripTime } from './retransmission.js';
 
 const setting = { nowMs: 0, timeoutMs: 1000, timeoutMaxMs: 60_000, peerDelayMs: 0 };
 
