@@ -40,8 +40,9 @@ export async function setup() {
     if (isInstalled(wanted)) return;
     fs.rmSync(stampFile, { force: true });
     say(`installing dependencies with ${manifest.packageManager} (about 20 seconds the first time)`);
-    const code = await pnpm(['install', '--frozen-lockfile', '--reporter=append-only']);
+    const { code, output } = await tryPnpm(['install', '--frozen-lockfile', '--reporter=append-only']);
     if (code !== 0) {
+      process.stderr.write(output);
       say(`the install failed with exit code ${code}; run the same command again once the cause is gone`);
       process.exit(code);
     }
@@ -53,14 +54,26 @@ export async function setup() {
 
 /** Runs pnpm in the root directory with inherited standard streams. Resolves with its exit code. */
 export function pnpm(args, environment = {}) {
+  return exitCode(spawnPnpm(args, 'inherit', environment));
+}
+
+/** Runs pnpm in the root directory without printing anything. Resolves with { code, output }. */
+export async function tryPnpm(args) {
+  const child = spawnPnpm(args, ['ignore', 'pipe', 'pipe'], { NO_COLOR: '1', FORCE_COLOR: '0' });
+  const chunks = [];
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => chunks.push(chunk));
+  const code = await exitCode(child);
+  return { code, output: Buffer.concat(chunks).toString() };
+}
+
+function spawnPnpm(args, stdio, environment) {
   const npx = process.platform === 'win32' ? 'npx.cmd' : 'npx';
-  const child = spawn(npx, ['--yes', '--loglevel=error', manifest.packageManager, ...args], {
+  return spawn(npx, ['--yes', '--loglevel=error', '--prefer-offline', manifest.packageManager, ...args], {
     cwd: root,
-    stdio: 'inherit',
+    stdio,
     shell: process.platform === 'win32',
     env: { ...cleanEnvironment(), ...environment },
   });
-  return exitCode(child);
 }
 
 /** Resolves with the exit code of a child process. Signals that this process receives are forwarded to the child. */
@@ -84,7 +97,7 @@ export function exitCode(child) {
       say(`cannot start ${child.spawnfile}: ${error.message}`);
       settle(127);
     });
-    child.on('exit', (code, signal) => settle(signal === null ? code : 128 + signalNumber(signal)));
+    child.on('close', (code, signal) => settle(signal === null ? code : 128 + signalNumber(signal)));
   });
 }
 

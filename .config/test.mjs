@@ -1,116 +1,153 @@
-// `npm test`: installs the dependencies if necessary, builds everything, runs all checks of .config/package.json with
-// turbo, and prints a summary of what passed and failed, including results from turbo's cache.
-// `npm test -- lint types` runs only these checks. `npm test -- --long` also runs the tests that take minutes: all tests
-// of real processes with both engines, memory with large values, and attacks. Other options are passed to turbo.
+// `npm test`: installs the dependencies if necessary, builds everything, and runs the checks beside the tests. It prints
+// progress, and ends with the failures, the command that repeats each of them, and the totals.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import { pnpm, readJson, root, say, setup } from './pm.mjs';
+import { parseArgs } from 'node:util';
+import { pnpm, readJson, root, say, setup, tryPnpm } from './pm.mjs';
 
-const resultsFile = path.join(root, '.config', '.cache', 'test-results.json');
-const summaries = path.join(root, '.turbo', 'runs');
-const testTask = '@synod/tools#check:tests';
-const allChecks = Object.keys(readJson(path.join(root, '.config', 'package.json')).scripts)
-  .filter((script) => script.startsWith('check:'))
-  .map((script) => script.slice('check:'.length));
-const noTests = { passed: 0, failed: 0, skipped: 0, failures: [], missing: false };
-/** The checks that run built programs and packages. */
-const checksOfBuilds = ['release', 'simulation', 'tests'];
+/** The turbo task of each check. */
+const checks = {
+  types: '@synod/tools#check:types',
+  lint: '@synod/tools#check:lint',
+  promises: '@synod/tools#check:promises',
+  structure: '@synod/tools#check:structure',
+  exports: '@synod/tools#check:exports',
+  tidy: '@synod/tools#check:tidy',
+  simulation: '@synod/tools#check:simulation',
+  release: '@synod/tools#check:release',
+  docs: '@synod/docs#docs',
+};
+/** The projects of vitest.config.ts in each group of tests. */
+const groups = { tests: ['unit', 'simulations', 'smoke'], processes: ['e2e*'] };
+const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
+const quickChecks = [...checksOfSource, 'simulation'];
 
-await main(process.argv.slice(2));
+const usage = `Usage: npm test -- [NAMES] [--all] [--long] [--force]
 
-async function main(args) {
-  const started = Date.now();
-  const checks = chosenChecks(args.filter((argument) => !argument.startsWith('-')));
-  const turboOptions = args.filter((argument) => argument.startsWith('-') && argument !== '--long');
-  if (args.includes('--long')) process.env.SYNOD_LONG = '1';
-  await setup();
-  fs.rmSync(resultsFile, { force: true });
-  fs.rmSync(summaries, { recursive: true, force: true });
-  let code = 0;
-  if (checks.some((check) => checksOfBuilds.includes(check))) code = await turbo(['build'], turboOptions);
-  say(`checking ${checks.join(', ')}`);
-  const tasks = checks.map((check) => `check:${check}`);
-  code = (await turbo([...tasks, '--filter=@synod/tools'], turboOptions)) || code;
-  const seconds = ((Date.now() - started) / 1000).toFixed(1);
-  const tests = checks.includes('tests') ? testCounts() : noTests;
-  process.exitCode = report(tasksRun(), tests, code, seconds);
+Without names, runs the checks and tests that need only Node.js:
+  ${[...quickChecks, 'tests'].join(', ')}
+
+Other names:
+  processes   the tests of real processes, browsers and other programs, and the check release
+  release     installs every package from a temporary registry and runs its examples
+  docs        builds the documentation site
+
+Options:
+  --all       runs everything above, as CI does
+  --long      adds the tests that take minutes
+  --force     ignores the cached results of builds and checks
+`;
+
+const startedAt = Date.now();
+const { names, options } = readArguments();
+/** What has run so far. A failure is { title, command }, and `skipped` has the reason for each skipped test. */
+const outcome = { passed: 0, failures: [], skipped: [], logs: [] };
+
+if (options.long) process.env.SYNOD_LONG = '1';
+await setup();
+if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build'], 2))) {
+  await Promise.all([runChecks(quickChecks, names.includes('tests') ? 1 : 2), runTests('tests')]);
+  await runChecks(['release', 'docs'], 2);
+  await runTests('processes');
 }
+report();
 
-function chosenChecks(names) {
-  const unknown = names.filter((name) => !allChecks.includes(name));
-  if (unknown.length > 0) {
-    say(`there is no check called ${unknown.join(' or ')}. The checks are ${allChecks.join(', ')}`);
+function readArguments() {
+  const flag = { type: 'boolean' };
+  const known = [...Object.keys(checks), ...Object.keys(groups)];
+  try {
+    const { values, positionals } = parseArgs({
+      allowPositionals: true,
+      options: { all: flag, long: flag, force: flag, help: flag },
+    });
+    if (values.help) {
+      process.stdout.write(usage);
+      process.exit(0);
+    }
+    const unknown = positionals.find((name) => !known.includes(name));
+    if (unknown !== undefined) throw new Error(`there is no check or group of tests called ${unknown}`);
+    if (values.all) return { names: known, options: values };
+    if (positionals.includes('processes')) positionals.push('release');
+    return { names: positionals.length > 0 ? positionals : [...quickChecks, 'tests'], options: values };
+  } catch (error) {
+    say(`${error.message}\n\n${usage}`);
     process.exit(2);
   }
-  return names.length === 0 ? allChecks : names;
 }
 
-function turbo(args, options) {
-  const fixed = ['--continue=always', '--concurrency=2', '--output-logs=new-only', '--summarize'];
-  return pnpm(['exec', 'turbo', 'run', ...args, ...fixed, ...options], colours());
+async function runChecks(candidates, concurrency) {
+  const chosen = candidates.filter((name) => names.includes(name));
+  const tasks = chosen.map((name) => checks[name]);
+  if (chosen.length > 0) await runTasks(chosen.join(', '), tasks, concurrency);
 }
 
-// Turbo makes its tasks use colours even when its output is written to a file.
-function colours() {
-  return process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: '0' };
+/** Runs tasks with turbo, and returns whether all passed. The output of those that fail is kept for the report. */
+async function runTasks(label, tasks, concurrency) {
+  const summaries = path.join(root, '.turbo', 'runs');
+  fs.rmSync(summaries, { recursive: true, force: true });
+  progress(`${label}: started`);
+  const flags = ['--continue=dependencies-successful', '--output-logs=errors-only', '--log-prefix=none'];
+  flags.push('--log-order=grouped', '--summarize', `--concurrency=${concurrency}`);
+  if (options.force) flags.push('--force');
+  const { code, output } = await tryPnpm(['exec', 'turbo', 'run', ...tasks, ...flags]);
+  stopIfInterrupted(code);
+  const files = fs.existsSync(summaries) ? fs.readdirSync(summaries) : [];
+  const ran = files
+    .flatMap((file) => readJson(path.join(summaries, file)).tasks)
+    .filter(({ command, execution }) => command !== '<NONEXISTENT>' && execution);
+  const failed = ran.filter(({ execution }) => execution.exitCode !== 0);
+  outcome.passed += ran.length - failed.length;
+  outcome.failures.push(...failed.map(failureOfTask));
+  if (code !== 0) outcome.logs.push(output);
+  if (code !== 0 && failed.length === 0)
+    outcome.failures.push({ title: `turbo, with exit code ${code}`, command: 'npm test -- --force' });
+  const cached = ran.filter(({ cache }) => cache?.status === 'HIT').length;
+  progress(`${label}: ${code === 0 ? 'passed' : 'FAILED'}${cached > 0 ? ` (${cached} from the cache)` : ''}`);
+  return code === 0;
 }
 
-function report(tasks, tests, turboCode, seconds) {
-  const failedTasks = tasks.filter(({ failed }) => failed);
-  const others = tasks.filter(({ id }) => id !== testTask);
-  const othersFailed = failedTasks.filter(({ id }) => id !== testTask);
-  const passed = others.length - othersFailed.length + tests.passed;
-  let failed = othersFailed.length + tests.failed;
-  // A run can fail without a failed test: an error outside of tests, or no results at all.
-  if (turboCode !== 0 && failed === 0) failed = 1;
-  if (turboCode === 0 && tests.missing) failed += 1;
-  const cached = tasks.filter((task) => task.cached).length;
-  process.stdout.write(`\n${others.length} builds and checks (${cached} tasks from the cache), `);
-  process.stdout.write(`${tests.passed + tests.failed} tests, ${seconds} s\n`);
-  for (const { id } of failedTasks) process.stdout.write(`FAILED: ${id.replace('@synod/tools#', '')}\n`);
-  for (const name of tests.failures) process.stdout.write(`FAILED TEST: ${name}\n`);
-  if (tests.missing) process.stdout.write('FAILED: no test results were written\n');
-  const skipped = tests.skipped > 0 ? `, ${tests.skipped} skipped` : '';
-  process.stdout.write(`${passed} passed, ${failed} failed${skipped}\n`);
-  return failed > 0 ? turboCode || 1 : 0;
+function failureOfTask({ taskId }) {
+  const check = Object.keys(checks).find((name) => checks[name] === taskId);
+  if (check !== undefined) return { title: `the check ${check}`, command: `npm test -- ${check}` };
+  return { title: taskId, command: `node .config/pm.mjs exec turbo run '${taskId}'` };
 }
 
-function tasksRun() {
-  if (!fs.existsSync(summaries)) return [];
-  const files = fs
-    .readdirSync(summaries)
-    .filter((file) => file.endsWith('.json'))
-    .sort();
-  const tasks = files.flatMap((file) =>
-    readJson(path.join(summaries, file)).tasks.map(taskResult).filter(Boolean),
+/** Runs a group of tests, if it was chosen. test-reporter.ts prints their progress and writes their outcome. */
+async function runTests(group) {
+  if (!names.includes(group)) return;
+  const file = path.join(root, '.config', '.cache', `${group}.json`);
+  fs.rmSync(file, { force: true });
+  const flags = ['--config=.config/vitest.config.ts', '--reporter=./.config/test-reporter.ts'];
+  flags.push(...groups[group].map((project) => `--project=${project}`));
+  const settings = { SYNOD_REPORT: JSON.stringify({ group, file, startedAt }) };
+  const code = await pnpm(['exec', 'vitest', 'run', ...flags], settings);
+  stopIfInterrupted(code);
+  const written = fs.existsSync(file);
+  const { passed, failures, skipped } = written ? readJson(file) : { passed: 0, failures: [], skipped: [] };
+  outcome.passed += passed;
+  outcome.failures.push(...failures);
+  outcome.skipped.push(...skipped);
+  if ((code !== 0 || passed === 0) && failures.length === 0)
+    outcome.failures.push({ title: `vitest, with exit code ${code}`, command: `npm test -- ${group}` });
+}
+
+function stopIfInterrupted(code) {
+  if (code === 130 || code === 143) process.exit(code);
+}
+
+function progress(text) {
+  console.log(`${String(Math.round((Date.now() - startedAt) / 1000)).padStart(4)} s  ${text}`);
+}
+
+function report() {
+  const { passed, failures, skipped, logs } = outcome;
+  for (const log of logs) console.log(`\n${log.trim()}`);
+  console.log();
+  for (const reason of new Set(skipped))
+    console.log(`skipped ${skipped.filter((each) => each === reason).length}: ${reason}`);
+  for (const { title, command } of failures) console.log(`FAILED: ${title}\n  repeat with: ${command}`);
+  console.log(
+    `${passed} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
   );
-  // The second turbo run reports the build tasks of the first run again, as cache hits. Keep only the first report of
-  // each task.
-  return [...new Map(tasks.reverse().map((task) => [task.id, task])).values()];
-}
-
-function taskResult({ taskId, command, cache, execution }) {
-  if (command === '<NONEXISTENT>') return null;
-  const cached = cache !== undefined && cache.status === 'HIT';
-  const failed = !cached && (execution === undefined || execution.exitCode !== 0);
-  return { id: taskId, cached, failed };
-}
-
-function testCounts() {
-  if (!fs.existsSync(resultsFile)) return { ...noTests, missing: true };
-  const results = readJson(resultsFile);
-  const broken = results.testResults.filter(({ status, assertionResults }) => {
-    return status === 'failed' && assertionResults.every((test) => test.status !== 'failed');
-  });
-  const failures = results.testResults.flatMap(({ name, assertionResults }) => {
-    const failing = assertionResults.filter(({ status }) => status === 'failed');
-    return failing.map(({ fullName }) => `${path.relative(root, name)}: ${fullName}`);
-  });
-  return {
-    passed: results.numPassedTests,
-    failed: results.numFailedTests + broken.length,
-    skipped: results.numPendingTests + results.numTodoTests,
-    failures: [...failures, ...broken.map(({ name }) => `${path.relative(root, name)}: did not run`)],
-    missing: false,
-  };
+  process.exitCode = failures.length > 0 ? 1 : 0;
 }

@@ -261,29 +261,14 @@ function checkWorkspace({ name, directory, manifest }) {
   }
 }
 
-// .config/README.md must describe every file there, and .config/turbo.json must list the guide pages that tests read:
-// otherwise turbo would take the result of an outdated test from its cache.
+// .config/README.md must describe every file there.
 function checkToolFiles() {
-  const readme = readText('.config/README.md');
-  const turbo = readText('.config/turbo.json');
+  const readme = fs.readFileSync(path.join(root, '.config/README.md'), 'utf8');
   for (const file of files) {
     const [directory, name] = [path.dirname(file), path.basename(file)];
     if (directory === '.config' && name !== 'README.md' && !readme.includes(`\`${name}\``))
       report('.config/README.md', 1, `has no line about ${name}`);
-    if (!file.endsWith('.test.ts')) continue;
-    for (const [, page] of readText(file).matchAll(/docs\/guide\/([\w-]+)\.md/g)) {
-      if (!turbo.includes(page))
-        report(
-          '.config/turbo.json',
-          1,
-          `the inputs of check:tests lack docs/guide/${page}.md, which ${file} reads`,
-        );
-    }
   }
-}
-
-function readText(file) {
-  return fs.readFileSync(path.join(root, file), 'utf8');
 }
 
 function lineOf(source, position) {

@@ -13,6 +13,8 @@ const wholePrograms = [
   'docs/test/**/*.test.ts',
 ];
 
+/** One short path through each product. Of the tests of whole programs, only these are part of a plain `npm test`. */
+const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
 const simulations = ['apps/lab/src/simulate/*/*.test.ts'];
 const timed = ['apps/cluster/test/balancing.test.ts', 'apps/lab/test/*.test.ts'];
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
@@ -84,6 +86,7 @@ export default defineConfig({
           include: simulations,
         },
       },
+      { extends: true, test: { name: 'smoke', ...processes, include: smoke, exclude: never } },
       {
         // Runs after the unit tests. Real clusters mostly wait for elections and disks, so several files run at once.
         extends: true,
@@ -91,7 +94,7 @@ export default defineConfig({
           name: 'e2e',
           ...processes,
           include: wholePrograms,
-          exclude: [...skipped, ...timed],
+          exclude: [...skipped, ...timed, ...smoke],
         },
       },
       {
