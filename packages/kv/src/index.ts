@@ -26,10 +26,9 @@ export {
   encodeOpenSession,
   encodePut,
   encodeTransaction,
-} from './command.js';
-export { nestingDepthMax } from './command-format.js';
-export type { Command } from './command-reader.js';
-export { type CommandTag, encodeTagged } from './command-tag.js';
+} from './commands/command.js';
+export { type CommandTag, encodeTagged, nestingDepthMax } from './commands/command-format.js';
+export type { Command } from './commands/command-reader.js';
 export {
   type Alarm,
   type ControlCommand,
@@ -41,42 +40,28 @@ export {
   encodeSetMetadata,
   type Lease,
   type MetadataEntry,
-} from './control-command.js';
-export { intervalOf, type KeyInterval, prefixRangeEnd } from './key-range.js';
-export { type KeyText, textOf as keyText } from './key-text.js';
-export type { ByteSource, Change, DeleteChange, KeyValue, PutChange, RevisionChanges } from './key-value.js';
-export {
-  type KvListener,
-  type KvOptions,
-  KvStateMachine,
-  type KvStats,
-  type RevisionHash,
-} from './kv-state-machine.js';
-export { defaultKvLimits, type KvLimits, LimitsDifferError, widestKvLimits } from './limits.js';
-export type { RefusalCode } from './refusal.js';
-export type {
-  DeleteRangeResponse,
-  DoneResult,
-  KvResult,
-  OperationResponse,
-  PutResponse,
-  RangeResponse,
-  RefusedResult,
-  SessionResult,
-  TransactionResponse,
-  TransactionResult,
-} from './result.js';
+} from './commands/control-command.js';
+export type { RefusalCode } from './commands/refusal.js';
 export {
   CommandRefusedError,
   type CompareAndSetOutcome,
+  type DeleteRangeResponse,
+  type DoneResult,
+  type KvResult,
+  type OperationResponse,
+  type PutResponse,
+  type RangeResponse,
+  type RefusedResult,
   ResponsesOmittedError,
   readCompareAndSet,
   readDeleteRange,
   readPut,
   readSession,
   readTransaction,
-} from './result-reader.js';
-export type { KvContents } from './store-builder.js';
+  type SessionResult,
+  type TransactionResponse,
+  type TransactionResult,
+} from './commands/result.js';
 export type {
   CloseSessionCommand,
   Compare,
@@ -100,5 +85,22 @@ export type {
   TransactionCommand,
   TransactionOperation,
   ValueCompare,
-} from './transaction.js';
-export type { Block, BlockStore } from './versions/block-store.js';
+} from './commands/transaction.js';
+export {
+  intervalOf,
+  type KeyInterval,
+  type KeyText,
+  prefixRangeEnd,
+  textOf as keyText,
+} from './key-range.js';
+export type { ByteSource, Change, DeleteChange, KeyValue, PutChange, RevisionChanges } from './key-value.js';
+export {
+  type KvListener,
+  type KvOptions,
+  KvStateMachine,
+  type KvStats,
+  type RevisionHash,
+} from './kv-state-machine.js';
+export { defaultKvLimits, type KvLimits, LimitsDifferError, widestKvLimits } from './limits.js';
+export type { KvContents } from './store/store-builder.js';
+export type { Block, BlockStore } from './versions/segment.js';

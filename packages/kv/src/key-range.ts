@@ -1,8 +1,42 @@
-/** Key ranges with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
+/** Keys and key ranges, with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
 import { encodeUtf8, InvalidArgumentError, isBytes } from '@synod/core';
-import { type KeyText, successorOf, textOf } from './key-text.js';
+import type { KeyRange } from './commands/transaction.js';
 import type { ByteSource } from './key-value.js';
-import type { KeyRange } from './transaction.js';
+
+/**
+ * A key as a string with one character per byte, for fast comparison. JavaScript compares strings by code units, which
+ * for such strings is byte-wise order. This is several times faster than a loop over two byte arrays (measured with
+ * 16-byte keys: about 7 times faster when searching in 200 000 keys).
+ */
+export type KeyText = string;
+
+// Maximum number of bytes that are passed as arguments of one call, because JavaScript engines limit the
+// number of arguments.
+const pieceBytes = 4096;
+
+/** Converts a key to a string with one character per byte. Such strings have the same order as their keys. */
+export function textOf(key: Uint8Array): KeyText {
+  if (key.length <= pieceBytes) return textOfPiece(key);
+  let text = '';
+  for (let start = 0; start < key.length; start += pieceBytes) {
+    text += textOfPiece(key.subarray(start, start + pieceBytes));
+  }
+  return text;
+}
+
+/** Converts a string from {@link textOf} back to the key. */
+export function keyOfText(text: KeyText): Uint8Array {
+  return new Uint8Array(text.length).map((_, position) => text.charCodeAt(position));
+}
+
+/** Returns the direct successor of a key: there is no key between them. */
+export function successorOf(text: KeyText): KeyText {
+  return `${text}\0`;
+}
+
+function textOfPiece(piece: Uint8Array): KeyText {
+  return Reflect.apply(String.fromCharCode, undefined, piece);
+}
 
 /** Keys from `first` (included) to `end` (excluded). If `end` is `undefined`, there is no upper bound. */
 export interface KeyInterval {

@@ -1,4 +1,8 @@
-/** Data model of the store: versions of keys, with the same revisions as in etcd (mvccpb.KeyValue). */
+/**
+ * Data model of the store: versions of keys, with the same revisions as in etcd (mvccpb.KeyValue). Also their
+ * encoding, which commands, the version log and snapshots share.
+ */
+import { type ByteReader, type ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
 
 /** Bytes given by a caller. A string is encoded as UTF-8. */
 export type ByteSource = Uint8Array | string;
@@ -53,4 +57,63 @@ export interface RevisionChanges {
   readonly revision: number;
   /** At least one change, in the order of the operations. */
   readonly changes: readonly Change[];
+}
+
+/** Writes a key with its value, revisions, version and lease. */
+export function writeKeyValue(writer: ByteWriter, kv: KeyValue): void {
+  writer.bytes(kv.key);
+  writer.varint(kv.createRevision);
+  writer.varint(kv.modRevision);
+  writer.varint(kv.version);
+  writeLease(writer, kv.lease);
+  writer.bytes(kv.value);
+}
+
+/** Reads a key that {@link writeKeyValue} wrote. Key and value are views into the input. */
+export function readKeyValue(reader: ByteReader): KeyValue {
+  const key = reader.bytes();
+  const createRevision = reader.varint();
+  const modRevision = reader.varint();
+  const version = reader.varint();
+  const lease = readLease(reader);
+  return { key, value: reader.bytes(), createRevision, modRevision, version, lease };
+}
+
+/** Returns a deep copy of a key-value pair. */
+export function copyKeyValue(kv: KeyValue): KeyValue {
+  return { ...kv, key: new Uint8Array(kv.key), value: new Uint8Array(kv.value) };
+}
+
+/** Writes a lease id in two's complement. Throws InvalidArgumentError unless it is a signed 64-bit bigint. */
+export function writeLease(writer: ByteWriter, id: bigint): void {
+  if (id === 0n) writer.u8(0);
+  else if (typeof id === 'bigint' && BigInt.asIntN(64, id) === id)
+    writeUint64(writer, BigInt.asUintN(64, id));
+  else throw new InvalidArgumentError(`lease is ${String(id)}: it must be a bigint from -2^63 to 2^63 - 1`);
+}
+
+/** Reads an id that {@link writeLease} wrote. */
+export function readLease(reader: ByteReader): bigint {
+  const id = readUint64(reader);
+  return id === 0n ? id : BigInt.asIntN(64, id);
+}
+
+/** Writes an unsigned 64-bit integer as a varint. */
+export function writeUint64(writer: ByteWriter, value: bigint): void {
+  let rest = value;
+  for (; rest >= 0x80n; rest >>= 7n) writer.u8(Number(rest & 0x7fn) | 0x80);
+  writer.u8(Number(rest));
+}
+
+/** Reads an integer that {@link writeUint64} wrote. */
+export function readUint64(reader: ByteReader): bigint {
+  let byte = reader.u8();
+  if (byte === 0) return 0n;
+  let value = BigInt(byte & 0x7f);
+  for (let shift = 7n; byte >= 0x80; shift += 7n) {
+    byte = reader.u8();
+    if (byte === 0 || (shift === 63n && byte > 1)) throw new DecodeError('a 64-bit varint is too long');
+    value |= BigInt(byte & 0x7f) << shift;
+  }
+  return value;
 }

@@ -15,28 +15,42 @@ import {
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
-import { type Command, CommandRefusal, readCommand } from './command-reader.js';
-import { type CommandTag, splitTag } from './command-tag.js';
-import { writeTransactionCommand } from './command-writer.js';
-import type { Alarm, ControlCommand } from './control-command.js';
-import { bytesOf, keyOf } from './key-range.js';
-import { keyOfText, textOf } from './key-text.js';
-import type { ByteSource, Change, KeyValue, RevisionChanges } from './key-value.js';
-import { readKeyValue } from './key-value-codec.js';
-import { KeyValueStore, reclaimStepBytes } from './key-value-store.js';
+import { writeTransactionCommand } from './commands/command.js';
+import { type CommandTag, splitTag } from './commands/command-format.js';
+import { type Command, CommandRefusal, readCommand } from './commands/command-reader.js';
+import type { Alarm, ControlCommand } from './commands/control-command.js';
+import { type RefusalCode, refusalReason } from './commands/refusal.js';
+import {
+  CommandRefusedError,
+  type KvResult,
+  type RangeResponse,
+  type RefusedResult,
+  readTransaction,
+  type SessionResult,
+  type TransactionResult,
+} from './commands/result.js';
+import type {
+  RangeRequest,
+  SessionSequence,
+  Transaction,
+  TransactionCommand,
+} from './commands/transaction.js';
+import { bytesOf, keyOf, keyOfText, textOf } from './key-range.js';
+import {
+  type ByteSource,
+  type Change,
+  type KeyValue,
+  type RevisionChanges,
+  readKeyValue,
+} from './key-value.js';
 import { type KvLimits, resolveLimits } from './limits.js';
-import { executeRange, resolveSort } from './range-query.js';
-import { type RefusalCode, refusalReason } from './refusal.js';
-import type { KvResult, RangeResponse, RefusedResult, SessionResult, TransactionResult } from './result.js';
-import { CommandRefusedError, readTransaction } from './result-reader.js';
-import { SessionTable, type StoredResult } from './session-table.js';
-import { digestOf, type State, snapshotOf } from './snapshot-format.js';
-import { type RestoredState, SnapshotReader } from './snapshot-reader.js';
-import { type KvContents, StoreBuilder, setupRecords } from './store-builder.js';
-import { resultToStore } from './stored-result-codec.js';
-import type { RangeRequest, SessionSequence, Transaction, TransactionCommand } from './transaction.js';
-import { hasOperation } from './transaction-plan.js';
-import { type BlockStore, memoryBlocks } from './versions/block-store.js';
+import { KeyValueStore, reclaimStepBytes } from './store/key-value-store.js';
+import { executeRange, resolveSort } from './store/range-query.js';
+import { resultToStore, SessionTable, type StoredResult } from './store/session-table.js';
+import { digestOf, type RestoredState, SnapshotReader, type State, snapshotOf } from './store/snapshot.js';
+import { type KvContents, StoreBuilder, setupRecords } from './store/store-builder.js';
+import { hasOperation } from './store/transaction-plan.js';
+import { type BlockStore, memoryBlocks } from './versions/segment.js';
 
 /** Options of a store. */
 export interface KvOptions extends Partial<KvLimits> {

@@ -7,7 +7,7 @@
 import { rmSync } from 'node:fs';
 import { CallbackGuard, invariant } from '@synod/core';
 import { open, type RootDatabase } from 'lmdb';
-import { type Block, type BlockStore, memoryBlocks } from './versions/block-store.js';
+import { type Block, type BlockStore, memoryBlocks } from './versions/segment.js';
 
 /** Options of {@link LmdbBlocks}. */
 export interface LmdbOptions {

@@ -21,7 +21,8 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
-export { createDirectory } from './create-directory.js';
+export { createDirectory, nodeFileSystem } from './disk/node-file-system.js';
+export { openWalDirectory, useWalDirectory } from './disk/open-wal-directory.js';
 export {
   type Corruption,
   SnapshotFailedError,
@@ -32,7 +33,6 @@ export {
   StorageRetiredError,
   StorageVersionError,
 } from './errors.js';
-export type { WalStats } from './group-commit.js';
 export { inspectWal } from './inspect/inspect-wal.js';
 export type {
   GroupContent,
@@ -52,14 +52,14 @@ export {
   planWalRepair,
   type RepairOptions,
   type RepairPlan,
+  type RepairReport,
   type RepairStep,
-} from './inspect/repair-plan.js';
-export { type RepairReport, repairWal } from './inspect/repair-wal.js';
+  repairWal,
+} from './inspect/repair-wal.js';
 export type { SectionVisitor } from './inspect/segment-walk.js';
-export { nodeFileSystem } from './node-file-system.js';
+export type { LogChange, LogRecord } from './log/batch.js';
+export type { WalStats } from './log/group-commit.js';
+export type { TornTail } from './log/recovery.js';
 export { openWal } from './open-wal.js';
-export { openWalDirectory, useWalDirectory } from './open-wal-directory.js';
-export type { LogChange, LogRecord } from './record.js';
-export type { TornTail } from './recovery.js';
 export type { WalEvent, WalOptions, WalSettings } from './wal-options.js';
 export type { RecoveryReport, WalStorage } from './wal-storage.js';

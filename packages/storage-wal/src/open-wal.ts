@@ -4,17 +4,17 @@
  * lost.
  */
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
-import { closedMarkPath } from './closed-mark.js';
 import { isOutOfSpace, StorageCorruptError } from './errors.js';
-import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './identity-file.js';
-import { listSegments, type RecoveredLog, recoverLog } from './recovery.js';
-import { readWhole, replaceFile, rootDirectory, temporarySuffix } from './replace-file.js';
-import { Reserve, reservePath } from './reserve.js';
-import { checkNotRetired } from './retired-mark.js';
-import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './segment.js';
-import { prepareSegment, publishSegment, SegmentChain } from './segment-chain.js';
-import { snapshotsDirectory } from './snapshot-format.js';
-import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snapshot-recovery.js';
+import { readWhole, replaceFile, rootDirectory, temporarySuffix } from './files/file-operations.js';
+import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './files/identity-file.js';
+import { Reserve, reservePath } from './files/reserve.js';
+import { checkNotRetired } from './files/retired-mark.js';
+import { closedMarkPath } from './log/closed-mark.js';
+import { listSegments, type RecoveredLog, recoverLog } from './log/recovery.js';
+import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './log/segment.js';
+import { prepareSegment, publishSegment, SegmentChain } from './log/segment-chain.js';
+import { snapshotsDirectory } from './snapshots/snapshot-format.js';
+import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snapshots/snapshot-reader.js';
 import { type WalLimits, type WalOptions, walLimits } from './wal-options.js';
 import { NodeWal, type WalStorage } from './wal-storage.js';
 

@@ -14,8 +14,8 @@ export {
   StorageRetiredError,
   StorageVersionError,
 } from './errors.js';
-export type { WalStats } from './group-commit.js';
+export type { WalStats } from './log/group-commit.js';
+export type { TornTail } from './log/recovery.js';
 export { openWal } from './open-wal.js';
-export type { TornTail } from './recovery.js';
 export type { WalEvent, WalOptions, WalSettings } from './wal-options.js';
 export type { RecoveryReport, WalStorage } from './wal-storage.js';

@@ -14,19 +14,18 @@ import {
   type SnapshotWriter,
   type StorageSpace,
 } from '@synod/core';
-import { closedMarkPath, encodeClosedMark } from './closed-mark.js';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
-import { GroupCommit, type WalStats } from './group-commit.js';
-import { GroupLog } from './group-log.js';
-import { GroupSnapshots } from './group-snapshots.js';
-import type { Identity } from './identity-file.js';
-import { IncarnationFile } from './incarnation-register.js';
-import type { RecoveredEntries } from './recovered-entries.js';
-import type { RecoveredLog, TornTail } from './recovery.js';
-import { replaceFile } from './replace-file.js';
-import type { Reserve } from './reserve.js';
-import type { SegmentChain } from './segment-chain.js';
-import { SegmentCompactor } from './segment-compactor.js';
+import { replaceFile } from './files/file-operations.js';
+import { type Identity, IncarnationFile } from './files/identity-file.js';
+import type { Reserve } from './files/reserve.js';
+import { closedMarkPath, encodeClosedMark } from './log/closed-mark.js';
+import { GroupCommit, type WalStats } from './log/group-commit.js';
+import { GroupLog } from './log/group-log.js';
+import type { RecoveredEntries } from './log/recovered-entries.js';
+import type { RecoveredLog, TornTail } from './log/recovery.js';
+import type { SegmentChain } from './log/segment-chain.js';
+import { SegmentCompactor } from './log/segment-compactor.js';
+import { GroupSnapshots } from './snapshots/group-snapshots.js';
 import type { WalLimits } from './wal-options.js';
 
 /** State of a storage when it was opened. */

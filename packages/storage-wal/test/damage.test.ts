@@ -1,9 +1,9 @@
 import { ByteWriter, isSynodError, Random } from '@synod/core';
 import type { SimulatedDrive } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
-import { beginBatch, sealBatch } from '../src/batch.js';
 import { openWal, StorageCorruptError, type WalEvent } from '../src/index.js';
-import { encodeSegmentHeader, segmentHeaderBytes, segmentSalt } from '../src/segment.js';
+import { beginBatch, sealBatch } from '../src/log/batch.js';
+import { encodeSegmentHeader, segmentHeaderBytes, segmentSalt } from '../src/log/segment.js';
 import {
   entryOf,
   incarnation,

@@ -11,7 +11,7 @@ import {
   StorageRetiredError,
   type WalInspection,
 } from '../src/index.js';
-import { segmentHeaderBytes } from '../src/segment.js';
+import { segmentHeaderBytes } from '../src/log/segment.js';
 import {
   entryOf,
   incarnation,

@@ -188,7 +188,7 @@ describe('the lock of a directory', () => {
   it('is not taken over by another instance of the module, as in a worker thread', async () => {
     const storage = await openWalDirectory(directory);
     vi.resetModules();
-    const { lockDirectory } = await import('../src/directory-lock.js');
+    const { lockDirectory } = await import('../src/disk/directory-lock.js');
     await expect(lockDirectory(directory)).rejects.toThrow(/another thread of this process/);
     await storage.close();
     await (await lockDirectory(directory))();

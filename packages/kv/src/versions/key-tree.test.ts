@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { textOf } from '../key-text.js';
+import { textOf } from '../key-range.js';
 import { KeyTree } from './key-tree.js';
 
 describe('key tree', () => {

@@ -4,8 +4,7 @@
  * (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992). Nodes reclaim
  * space at different times, so no result may depend on how much has been reclaimed.
  */
-import type { BlockStore } from './block-store.js';
-import { type Column, columns, Segment, segmentBytes } from './segment.js';
+import { type BlockStore, type Column, columns, Segment, segmentBytes } from './segment.js';
 
 /** Position of a version. Valid until space is reclaimed. */
 export interface Position {

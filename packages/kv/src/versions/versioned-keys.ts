@@ -3,14 +3,17 @@
  * before it. Deleted keys have their own tree, so that they do not slow down reads of the current revision.
  */
 import { ByteReader, ByteWriter, invariant } from '@synod/core';
-import type { KeyInterval } from '../key-range.js';
-import { type KeyText, keyOfText, textOf } from '../key-text.js';
-import type { Change, KeyValue, RevisionChanges } from '../key-value.js';
-import { readKeyValue, writeKeyValue } from '../key-value-codec.js';
-import { hashOf } from '../state-digest.js';
-import type { BlockStore } from './block-store.js';
+import { type KeyInterval, type KeyText, keyOfText, textOf } from '../key-range.js';
+import {
+  type Change,
+  type KeyValue,
+  type RevisionChanges,
+  readKeyValue,
+  writeKeyValue,
+} from '../key-value.js';
+import { hashOf } from '../store/state-digest.js';
 import { KeyTree } from './key-tree.js';
-import { columns } from './segment.js';
+import { type BlockStore, columns } from './segment.js';
 import { type Position, VersionLog } from './version-log.js';
 
 /** The keys that exist at one revision. */

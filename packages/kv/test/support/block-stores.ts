@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { BlockStore } from '../../src/index.js';
 import { LmdbBlocks } from '../../src/lmdb.js';
-import { memoryBlocks } from '../../src/versions/block-store.js';
+import { memoryBlocks } from '../../src/versions/segment.js';
 
 /** Names, and functions that open a block store until the end of the current test. */
 export const blockStores: readonly [string, () => BlockStore][] = [

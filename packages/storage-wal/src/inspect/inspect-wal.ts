@@ -2,30 +2,40 @@
  * Inspects a closed storage. The inspection runs the same checks as opening the storage, but continues after the first
  * damage, and also reads the chunks of all snapshots. Changes nothing.
  */
-import { type FileSystem, type GroupId, type Incarnation, InvalidArgumentError } from '@synod/core';
-import { closedMarkPath } from '../closed-mark.js';
-import { StorageCorruptError } from '../errors.js';
-import { decodeIdentity, type Identity, identityPath } from '../identity-file.js';
+import {
+  type FileSystem,
+  type GroupId,
+  type Incarnation,
+  InvalidArgumentError,
+  isSynodError,
+} from '@synod/core';
+import { type Corruption, StorageCorruptError } from '../errors.js';
+import { listIfExists, readWhole, rootDirectory, temporarySuffix } from '../files/file-operations.js';
+import { decodeIdentity, type Identity, identityPath } from '../files/identity-file.js';
+import { readRetired, retiredPath } from '../files/retired-mark.js';
+import { closedMarkPath } from '../log/closed-mark.js';
+import { RecoveredEntries } from '../log/recovered-entries.js';
+import { listSegments, type RecoveredLog, recoverLog, type TornTail } from '../log/recovery.js';
+import { segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
 import { readIdentity, readInterruptedCreation } from '../open-wal.js';
-import { RecoveredEntries } from '../recovered-entries.js';
-import { listSegments, type RecoveredLog, recoverLog } from '../recovery.js';
-import { readWhole, rootDirectory, temporarySuffix } from '../replace-file.js';
-import { readRetired } from '../retired-mark.js';
-import { segmentPath, segmentSequence, walDirectory } from '../segment.js';
-import { snapshotsDirectory } from '../snapshot-format.js';
-import { checkCovered } from '../snapshot-recovery.js';
-import { byWeight, corruptionFinding, leftoverFinding, retiredFinding, tornTailFinding } from './findings.js';
+import {
+  groupDirectory,
+  snapshotPath,
+  snapshotPosition,
+  snapshotsDirectory,
+} from '../snapshots/snapshot-format.js';
+import { checkCovered, readSnapshotEnds, SnapshotFileReader } from '../snapshots/snapshot-reader.js';
 import type {
   InspectedGroup,
   InspectedSection,
   InspectedSegment,
+  InspectedSnapshot,
   SegmentPosition,
   WalFinding,
+  WalFindingKind,
   WalInspection,
 } from './inspection.js';
-import { listIfExists } from './list-if-exists.js';
 import { incarnationOfSegment, type SectionVisitor, walkSegment } from './segment-walk.js';
-import { type WalkedSnapshot, walkSnapshots } from './snapshot-walk.js';
 
 /** Placeholder incarnation for when no segment header is valid. The salt derived from it matches no frame. */
 const noIncarnation = '0'.repeat(32);
@@ -292,4 +302,181 @@ function inspectedGroup(group: GroupId, recovered: RecoveredEntries): InspectedG
           },
         }),
   };
+}
+
+/** A snapshot and its damage. */
+interface WalkedSnapshot extends InspectedSnapshot {
+  /** Description of the damage; absent when there is none. */
+  readonly damage?: StorageCorruptError;
+}
+
+/** Number of bytes per read. */
+const readBytes = 1 << 20;
+
+/**
+ * Reads and checks every stored snapshot completely. Opening a storage checks only their headers and trailers.
+ *
+ * @param fileSystem - File system of the storage.
+ * @returns All snapshots, by group and then by position.
+ */
+async function walkSnapshots(fileSystem: FileSystem): Promise<readonly WalkedSnapshot[]> {
+  const groups = (await listIfExists(fileSystem, snapshotsDirectory))
+    .filter((name) => /^\d{1,10}$/.test(name))
+    .map(Number)
+    .sort((left, right) => left - right);
+  const snapshots: WalkedSnapshot[] = [];
+  for (const group of groups) snapshots.push(...(await walkGroup(fileSystem, group)));
+  return snapshots;
+}
+
+async function walkGroup(fileSystem: FileSystem, group: GroupId): Promise<readonly WalkedSnapshot[]> {
+  const positions = (await listIfExists(fileSystem, groupDirectory(group)))
+    .map(snapshotPosition)
+    .filter((position) => position !== undefined)
+    .sort((left, right) => left.index - right.index || left.term - right.term);
+  const snapshots: WalkedSnapshot[] = [];
+  for (const [place, position] of positions.entries()) {
+    const file = snapshotPath(group, position);
+    const newest = place === positions.length - 1;
+    snapshots.push({ file, group, position, newest, ...(await readAll(fileSystem, file)) });
+  }
+  return snapshots;
+}
+
+async function readAll(
+  fileSystem: FileSystem,
+  file: string,
+): Promise<Pick<WalkedSnapshot, 'bytes' | 'checksumGood' | 'damage'>> {
+  const handle = await fileSystem.open(file, 'existing');
+  try {
+    const bytes = await handle.size();
+    try {
+      const ends = await readSnapshotEnds(handle, file);
+      const onClosed = () => Promise.resolve();
+      const reader = new SnapshotFileReader({ handle, file, ends, onClosed });
+      for (let offset = 0; offset < reader.bytesTotal; offset += readBytes)
+        await reader.read(offset, readBytes);
+      return { bytes, checksumGood: true };
+    } catch (error) {
+      const damage = damageOf(error, file);
+      if (damage === undefined) throw error;
+      return { bytes, checksumGood: false, damage };
+    }
+  } finally {
+    await handle.close();
+  }
+}
+
+/** A trailer with a valid checksum but impossible content counts as damage too. */
+function damageOf(error: unknown, file: string): StorageCorruptError | undefined {
+  if (error instanceof StorageCorruptError) return error;
+  if (!isSynodError(error) || error.code !== 'DECODE_FAILED') return undefined;
+  return new StorageCorruptError({ file, offset: 0, expected: 'a complete snapshot', found: error.message });
+}
+
+// Describes findings: what each one means for the data, and what to do about it.
+
+const replaceAdvice =
+  'do not start a node on this directory: restore the undamaged file if a copy of exactly this ' +
+  'state exists; otherwise remove this member and add a new one with a new id and an empty directory, ' +
+  'which copies the state from its peers; if too few peers are left, restore a backup';
+
+/** Order in which findings are reported. */
+const kindsByWeight: readonly WalFindingKind[] = ['retired', 'corruption', 'tornTail', 'leftover'];
+
+/**
+ * Sorts findings, the most severe first.
+ *
+ * @param findings - The findings, in any order.
+ */
+function byWeight(findings: readonly WalFinding[]): readonly WalFinding[] {
+  return [...findings].sort(
+    (left, right) => kindsByWeight.indexOf(left.kind) - kindsByWeight.indexOf(right.kind),
+  );
+}
+
+/**
+ * Describes a torn write.
+ *
+ * @param tornTail - Location of the torn write.
+ */
+function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
+  return {
+    kind: 'tornTail',
+    file,
+    offset,
+    bytes,
+    found: `${bytes} bytes of an incomplete batch`,
+    meaning:
+      'a crash interrupted the write of the last batch; batches are acknowledged only when they are completely on disk, so no ' +
+      'acknowledged data is lost (damage to exactly the last batch after a crash looks the same)',
+    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
+  };
+}
+
+/**
+ * Describes acknowledged data that is damaged or missing.
+ *
+ * @param corruption - Location and description of the damage.
+ * @param bytes - Length of the damaged range in bytes, if known.
+ */
+function corruptionFinding({ file, offset, expected, found }: Corruption, bytes?: number): WalFinding {
+  const rest = { meaning: meaningOf(file), advice: adviceFor(file) };
+  const size = bytes === undefined ? {} : { bytes };
+  return { kind: 'corruption', file, offset, ...size, expected, found, ...rest };
+}
+
+/**
+ * Describes a file that is no longer needed.
+ *
+ * @param file - Path of the file.
+ * @param found - Description of the file.
+ */
+function leftoverFinding(file: string, found = 'an incomplete or replaced file'): WalFinding {
+  return {
+    kind: 'leftover',
+    file,
+    offset: 0,
+    found,
+    meaning: 'it is not used: a crash interrupted the replacement of a file',
+    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
+  };
+}
+
+/**
+ * Describes the marker file of a retired storage, from which a repair has deleted acknowledged data.
+ *
+ * @param reason - The reason recorded in the marker file.
+ */
+function retiredFinding(reason: string): WalFinding {
+  return {
+    kind: 'retired',
+    file: retiredPath,
+    offset: 0,
+    found: reason,
+    meaning:
+      'a repair discarded acknowledged data: votes, promises or entries that other nodes rely on may be ' +
+      'lost, so no node may run on this directory any more',
+    advice:
+      'save the remaining data with an offline backup; to rejoin the cluster, add a new member with a new id ' +
+      'and an empty directory',
+  };
+}
+
+function meaningOf(file: string): string {
+  if (file === identityPath)
+    return 'the storage does not know whether it may vote, and does not know its peers: a peer whose disk was wiped would be accepted';
+  if (file === closedMarkPath)
+    return 'the clean-close mark is damaged, so the end of the log cannot be verified';
+  if (file.startsWith(snapshotsDirectory))
+    return 'the state through the index of this snapshot cannot be read, and the log before it may be gone';
+  return 'acknowledged entries, votes or promises are damaged or missing, and other nodes rely on them';
+}
+
+function adviceFor(file: string): string {
+  if (file !== closedMarkPath) return replaceAdvice;
+  return (
+    'this disk has lost data that was synced; if everything else is intact, a repair ' +
+    'sets the clean-close mark aside, and the log is then recovered as after a crash'
+  );
 }

@@ -8,7 +8,7 @@ import type {
   NodeId,
   NodeIdentity,
 } from '@synod/core';
-import type { LogRecord } from '../record.js';
+import type { LogRecord } from '../log/batch.js';
 
 /**
  * Overall state of a storage.

@@ -4,16 +4,19 @@
  */
 import type { FileSystem, GroupId, RecoveredState, SnapshotMeta, SnapshotReader } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
-import { identityPath } from '../identity-file.js';
+import { listIfExists, rootDirectory } from '../files/file-operations.js';
+import { identityPath } from '../files/identity-file.js';
+import { readRetired } from '../files/retired-mark.js';
+import { recoverLog } from '../log/recovery.js';
 import { readIdentity } from '../open-wal.js';
-import { recoverLog } from '../recovery.js';
-import { rootDirectory } from '../replace-file.js';
-import { readRetired } from '../retired-mark.js';
-import { snapshotPath, snapshotsDirectory } from '../snapshot-format.js';
-import { readSnapshotEnds, SnapshotFileReader } from '../snapshot-reader.js';
-import { checkCovered, recoverSnapshots } from '../snapshot-recovery.js';
+import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
+import {
+  checkCovered,
+  readSnapshotEnds,
+  recoverSnapshots,
+  SnapshotFileReader,
+} from '../snapshots/snapshot-reader.js';
 import type { InspectedIdentity } from './inspection.js';
-import { listIfExists } from './list-if-exists.js';
 
 /** Content of a storage. */
 export interface WalContents {

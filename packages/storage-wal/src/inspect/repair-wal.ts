@@ -1,15 +1,290 @@
 /**
- * Executes a planned repair. Removed data is first copied durably to `set-aside/`, so a repair can be undone by hand.
- * Only files that are no longer needed are deleted without a copy.
+ * Plans a repair before anything is changed, and executes the plan. Safe steps delete no acknowledged data. Steps that
+ * delete such data are planned only on request, and the plan then also retires the storage, so that no node can start
+ * on it: a node that has lost a vote must not vote again (Paxos Made Live §5.1).
  */
-import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { encodeIdentity, identityPath } from '../identity-file.js';
-import { directoryOf, replaceFile, rootDirectory } from '../replace-file.js';
-import { retire } from '../retired-mark.js';
-import { inspectWal } from './inspect-wal.js';
-import type { WalInspection } from './inspection.js';
-import { listIfExists } from './list-if-exists.js';
-import { planWalRepair, type RepairOptions, type RepairPlan, type RepairStep } from './repair-plan.js';
+import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
+import { directoryOf, listIfExists, replaceFile, rootDirectory } from '../files/file-operations.js';
+import { encodeIdentity, identityPath } from '../files/identity-file.js';
+import { retire } from '../files/retired-mark.js';
+import { closedMarkPath } from '../log/closed-mark.js';
+import { segmentHeaderBytes, segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
+import { snapshotsDirectory } from '../snapshots/snapshot-format.js';
+import { firstDamage, inspectWal, isBefore } from './inspect-wal.js';
+import type {
+  GroupContent,
+  InspectedSection,
+  SegmentPosition,
+  WalFinding,
+  WalInspection,
+} from './inspection.js';
+
+/** One step of a repair. */
+export type RepairStep =
+  /** Truncates a file, after saving a copy of the removed bytes. */
+  | {
+      readonly type: 'cut';
+      readonly file: string;
+      readonly offset: number;
+      readonly bytes: number;
+      readonly reason: string;
+    }
+  /** Deletes a file that is no longer needed. */
+  | { readonly type: 'remove'; readonly file: string; readonly reason: string }
+  /** Moves a file to the directory `set-aside`. */
+  | { readonly type: 'setAside'; readonly file: string; readonly reason: string }
+  /**
+   * Creates the identity file again, with the incarnation from the segment headers. The new file lists no peers and
+   * marks the node as not admitted.
+   */
+  | { readonly type: 'rebuildIdentity'; readonly own: string; readonly reason: string }
+  /** Retires the storage: no node may run on it again. */
+  | { readonly type: 'retire'; readonly file: string; readonly reason: string };
+
+/** Steps of a repair, and the data that they would delete. */
+export interface RepairPlan {
+  /** Inspection that the plan is based on. */
+  readonly inspection: WalInspection;
+  /** Steps in order; empty when there is nothing to do. */
+  readonly steps: readonly RepairStep[];
+  /** Findings that these steps do not repair. If there are any, the storage stays unreadable. */
+  readonly unrepaired: readonly WalFinding[];
+  /** Whether the steps delete acknowledged data. */
+  readonly discardsAcknowledged: boolean;
+  /** The readable log data that the repair would delete, by group. */
+  readonly lost: readonly GroupContent[];
+  /** Number of damaged log bytes that the repair would delete. Their content is unknown. */
+  readonly lostBytesUnreadable: number;
+}
+
+/** Options of a repair. */
+export interface RepairOptions {
+  /**
+   * Whether acknowledged data may be deleted, so that the rest becomes readable for an offline backup. The storage is
+   * then retired. Default `false`.
+   */
+  readonly discardAcknowledged?: boolean;
+}
+
+/**
+ * Plans a repair without changing anything.
+ *
+ * @param fileSystem - File system of the storage, which must not be open.
+ * @param options - Whether acknowledged data may be deleted.
+ * @returns The steps, the findings that remain, and the data that would be deleted.
+ * @throws The errors of {@link inspectWal}.
+ */
+export async function planWalRepair(
+  fileSystem: FileSystem,
+  options: RepairOptions = {},
+): Promise<RepairPlan> {
+  const sections: SectionSummary[] = [];
+  const inspection = await inspectWal(fileSystem, (section) => sections.push(summaryOf(section)));
+  return new Planner(inspection, sections, options.discardAcknowledged === true).plan();
+}
+
+/** A range of the log without its bytes. */
+interface SectionSummary {
+  readonly position: SegmentPosition;
+  readonly end: number;
+  readonly isWhole: boolean;
+  readonly endsSegment: boolean;
+  readonly contents: readonly GroupContent[];
+}
+
+class Planner {
+  readonly #inspection: WalInspection;
+  readonly #sections: readonly SectionSummary[];
+  readonly #mayDiscard: boolean;
+  readonly #steps: RepairStep[] = [];
+  readonly #unrepaired: WalFinding[] = [];
+  #discards = false;
+  #cut: SegmentPosition | undefined;
+
+  constructor(inspection: WalInspection, sections: readonly SectionSummary[], mayDiscard: boolean) {
+    this.#inspection = inspection;
+    this.#sections = sections;
+    this.#mayDiscard = mayDiscard;
+  }
+
+  plan(): RepairPlan {
+    const { findings } = this.#inspection;
+    for (const finding of findings) this.#planFor(finding);
+    this.#planCut();
+    if (this.#discards && this.#unrepaired.length === 0) this.#retire();
+    // Delete acknowledged data only if that repairs the storage completely.
+    const steps = this.#discards && this.#unrepaired.length > 0 ? [] : this.#steps;
+    return {
+      inspection: this.#inspection,
+      steps,
+      unrepaired: this.#unrepaired,
+      discardsAcknowledged: this.#discards && steps.length > 0,
+      lost: this.#cut === undefined ? [] : this.#lostFrom(this.#cut),
+      lostBytesUnreadable: this.#cut === undefined ? 0 : this.#unreadableFrom(this.#cut),
+    };
+  }
+
+  #planFor(finding: WalFinding): void {
+    const { kind, file, offset, bytes = 0 } = finding;
+    if (kind === 'retired') return;
+    if (kind === 'leftover') this.#steps.push({ type: 'remove', file, reason: finding.found });
+    else if (kind === 'tornTail') {
+      const reason = 'a crash interrupted the write of this batch; it was never acknowledged';
+      this.#steps.push({ type: 'cut', file, offset, bytes, reason });
+    } else if (file === closedMarkPath) this.#planMark(finding);
+    else if (file.startsWith(`${snapshotsDirectory}/`)) this.#planSnapshot(finding);
+    else if (file === identityPath) this.#planIdentity(finding);
+    else this.#planLog(finding);
+  }
+
+  /** If the log is complete, a damaged `closed` mark contains nothing that is needed. */
+  #planMark(finding: WalFinding): void {
+    const torn = this.#inspection.findings.some(({ kind }) => kind === 'tornTail');
+    const reason = 'the clean-close mark is damaged, but the log is intact';
+    if (torn) this.#planLog(finding);
+    else this.#steps.push({ type: 'setAside', file: finding.file, reason });
+  }
+
+  /**
+   * A damaged snapshot can be removed if the log still contains every entry, starting at index 1: the state is then
+   * rebuilt from the log.
+   */
+  #planSnapshot(finding: WalFinding): void {
+    const { groups, snapshots } = this.#inspection;
+    const damaged = snapshots.find(({ file }) => file === finding.file);
+    const log = groups.find(({ group }) => group === damaged?.group);
+    const logWhole = firstDamage(this.#inspection.findings) === undefined;
+    const { entries } = log ?? {};
+    const contiguous =
+      entries !== undefined && entries.last.index - entries.first.index + 1 === entries.count;
+    const covers =
+      damaged !== undefined &&
+      log?.discarded.index === 0 &&
+      contiguous &&
+      entries.first.index === 1 &&
+      entries.last.index >= damaged.position.index;
+    if (!covers || !logWhole) {
+      this.#unrepaired.push(finding);
+      return;
+    }
+    const reason = 'the log still contains all entries, so the state can be rebuilt from it';
+    this.#steps.push({ type: 'setAside', file: finding.file, reason });
+  }
+
+  #planIdentity(finding: WalFinding): void {
+    const own = this.#inspection.incarnationOfLog;
+    if (!this.#mayDiscard || own === undefined) {
+      this.#unrepaired.push(finding);
+      return;
+    }
+    this.#discards = true;
+    const reason =
+      'the incarnation is recovered from the log; the known peers, and whether this node may vote, are lost';
+    if (!finding.found.includes('no such file'))
+      this.#steps.push({ type: 'setAside', file: identityPath, reason });
+    this.#steps.push({ type: 'rebuildIdentity', own, reason });
+  }
+
+  #planLog(finding: WalFinding): void {
+    if (this.#mayDiscard && this.#cutPosition() !== undefined) this.#discards = true;
+    else this.#unrepaired.push(finding);
+  }
+
+  /**
+   * Returns the position at which to truncate the log. This is normally the start of the damage. If a whole segment is
+   * lost, the position is just before the previous segment's end record, which refers to the lost segment.
+   */
+  #cutPosition(): SegmentPosition | undefined {
+    const damage = firstDamage(this.#inspection.findings);
+    if (damage === undefined) return undefined;
+    const exists = this.#inspection.segments.some(({ sequence }) => sequence === damage.sequence);
+    if (damage.offset >= segmentHeaderBytes && exists) return damage;
+    // The whole segment is removed or missing. The previous segment's end record refers to this segment, so that record
+    // must be removed too.
+    return this.#sections.find(
+      ({ position, endsSegment }) => endsSegment && position.sequence === damage.sequence - 1,
+    )?.position;
+  }
+
+  #planCut(): void {
+    const cut = this.#discards ? this.#cutPosition() : undefined;
+    if (cut === undefined) return;
+    this.#cut = cut;
+    const { segments, closedMark } = this.#inspection;
+    const file = segmentPath(cut.sequence);
+    const reason = 'acknowledged data is damaged from here on';
+    for (const step of this.#steps.splice(0)) if (step.type !== 'cut') this.#steps.push(step);
+    for (const { sequence, file } of segments) {
+      if (sequence > cut.sequence) this.#steps.push({ type: 'setAside', file, reason });
+    }
+    const length = segments.find(({ sequence }) => sequence === cut.sequence)?.bytes ?? cut.offset;
+    this.#steps.push({ type: 'cut', file, offset: cut.offset, bytes: length - cut.offset, reason });
+    const marked = this.#steps.some((step) => step.type === 'setAside' && step.file === closedMarkPath);
+    if (closedMark && !marked) {
+      const mark = 'the log no longer ends where it was closed';
+      this.#steps.push({ type: 'setAside', file: closedMarkPath, reason: mark });
+    }
+  }
+
+  /** Adds the step that retires the storage. It comes first, so that no node can start on a half-repaired storage. */
+  #retire(): void {
+    // This run resumes an interrupted repair, so keep the existing marker file and its reason.
+    if (this.#inspection.findings.some(({ kind }) => kind === 'retired')) return;
+    const places = this.#inspection.findings
+      .filter(({ kind }) => kind === 'corruption')
+      .map(({ file, offset }) => `${file} at offset ${offset}`);
+    this.#steps.unshift({ type: 'retire', file: 'retired', reason: `damage in ${places.join(', ')}` });
+  }
+
+  #unreadableFrom(cut: SegmentPosition): number {
+    const lost = this.#sections.filter(({ position }) => !isBefore(position, cut));
+    return lost.reduce((bytes, section) => bytes + bytesOf(section), 0);
+  }
+
+  #lostFrom(cut: SegmentPosition): readonly GroupContent[] {
+    const lost = new Map<GroupId, GroupContent>();
+    for (const { position, contents } of this.#sections) {
+      if (isBefore(position, cut)) continue;
+      for (const content of contents) lost.set(content.group, addContents(lost.get(content.group), content));
+    }
+    return [...lost.values()].sort((left, right) => left.group - right.group);
+  }
+}
+
+function bytesOf({ position, end, isWhole }: SectionSummary): number {
+  return isWhole ? 0 : end - position.offset;
+}
+
+function summaryOf(section: InspectedSection): SectionSummary {
+  const sequence = segmentSequence(section.file.slice(walDirectory.length + 1));
+  if (sequence === undefined) throw new InvalidArgumentError(`${section.file} is not a segment`);
+  const position = { sequence, offset: section.offset };
+  const end = section.offset + section.bytes;
+  if (section.type === 'broken') return { position, end, isWhole: false, endsSegment: false, contents: [] };
+  const endsSegment = section.records.some(({ record }) => record.type === 'segmentEnd');
+  const contents = section.records.flatMap(({ record }) => {
+    if (record.type !== 'write') return [];
+    const { entries, hardState } = record.change;
+    const indexes = entries.map(({ index }) => index);
+    const firstIndex = indexes[0] ?? 0;
+    const lastIndex = indexes.at(-1) ?? 0;
+    const hardStates = hardState === undefined ? 0 : 1;
+    return [{ group: record.group, entries: entries.length, firstIndex, lastIndex, hardStates }];
+  });
+  return { position, end, isWhole: true, endsSegment, contents };
+}
+
+function addContents(before: GroupContent | undefined, content: GroupContent): GroupContent {
+  if (before === undefined) return content;
+  const firsts = [before.firstIndex, content.firstIndex].filter((index) => index > 0);
+  return {
+    group: content.group,
+    entries: before.entries + content.entries,
+    firstIndex: firsts.length === 0 ? 0 : Math.min(...firsts),
+    lastIndex: Math.max(before.lastIndex, content.lastIndex),
+    hardStates: before.hardStates + content.hardStates,
+  };
+}
 
 /** Directory for the removed data. */
 const asideDirectory = 'set-aside';
@@ -29,7 +304,8 @@ export interface RepairReport {
 
 /**
  * Repairs a storage: cuts off a torn write and deletes files that are no longer needed. With `discardAcknowledged`,
- * also cuts the log where acknowledged data is damaged, and retires the storage.
+ * also cuts the log where acknowledged data is damaged, and retires the storage. Removed data is first copied durably
+ * to `set-aside/`, so a repair can be undone by hand. Only files that are no longer needed are deleted without a copy.
  *
  * @remarks Call {@link planWalRepair} first to see what would be done and lost. An interrupted repair can be run again.
  * @param fileSystem - File system of the storage, which must not be open.

@@ -4,9 +4,9 @@
  */
 import { type FileSystem, type Incarnation, isSynodError } from '@synod/core';
 import { frameOverheadBytes } from '@synod/integrity';
-import { decodeBatch } from '../batch.js';
-import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, segmentSalt } from '../segment.js';
-import { SegmentReader } from '../segment-reader.js';
+import { decodeBatch } from '../log/batch.js';
+import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, segmentSalt } from '../log/segment.js';
+import { SegmentReader } from '../log/segment-reader.js';
 import type { InspectedRecord, InspectedSection, InspectedSegment } from './inspection.js';
 
 /**

@@ -13,17 +13,17 @@ const appended = `${put}    await this.#file.dataSync();`;
 /** All planted bugs in the storage. */
 export const storageBugs: readonly PlantedRaftBug[] = [
   inWal('no-data-sync', 'acknowledges a write before it is synced (Pillai and others, OSDI 2014)', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: appended,
     to: put,
   }),
   inWal('sync-not-awaited', 'acknowledges a write while its sync is in progress', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: appended,
     to: `${put}    this.#file.dataSync().catch(() => undefined);`,
   }),
   inWal('failed-sync-ignored', 'continues after a failed sync (fsyncgate; Rebello and others, ATC 2020)', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: appended,
     to: `${put}    await this.#file.dataSync().catch(() => undefined);`,
   }),
@@ -31,12 +31,12 @@ export const storageBugs: readonly PlantedRaftBug[] = [
     'segment-name-not-synced',
     'does not sync the directory after it created a segment (Pillai and others, OSDI 2014)',
     {
-      file: 'storage-wal/segment-chain.ts',
+      file: 'storage-wal/log/segment-chain.ts',
       from: 'await file.close();\n  }\n  await fileSystem.syncDirectory(walDirectory);',
       to: 'await file.close();\n  }',
     },
     {
-      file: 'storage-wal/segment-chain.ts',
+      file: 'storage-wal/log/segment-chain.ts',
       from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
       to: 'await fileSystem.rename(path + preparedSuffix, path);',
     },
@@ -50,18 +50,18 @@ export const storageBugs: readonly PlantedRaftBug[] = [
     'tail-cut-at-damage',
     'treats corruption in the middle of the log as a torn tail (FAST 2018, §3.3)',
     {
-      file: 'storage-wal/recovery.ts',
+      file: 'storage-wal/log/recovery.ts',
       from: 'if (whole !== undefined) {',
       to: 'if (whole === -1) {',
     },
     {
-      file: 'storage-wal/recovery.ts',
+      file: 'storage-wal/log/recovery.ts',
       from: 'if (reason !== undefined) throw',
       to: "if (reason === '') throw",
     },
   ),
   inWal('tail-cut-too-far', 'truncates the last complete batch together with the torn one', {
-    file: 'storage-wal/recovery.ts',
+    file: 'storage-wal/log/recovery.ts',
     from: 'this.#tornTail = { file, offset, bytes',
     to: 'this.#tornTail = { file, offset: this.#lastBatch?.offset ?? offset, bytes',
   }),
@@ -74,28 +74,28 @@ export const storageBugs: readonly PlantedRaftBug[] = [
       to: '',
     },
     {
-      file: 'storage-wal/recovery.ts',
+      file: 'storage-wal/log/recovery.ts',
       from: 'lengthBytes: offset });',
       to: 'lengthBytes: this.#tornTail === undefined ? offset : this.#fileBytes });',
     },
   ),
   inWal('snapshot-not-synced', 'renames a snapshot before its bytes are durable (Chidambaram, SOSP 2013)', {
-    file: 'storage-wal/snapshot-writer.ts',
+    file: 'storage-wal/snapshots/snapshot-writer.ts',
     from: 'await file.dataSync();',
     to: '',
   }),
   inWal('snapshot-name-not-synced', 'acknowledges a snapshot before its name is durable', {
-    file: 'storage-wal/snapshot-writer.ts',
+    file: 'storage-wal/snapshots/snapshot-writer.ts',
     from: 'await fileSystem.syncDirectory(directoryOf(path));',
     to: '',
   }),
   inWal('identity-not-synced', 'replaces the identity file before its bytes are durable', {
-    file: 'storage-wal/replace-file.ts',
+    file: 'storage-wal/files/file-operations.ts',
     from: 'await file.dataSync();',
     to: '',
   }),
   inWal('old-segment-too-early', 'deletes old segments before the new start of the log is durable', {
-    file: 'storage-wal/segment-compactor.ts',
+    file: 'storage-wal/log/segment-compactor.ts',
     from: 'await chain.append(this.#writer);\n    for (const group of rewritten) group.apply(group.state(), chain.last);\n',
     to: '',
   }),
@@ -105,12 +105,12 @@ export const storageBugs: readonly PlantedRaftBug[] = [
     to: '',
   }),
   inWal('held-write-overtaken', 'lets later writes overtake a write that is waiting for disk space', {
-    file: 'storage-wal/group-commit.ts',
+    file: 'storage-wal/log/group-commit.ts',
     from: 'this.#waiting.unshift(batch);',
     to: 'this.#waiting.push(batch);',
   }),
   inWal('zeros-left-behind', 'leaves preallocated zeros at the end of a completed segment', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: 'await this.#truncateZeros(this.#last.lengthBytes + batch.length);',
     to: '',
   }),

@@ -200,12 +200,12 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     }),
   ),
   inLog('snapshot-not-synced', 'gives a snapshot its name before its content is durable', {
-    file: 'storage-wal/snapshot-writer.ts',
+    file: 'storage-wal/snapshots/snapshot-writer.ts',
     from: 'await file.dataSync();',
     to: '',
   }),
   inLog('votes-deleted', 'deletes the segment that holds the newest vote of a group', {
-    file: 'storage-wal/segment-compactor.ts',
+    file: 'storage-wal/log/segment-compactor.ts',
     from: 'for (const group of rewritten) encodeWrite(this.#writer, group.group, group.state());',
     to: '',
   }),
@@ -215,12 +215,12 @@ export const runtimeBugs: readonly RuntimeBug[] = [
     to: 'onEvent?.(event));\n      } catch (error) { throw error;',
   }),
   inLog('log-not-synced', 'confirms saves that the disk has not synced', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: 'await this.#put(batch, this.#zerosAfter(batch.length));\n    await this.#file.dataSync();',
     to: 'await this.#put(batch, this.#zerosAfter(batch.length));',
   }),
   inLog('segment-not-named', 'does not make the name of a new segment durable', {
-    file: 'storage-wal/segment-chain.ts',
+    file: 'storage-wal/log/segment-chain.ts',
     from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
     to: 'await fileSystem.rename(path + preparedSuffix, path);',
   }),

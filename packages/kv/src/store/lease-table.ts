@@ -1,0 +1,56 @@
+/** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
+import type { Lease } from '../commands/control-command.js';
+import type { KeyText } from '../key-range.js';
+import { hashOfText } from './state-digest.js';
+
+/** A lease and the log index at which it was granted. */
+export interface GrantedLease extends Lease {
+  readonly index: number;
+}
+
+/** All leases, in the order in which they were granted. */
+export class LeaseTable {
+  /** Sum of the hashes of all leases. */
+  hash = 0;
+  readonly #leases = new Map<bigint, GrantedLease & { keys: Set<KeyText> | undefined }>();
+
+  /** The leases by id. */
+  get granted(): ReadonlyMap<bigint, GrantedLease> {
+    return this.#leases;
+  }
+
+  /** Adds a lease; returns `false` if its id is in use. */
+  grant({ id, ttlSeconds }: Lease, index: number): boolean {
+    if (this.#leases.has(id)) return false;
+    this.#leases.set(id, { id, ttlSeconds, index, keys: undefined });
+    this.hash = (this.hash + hashOfText(`${id} ${ttlSeconds}`)) >>> 0;
+    return true;
+  }
+
+  /** Removes a lease; returns whether it existed. */
+  revoke(id: bigint): boolean {
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) this.hash = (this.hash - hashOfText(`${id} ${lease.ttlSeconds}`)) >>> 0;
+    return this.#leases.delete(id);
+  }
+
+  /** Moves a key from one lease to another. Ids that are not granted, such as 0, are ignored. */
+  move(key: KeyText, from: bigint, to: bigint): void {
+    if (from === to) return;
+    this.#leases.get(from)?.keys?.delete(key);
+    const lease = this.#leases.get(to);
+    if (lease === undefined) return;
+    lease.keys ??= new Set();
+    lease.keys.add(key);
+  }
+
+  /** Returns the keys of a lease in ascending order, or an arbitrary subset if there are more than `countMax`. */
+  keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY): KeyText[] {
+    const keys: KeyText[] = [];
+    for (const key of this.#leases.get(id)?.keys ?? []) {
+      if (keys.length >= countMax) break;
+      keys.push(key);
+    }
+    return keys.sort();
+  }
+}

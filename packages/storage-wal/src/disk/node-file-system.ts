@@ -1,0 +1,164 @@
+/** Implements {@link FileSystem} for a directory of the real disk, with `node:fs`. */
+import { mkdir, type FileHandle as NodeFile, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
+import { hasCode, lacksDescriptors } from '../errors.js';
+
+/** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
+const descriptorWaitMs = 30_000;
+const descriptorRetryMs = 50;
+
+/**
+ * Creates a file system whose root is a directory of the real disk.
+ *
+ * @remarks File names are made durable by syncing their directory. Windows neither needs nor supports this, so the step
+ * is skipped there.
+ * @param root - The directory. All paths are relative to it, and `.` is the directory itself.
+ *
+ * @example
+ * ```ts
+ * const fileSystem = nodeFileSystem('/var/lib/synod/n1');
+ * ```
+ */
+export function nodeFileSystem(root: string): FileSystem {
+  return new DiskFileSystem(root);
+}
+
+class DiskFileSystem implements FileSystem {
+  readonly #root: string;
+
+  constructor(root: string) {
+    if (root === '') throw new InvalidArgumentError('root is empty: pass a directory');
+    this.#root = root;
+  }
+
+  async open(path: string, mode: 'create' | 'existing'): Promise<FileHandle> {
+    return new DiskFile(await openWithRetry(this.#locate(path), mode === 'create' ? 'wx+' : 'r+'));
+  }
+
+  async list(path: string): Promise<readonly string[]> {
+    return readdir(this.#locate(path));
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    await createDirectory(this.#locate(path));
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await rename(this.#locate(from), this.#locate(to));
+  }
+
+  async remove(path: string): Promise<void> {
+    await rm(this.#locate(path), { force: true });
+  }
+
+  async syncDirectory(path: string): Promise<void> {
+    if (process.platform === 'win32') return;
+    const folder = await openWithRetry(this.#locate(path), 'r');
+    try {
+      await folder.sync();
+    } finally {
+      await folder.close();
+    }
+  }
+
+  #locate(path: string): string {
+    if (path.startsWith('/') || path.split('/').includes('..')) {
+      throw new InvalidArgumentError(
+        `path ${JSON.stringify(path)} leads out of the root directory: paths must stay within it`,
+      );
+    }
+    return join(this.#root, path);
+  }
+}
+
+/**
+ * Opens a file. If there is no free file descriptor, retries for a while: nothing has been written yet, and descriptors
+ * become free as connections close. Failing immediately would stop the node.
+ */
+async function openWithRetry(path: string, flags: string): Promise<NodeFile> {
+  for (let waitedMs = 0; ; waitedMs += descriptorRetryMs) {
+    try {
+      return await open(path, flags);
+    } catch (error) {
+      if (!lacksDescriptors(error) || waitedMs >= descriptorWaitMs) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, descriptorRetryMs));
+  }
+}
+
+class DiskFile implements FileHandle {
+  readonly #file: NodeFile;
+
+  constructor(file: NodeFile) {
+    this.#file = file;
+  }
+
+  async write(bytes: readonly Uint8Array[], position: number): Promise<void> {
+    let offset = position;
+    for (const part of bytes) {
+      // When the disk is nearly full, a write may store only some of the bytes.
+      for (let written = 0; written < part.length; ) {
+        const { bytesWritten } = await this.#file.write(part, written, part.length - written, offset);
+        written += bytesWritten;
+        offset += bytesWritten;
+      }
+    }
+  }
+
+  async read(position: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(Math.max(0, Math.min(length, (await this.size()) - position)));
+    let filled = 0;
+    while (filled < bytes.length) {
+      const { bytesRead } = await this.#file.read(bytes, filled, bytes.length - filled, position + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
+    }
+    return bytes.subarray(0, filled);
+  }
+
+  async size(): Promise<number> {
+    return (await this.#file.stat()).size;
+  }
+
+  async truncate(length: number): Promise<void> {
+    await this.#file.truncate(length);
+  }
+
+  async dataSync(): Promise<void> {
+    await this.#file.datasync();
+  }
+
+  async close(): Promise<void> {
+    await this.#file.close();
+  }
+}
+
+/**
+ * Creates a directory and its parents if they are missing. `fs.mkdir` with `recursive` does the same, but hangs
+ * if the parent does not allow subdirectories to be created, as with `/proc/data` (seen in Node.js 20).
+ *
+ * @param directory - Path of the directory.
+ * @throws The platform's error when the path is not a directory or cannot be created.
+ */
+export async function createDirectory(directory: string): Promise<void> {
+  try {
+    await mkdir(directory);
+  } catch (error) {
+    if (await isDirectory(directory)) return;
+    const parent = dirname(directory);
+    if (!hasCode(error, 'ENOENT') || parent === directory) throw error;
+    await createDirectory(parent);
+    // Another process may be creating the same directories.
+    await mkdir(directory).catch(async (cause: unknown) => {
+      if (!(await isDirectory(directory))) throw cause;
+    });
+  }
+}
+
+async function isDirectory(path: string): Promise<boolean> {
+  return await stat(path).then(
+    (stats) => stats.isDirectory(),
+    () => false,
+  );
+}

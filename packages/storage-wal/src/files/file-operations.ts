@@ -1,0 +1,73 @@
+/**
+ * Operations on whole files and directories. Small files are replaced atomically: write a temporary file, sync it,
+ * rename it, and sync the directory.
+ */
+import type { FileSystem } from '@synod/core';
+
+/** Root directory of a {@link FileSystem}. */
+export const rootDirectory = '.';
+
+/** Suffix of temporary files. */
+export const temporarySuffix = '.tmp';
+
+/**
+ * Replaces the content of a file durably and atomically: after a crash it has either the old or the new content.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param path - Path of the file.
+ * @param contents - The complete new content.
+ */
+export async function replaceFile(fileSystem: FileSystem, path: string, contents: Uint8Array): Promise<void> {
+  const temporaryPath = path + temporarySuffix;
+  await fileSystem.remove(temporaryPath);
+  const file = await fileSystem.open(temporaryPath, 'create');
+  try {
+    await file.write([contents], 0);
+    await file.dataSync();
+  } finally {
+    await file.close();
+  }
+  await fileSystem.rename(temporaryPath, path);
+  await fileSystem.syncDirectory(directoryOf(path));
+}
+
+/**
+ * Reads a whole file.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param path - Path of the file.
+ */
+export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
+  const file = await fileSystem.open(path, 'existing');
+  try {
+    return await file.read(0, await file.size());
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Returns the directory of a path.
+ *
+ * @param path - A path with `/` as separator.
+ */
+export function directoryOf(path: string): string {
+  const end = path.lastIndexOf('/');
+  return end === -1 ? rootDirectory : path.slice(0, end);
+}
+
+/**
+ * Lists directories that may be missing: an inspection must not create them, so a missing directory counts as empty.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param directory - Path of the directory.
+ * @returns The names, sorted; empty when the directory does not exist.
+ */
+export async function listIfExists(fileSystem: FileSystem, directory: string): Promise<readonly string[]> {
+  try {
+    return [...(await fileSystem.list(directory))].sort();
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    throw error;
+  }
+}

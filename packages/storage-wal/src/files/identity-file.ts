@@ -1,0 +1,236 @@
+/**
+ * The file `identity`: it contains the incarnation (random id) of the storage, whether the node was admitted to vote,
+ * the incarnations of its peers, and the identity of the node. It is always replaced atomically, so a crash cannot
+ * leave it incomplete. Format: one sealed header:
+ *
+ * ```text
+ * bytes    content
+ *    14    "synod-identity"
+ *     1    format version, 2
+ *    16    own incarnation
+ *     1    admitted, 0 or 1
+ * varint   number of peers, then for each, in the order of names: name (string), incarnation (16 bytes)
+ *     1    whether the node's identity follows, 0 or 1; if so: node (string), number of founders (varint), founders
+ *          (strings), name of the cluster (string, empty without one)
+ * ```
+ *
+ * Version 1 ends after the peers.
+ */
+import {
+  type ByteReader,
+  type ByteWriter,
+  DecodeError,
+  type FileSystem,
+  type Incarnation,
+  type IncarnationRegister,
+  InvalidArgumentError,
+  isIncarnation,
+  membersMax,
+  type NodeId,
+  type NodeIdentity,
+  parseNodeId,
+  readNodeId,
+  StorageFullError,
+} from '@synod/core';
+import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
+import { replaceFile } from './file-operations.js';
+import {
+  type FileFormat,
+  openHeaderFile,
+  readIncarnation,
+  sealHeader,
+  writeIncarnation,
+} from './sealed-header.js';
+
+/** Path of the file. */
+export const identityPath = 'identity';
+
+const format: FileFormat = { kind: 'synod-identity', version: 2, oldestVersion: 1 };
+const peersMax = 65_536;
+
+/** Content of the identity file. */
+export interface Identity {
+  /** Incarnation of the storage. */
+  readonly own: Incarnation;
+  /** Whether this node was admitted to vote. */
+  readonly admitted: boolean;
+  /** Identity of the node, set when the node is admitted. */
+  readonly node: NodeIdentity | undefined;
+  /** Recorded incarnations of its peers. */
+  readonly peers: ReadonlyMap<NodeId, Incarnation>;
+}
+
+/**
+ * Encodes the content of the file.
+ *
+ * @param identity - The content.
+ */
+export function encodeIdentity(identity: Identity): Uint8Array {
+  return sealHeader(format, (writer) => {
+    writeIncarnation(writer, identity.own);
+    writer.boolean(identity.admitted);
+    const peers = [...identity.peers].sort(([left], [right]) => (left < right ? -1 : 1));
+    writer.varint(peers.length);
+    for (const [peer, incarnation] of peers) {
+      writer.string(peer);
+      writeIncarnation(writer, incarnation);
+    }
+    writeNode(writer, identity.node);
+  });
+}
+
+/**
+ * Decodes the content of the file.
+ *
+ * @param bytes - The whole file.
+ * @throws {@link StorageCorruptError} when the file is damaged, {@link StorageVersionError} when its format version is
+ * unknown.
+ */
+export function decodeIdentity(bytes: Uint8Array): Identity {
+  return openHeaderFile(bytes, format, identityPath, readIdentity);
+}
+
+function writeNode(writer: ByteWriter, node: NodeIdentity | undefined): void {
+  writer.boolean(node !== undefined);
+  if (node === undefined) return;
+  writer.string(node.id);
+  writer.varint(node.founders.length);
+  for (const founder of node.founders) writer.string(founder);
+  writer.string(node.clusterId ?? '');
+}
+
+function readNode(reader: ByteReader): NodeIdentity | undefined {
+  if (!reader.boolean()) return undefined;
+  const id = readNodeId(reader);
+  const count = reader.count(membersMax, 'founders');
+  const founders = Array.from({ length: count }, () => readNodeId(reader));
+  const clusterId = reader.string();
+  return { id, founders, ...(clusterId === '' ? {} : { clusterId }) };
+}
+
+function readIdentity(reader: ByteReader, version: number): Identity {
+  const own = readIncarnation(reader);
+  const admitted = reader.boolean();
+  const peers = new Map<NodeId, Incarnation>();
+  const count = reader.count(peersMax, 'peers');
+  for (let position = 0; position < count; position++) {
+    const peer = readNodeId(reader);
+    if (peers.has(peer)) throw new DecodeError(`peer ${peer} is listed twice`);
+    peers.set(peer, readIncarnation(reader));
+  }
+  return { own, admitted, peers, node: version === 1 ? undefined : readNode(reader) };
+}
+
+interface OwningStorage {
+  readonly failure: Error | undefined;
+  fail(error: Error): void;
+  releaseReserve(bytes: number): Promise<boolean>;
+}
+
+/** The incarnation register on disk: one small file that is completely replaced at each change. */
+export class IncarnationFile implements IncarnationRegister {
+  readonly #fileSystem: FileSystem;
+  readonly #storage: OwningStorage;
+  #identity: Identity;
+  /** Settles when all changes so far are done. Changes run one after another, because each replaces the whole file. */
+  #changes: Promise<void> = Promise.resolve();
+  #closed = false;
+
+  /**
+   * @param fileSystem - File system of the storage.
+   * @param identity - Current content of the file.
+   * @param storage - The storage that owns this file. Changes are refused once the storage has failed. Conversely, the
+   * storage fails if this file cannot be written.
+   */
+  constructor(fileSystem: FileSystem, identity: Identity, storage: OwningStorage) {
+    this.#fileSystem = fileSystem;
+    this.#identity = identity;
+    this.#storage = storage;
+  }
+
+  /** See {@link IncarnationRegister.own}. */
+  get own(): Incarnation {
+    return this.#identity.own;
+  }
+
+  /** See {@link IncarnationRegister.admitted}. */
+  get admitted(): boolean {
+    return this.#identity.admitted;
+  }
+
+  /** See {@link IncarnationRegister.identity}. */
+  get identity(): NodeIdentity | undefined {
+    return this.#identity.node;
+  }
+
+  /** See {@link IncarnationRegister.known}. */
+  known(peer: NodeId): Incarnation | undefined {
+    return this.#identity.peers.get(peer);
+  }
+
+  /** See {@link IncarnationRegister.record}. */
+  async record(peer: NodeId, incarnation: Incarnation, replaces?: Incarnation): Promise<void> {
+    parseNodeId(peer, 'peer');
+    if (!isIncarnation(incarnation)) {
+      throw new InvalidArgumentError(
+        `incarnation ${JSON.stringify(incarnation)} is not 32 lower-case hexadecimal digits`,
+      );
+    }
+    await this.#change((identity) => {
+      const known = identity.peers.get(peer);
+      if (known === incarnation) return identity;
+      if (known !== undefined && known !== replaces) {
+        throw new InvalidArgumentError(
+          `peer ${peer} already has incarnation ${known}: it cannot change to ${incarnation}`,
+        );
+      }
+      return { ...identity, peers: new Map([...identity.peers, [peer, incarnation]]) };
+    });
+  }
+
+  /** See {@link IncarnationRegister.admit}. */
+  async admit(node: NodeIdentity): Promise<void> {
+    parseNodeId(node.id, 'id');
+    for (const founder of node.founders) parseNodeId(founder, 'founder');
+    await this.#change((identity) => ({ ...identity, admitted: true, node }));
+  }
+
+  /** Refuses new changes and waits for the pending ones. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#changes;
+  }
+
+  #change(alter: (identity: Identity) => Identity): Promise<void> {
+    if (this.#closed) return Promise.reject(new StorageClosedError('a change to the incarnation register'));
+    const change = this.#changes.then(() => this.#write(alter));
+    this.#changes = change.catch(() => undefined);
+    return change;
+  }
+
+  async #write(alter: (identity: Identity) => Identity): Promise<void> {
+    if (this.#storage.failure !== undefined) throw this.#storage.failure;
+    const next = alter(this.#identity);
+    if (next === this.#identity) return;
+    try {
+      await this.#replace(encodeIdentity(next));
+    } catch (error) {
+      // A full disk is not fatal: the incomplete file is discarded, and the change was never acknowledged.
+      if (isOutOfSpace(error)) throw new StorageFullError('the incarnation register', error);
+      const failure = new StorageFailedError('writing the incarnation register', error);
+      this.#storage.fail(failure);
+      throw failure;
+    }
+    this.#identity = next;
+  }
+
+  async #replace(contents: Uint8Array): Promise<void> {
+    try {
+      await replaceFile(this.#fileSystem, identityPath, contents);
+    } catch (error) {
+      // The incomplete temporary file is deleted and written again, so its content does not matter.
+      if (!isOutOfSpace(error) || !(await this.#storage.releaseReserve(contents.length))) throw error;
+      await replaceFile(this.#fileSystem, identityPath, contents);
+    }
+  }
+}

@@ -1,0 +1,348 @@
+/**
+ * Group commit: writes that arrive during a sync are combined into the next batch, even if they belong to different
+ * consensus groups. Each batch needs one disk write and one sync. All writes of a batch share one promise. Batches are
+ * written one after another, never in parallel: recovery relies on this to distinguish torn writes from corruption.
+ *
+ * When the disk is full, the batch is removed from the file, the reserved space is released, and the batch is written
+ * again. If there is still no space, this batch and all later ones wait, because an engine cannot withdraw a save that
+ * it has requested. A failed sync is different: whatever its cause, it stops the storage permanently.
+ */
+import {
+  ByteWriter,
+  type DurableWrite,
+  InvalidArgumentError,
+  isSynodError,
+  StorageFullError,
+} from '@synod/core';
+import { StorageClosedError, StorageFailedError } from '../errors.js';
+import type { Reserve } from '../files/reserve.js';
+import type { WalLimits } from '../wal-options.js';
+import { batchOverheadBytes, beginBatch, checkWrite, encodeWrite } from './batch.js';
+import type { GroupLog } from './group-log.js';
+import type { SegmentChain } from './segment-chain.js';
+import type { SegmentCompactor } from './segment-compactor.js';
+
+/** Counters since the storage was opened. */
+export interface WalStats {
+  /** Number of durable batches, without the storage's internal ones. */
+  readonly batches: number;
+  /** Number of writes in these batches. */
+  readonly writes: number;
+  /** Number of entries in these batches. */
+  readonly entries: number;
+  /** Size of these batches on disk in bytes. */
+  readonly bytes: number;
+  /** Number of log syncs: one per batch, including internal batches that create or delete segments. */
+  readonly syncs: number;
+  /** Current number of segments. */
+  readonly segments: number;
+  /** Total length of these segments in bytes. */
+  readonly logBytes: number;
+}
+
+interface Deferred {
+  readonly promise: Promise<void>;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+interface WaitingBatch {
+  readonly writer: ByteWriter;
+  readonly groups: GroupLog[];
+  readonly writes: DurableWrite[];
+  readonly settled: Deferred;
+  entries: number;
+}
+
+/** A write buffer is discarded instead of reused if its size exceeds this multiple of the batch limit. */
+const spareFactorMax = 2;
+const sparesMax = 2;
+/**
+ * Maximum number of bytes per group that may wait for disk space. Further writes of the group are refused, so that a
+ * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops submitting
+ * writes before it reaches this limit.
+ */
+const waitingBytesMax = 48 * 1024 * 1024;
+
+/** Combines writes into batches and makes them durable. */
+export class GroupCommit {
+  readonly #chain: SegmentChain;
+  readonly #compactor: SegmentCompactor;
+  readonly #limits: WalLimits;
+  readonly #reserve: Reserve;
+  readonly #waiting: WaitingBatch[] = [];
+  readonly #spares: ByteWriter[] = [];
+  #flushing: Promise<void> | undefined;
+  #reserveChanges: Promise<unknown> = Promise.resolve();
+  #failure: Error | undefined;
+  #closed = false;
+  /** Whether pending writes wait for disk space. */
+  #isWaitingForSpace = false;
+  #isRetryRequested = false;
+  #batches = 0;
+  #writes = 0;
+  #entries = 0;
+  #bytes = 0;
+
+  /**
+   * @param chain - The log that batches are written to.
+   * @param compactor - Starts a new segment when the current one is full.
+   * @param limits - Limits and event listener.
+   * @param reserve - Reserved space that is released when the disk is full.
+   */
+  constructor(chain: SegmentChain, compactor: SegmentCompactor, limits: WalLimits, reserve: Reserve) {
+    this.#chain = chain;
+    this.#compactor = compactor;
+    this.#limits = limits;
+    this.#reserve = reserve;
+  }
+
+  /** The error that made the storage fail, if any. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  /** See {@link StorageSpace.isFull}. */
+  get isFull(): boolean {
+    return this.#isWaitingForSpace || !this.#reserve.isComplete;
+  }
+
+  /** See {@link StorageSpace.reserveLeft}. */
+  get reserveLeft(): number {
+    return this.#isWaitingForSpace ? 0 : this.#reserve.left;
+  }
+
+  /** See {@link StorageSpace.retry}. */
+  async retry(): Promise<void> {
+    if (this.isFull && !this.#closed && this.#failure === undefined) {
+      this.#isRetryRequested = true;
+      this.#flushing ??= this.#flush();
+      await this.#flushing;
+    }
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /**
+   * Releases a part of the reserved space.
+   *
+   * @param bytes - Number of bytes needed, or `'snapshot'` to release all reserved space that snapshots may use.
+   * @returns Whether any space was released.
+   */
+  releaseReserve(bytes: number | 'snapshot'): Promise<boolean> {
+    return this.#changeReserve(async () => {
+      const wasComplete = this.#reserve.isComplete;
+      const isReleased = await (bytes === 'snapshot'
+        ? this.#reserve.releaseForSnapshot()
+        : this.#reserve.release(bytes));
+      if (isReleased && wasComplete) this.#limits.emit({ type: 'full', left: 'reserve' });
+      return isReleased;
+    });
+  }
+
+  /** Returns the current counters. */
+  stats(): WalStats {
+    return {
+      batches: this.#batches,
+      writes: this.#writes,
+      entries: this.#entries,
+      bytes: this.#bytes,
+      syncs: this.#chain.syncs,
+      segments: this.#chain.last - this.#chain.first + 1,
+      logBytes: this.#chain.bytes,
+    };
+  }
+
+  /**
+   * Adds a write to the pending batch.
+   *
+   * @param group - The group of the write.
+   * @param write - The write. Its bytes are copied before this method returns.
+   * @returns A promise that resolves when the batch is durable, and rejects if the write is refused or fails.
+   */
+  save(group: GroupLog, write: DurableWrite): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (this.#closed) return Promise.reject(new StorageClosedError(`a write of group ${group.group}`));
+    try {
+      const bytes = checkWrite(write);
+      if (bytes > this.#limits.recordBytesMax) {
+        throw new InvalidArgumentError(
+          `a write of group ${group.group} may need ${bytes} bytes: at most ${this.#limits.recordBytesMax} are allowed, so split it into smaller writes`,
+        );
+      }
+      if (this.#isWaitingForSpace && this.#waitingBytes(group) >= waitingBytesMax)
+        throw new StorageFullError(
+          `a write of group ${group.group} (${waitingBytesMax} bytes are already waiting for disk space)`,
+        );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const batch = this.#openBatch();
+    try {
+      encodeWrite(batch.writer, group.group, write);
+    } catch (error) {
+      // The batch may now contain half of the write, so it cannot be written to disk.
+      this.fail(new StorageFailedError(`encoding a write of group ${group.group}`, error));
+      return batch.settled.promise;
+    }
+    batch.groups.push(group);
+    batch.writes.push(write);
+    batch.entries += write.entries.length;
+    this.#flushing ??= this.#flush();
+    return batch.settled.promise;
+  }
+
+  /**
+   * Stops the storage permanently: rejects all pending and future writes.
+   *
+   * @param error - Reason.
+   */
+  fail(error: Error): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    for (const batch of this.#waiting.splice(0)) batch.settled.reject(error);
+    this.#limits.emit({ type: 'failed', error });
+  }
+
+  /** Refuses new writes and waits for the pending ones. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    if (this.#waiting.length > 0 && this.#failure === undefined) this.#flushing ??= this.#flush();
+    await this.#flushing;
+  }
+
+  #waitingBytes(group: GroupLog): number {
+    let bytes = 0;
+    for (const { groups, writes } of this.#waiting) {
+      for (const [position, write] of writes.entries())
+        if (groups[position] === group) bytes += checkWrite(write);
+    }
+    return bytes;
+  }
+
+  #openBatch(): WaitingBatch {
+    const last = this.#waiting.at(-1);
+    if (last !== undefined && last.writer.length < this.#limits.batchBytesMax) return last;
+    const writer = this.#spares.pop() ?? new ByteWriter(1 << 14);
+    beginBatch(writer);
+    const batch: WaitingBatch = { writer, groups: [], writes: [], settled: deferred(), entries: 0 };
+    this.#waiting.push(batch);
+    return batch;
+  }
+
+  async #flush(): Promise<void> {
+    // Wait one microtask, so that writes submitted synchronously after the first one join its batch.
+    await undefined;
+    do {
+      await this.#flushWaiting();
+      if (this.#isRetryRequested && this.#failure === undefined) await this.#reclaimSpace();
+    } while (this.#waiting.length > 0 && !this.#isWaitingForSpace && this.#failure === undefined);
+    this.#flushing = undefined;
+  }
+
+  async #flushWaiting(): Promise<void> {
+    for (let batch = this.#waiting.shift(); batch !== undefined; batch = this.#waiting.shift()) {
+      try {
+        await this.#commit(batch);
+      } catch (error) {
+        if (error instanceof StorageFullError) return this.#waitForSpace(batch, error);
+        const failure = isStorageError(error) ? error : new StorageFailedError('writing to the log', error);
+        batch.settled.reject(failure);
+        this.fail(failure);
+        return;
+      }
+      if (this.#isWaitingForSpace) this.#leaveFullState();
+      batch.settled.resolve();
+      this.#reuse(batch.writer);
+    }
+  }
+
+  /**
+   * Keeps a batch at the front of the queue until there is disk space. If the storage is closing, rejects all pending
+   * writes instead.
+   */
+  #waitForSpace(batch: WaitingBatch, error: StorageFullError): void {
+    this.#waiting.unshift(batch);
+    if (this.#closed) {
+      for (const { settled } of this.#waiting.splice(0)) settled.reject(error);
+    } else if (!this.#isWaitingForSpace) {
+      this.#isWaitingForSpace = true;
+      this.#limits.emit({ type: 'full', left: 'nothing' });
+    }
+  }
+
+  #leaveFullState(): void {
+    this.#isWaitingForSpace = false;
+    if (this.#reserve.isComplete) this.#limits.emit({ type: 'spaceAvailable' });
+  }
+
+  async #reclaimSpace(): Promise<void> {
+    this.#isRetryRequested = false;
+    if (this.#isWaitingForSpace || this.#reserve.isComplete) return;
+    try {
+      await this.#compactor.compact();
+      await this.#changeReserve(async () => {
+        if (await this.#reserve.restore()) this.#limits.emit({ type: 'spaceAvailable' });
+      });
+    } catch (error) {
+      if (error instanceof StorageFullError) return;
+      this.fail(isStorageError(error) ? error : new StorageFailedError('compacting the log', error));
+    }
+  }
+
+  /**
+   * Runs changes to the reserved space one at a time, because the log, snapshots and the identity file may all need
+   * reserved space at once.
+   */
+  #changeReserve<Result>(change: () => Promise<Result>): Promise<Result> {
+    const changed = this.#reserveChanges.then(change);
+    this.#reserveChanges = changed.catch(() => undefined);
+    return changed;
+  }
+
+  async #append(writer: ByteWriter): Promise<void> {
+    try {
+      await this.#compactor.rotateIfFull(writer.length);
+      await this.#chain.append(writer);
+    } catch (error) {
+      if (!(error instanceof StorageFullError) || !(await this.releaseReserve(writer.length))) throw error;
+      await this.#append(writer);
+    }
+  }
+
+  async #commit(batch: WaitingBatch): Promise<void> {
+    const { writer, groups, writes } = batch;
+    await this.#append(writer);
+    const segment = this.#chain.last;
+    for (const [position, write] of writes.entries()) groups[position]?.apply(write, segment);
+    this.#batches++;
+    this.#writes += writes.length;
+    this.#entries += batch.entries;
+    this.#bytes += writer.length;
+    this.#limits.emit({
+      type: 'synced',
+      writes: writes.length,
+      entries: batch.entries,
+      bytes: writer.length,
+    });
+  }
+
+  #reuse(writer: ByteWriter): void {
+    const small = writer.length <= (this.#limits.batchBytesMax + batchOverheadBytes) * spareFactorMax;
+    if (small && this.#spares.length < sparesMax) this.#spares.push(writer);
+  }
+}
+
+/** Whether an error already has a storage error code, such as `STORAGE_CORRUPT`, and so needs no wrapping. */
+function isStorageError(error: unknown): error is Error {
+  return isSynodError(error) && error.code.startsWith('STORAGE_');
+}
+
+function deferred(): Deferred {
+  let resolve: (() => void) | undefined;
+  let reject: ((error: Error) => void) | undefined;
+  const promise = new Promise<void>((onResolve, onReject) => {
+    resolve = onResolve;
+    reject = onReject;
+  });
+  return { promise, resolve: () => resolve?.(), reject: (error) => reject?.(error) };
+}

@@ -1,0 +1,358 @@
+/**
+ * Reads the log and checks it. Torn writes and corruption can be distinguished because of one rule: batch k + 1 is
+ * never written before batch k is synced. So a crash can damage only the last batch. Each batch is stored as one
+ * checksummed frame. An invalid frame is a torn write only if it is at the very end of the last segment, no valid frame
+ * follows it, and at least one of its sectors is missing. Such a batch was never acknowledged. Any other invalid frame
+ * was once written completely and may have been acknowledged, so it is reported as corruption (Alagappan et al.,
+ * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3, describes this distinction). Trailing zeros
+ * in the file are preallocated space, not an invalid frame.
+ *
+ * Reading changes nothing on disk: when an error is reported, all files are as they were.
+ */
+import { type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
+import { StorageCorruptError } from '../errors.js';
+import { readWhole, temporarySuffix } from '../files/file-operations.js';
+import { type Batch, decodeBatch, type LogRecord } from './batch.js';
+import { checkClosedMark, closedMarkPath, decodeClosedMark } from './closed-mark.js';
+import { GroupLog } from './group-log.js';
+import { RecoveredEntries } from './recovered-entries.js';
+import {
+  decodeSegmentHeader,
+  preparedSuffix,
+  segmentHeaderBytes,
+  segmentPath,
+  segmentSalt,
+  segmentSequence,
+  walDirectory,
+} from './segment.js';
+import { type BrokenFrame, reasonNotTorn, SegmentReader } from './segment-reader.js';
+
+const sectorBytesByDefault = 512;
+
+/** A group as recovered from the log. */
+export interface RecoveredGroup {
+  /** Locations of its state on disk. */
+  readonly log: GroupLog;
+  /** Its state. */
+  readonly entries: RecoveredEntries;
+}
+
+/** A segment of the log. */
+export interface SegmentFile {
+  /** Number of the segment. */
+  readonly sequence: number;
+  /** Length up to the end of its last valid batch, in bytes. */
+  lengthBytes: number;
+}
+
+/** Location of a batch. */
+export interface BatchPosition {
+  /** Number of its segment. */
+  readonly sequence: number;
+  /** Offset of its first byte. */
+  readonly offset: number;
+  /** Offset after its last byte. */
+  readonly end: number;
+}
+
+/** Remainder of a write that a crash interrupted. */
+export interface TornTail {
+  /** File of the segment. */
+  readonly file: string;
+  /** Offset of the torn write, where the log now ends. */
+  readonly offset: number;
+  /** Length of the torn write in bytes. */
+  readonly bytes: number;
+}
+
+/** Content of the log, and what must be repaired before it can be appended to. */
+export interface RecoveredLog {
+  /** Groups by id. */
+  readonly groups: Map<GroupId, RecoveredGroup>;
+  /** Segments from the oldest needed one to the last. */
+  readonly segments: SegmentFile[];
+  /** Number of the next batch. */
+  readonly nextBatch: number;
+  /** Number of batches that were read. */
+  readonly batches: number;
+  /** Location of the last batch; `undefined` when the last segment that was read contains none. */
+  readonly lastBatch: BatchPosition | undefined;
+  /** Length of the last segment's file, including preallocated zeros but excluding any torn write. */
+  readonly fileBytes: number;
+  /** Whether the log was closed cleanly. */
+  readonly closed: boolean;
+  /** The torn write at the end of the log, if any. */
+  readonly tornTail: TornTail | undefined;
+  /** Number of the next segment if it was prepared but not renamed yet. */
+  readonly unpublishedSegment: number | undefined;
+  /** Paths of files that are no longer needed. */
+  readonly leftovers: readonly string[];
+}
+
+/** Returns the numbers of all segments, ascending. */
+export async function listSegments(fileSystem: FileSystem): Promise<readonly number[]> {
+  const names = await fileSystem.list(walDirectory);
+  const sequences = names.map(segmentSequence).filter((sequence) => sequence !== undefined);
+  return sequences.sort((left, right) => left - right);
+}
+
+/**
+ * Reads the whole log.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param incarnation - Expected incarnation of the storage.
+ * @param sectorBytes - Number of bytes that the disk writes atomically.
+ * @throws {@link StorageCorruptError} when durable data is damaged or missing.
+ */
+export async function recoverLog(
+  fileSystem: FileSystem,
+  incarnation: Incarnation,
+  sectorBytes = sectorBytesByDefault,
+): Promise<RecoveredLog> {
+  const names = new Set(await fileSystem.list(walDirectory));
+  const run = lastRun(await listSegments(fileSystem));
+  const reader = new LogReader(fileSystem, incarnation, run, sectorBytes);
+  for (const sequence of run.sequences) await reader.readSegment(sequence);
+  reader.checkBegin();
+  const unpublishedSegment = await reader.checkEnd(names);
+  const closed = names.has(closedMarkPath.slice(walDirectory.length + 1));
+  if (closed) reader.checkClosed(decodeClosedMark(await readWhole(fileSystem, closedMarkPath)));
+  const leftovers = [...names].filter(
+    (name) => name.endsWith(temporarySuffix) && name !== preparedName(unpublishedSegment),
+  );
+  return reader.finish({
+    closed,
+    unpublishedSegment,
+    leftovers: [...leftovers.map((name) => `${walDirectory}/${name}`), ...run.beforeGap.map(segmentPath)],
+  });
+}
+
+/**
+ * The segments that form the log: a gapless sequence that ends with the last one. `beforeGap` lists any older segments
+ * that a gap separates from this sequence. Those older segments must precede the recorded start of the log.
+ */
+interface SegmentRun {
+  readonly sequences: readonly number[];
+  readonly beforeGap: readonly number[];
+}
+
+function lastRun(sequences: readonly number[]): SegmentRun {
+  let start = sequences.length - 1;
+  while (start > 0 && sequences[start - 1] === (sequences[start] ?? 0) - 1) start--;
+  return { sequences: sequences.slice(start), beforeGap: sequences.slice(0, start) };
+}
+
+function preparedName(sequence: number | undefined): string | undefined {
+  return sequence === undefined
+    ? undefined
+    : segmentPath(sequence).slice(walDirectory.length + 1) + preparedSuffix;
+}
+
+class LogReader {
+  readonly #fileSystem: FileSystem;
+  readonly #incarnation: Incarnation;
+  readonly #run: SegmentRun;
+  readonly #sectorBytes: number;
+  readonly #groups = new Map<GroupId, RecoveredGroup>();
+  readonly #segments: SegmentFile[] = [];
+  #logStart = 1;
+  #nextBatch: number | undefined;
+  #batches = 0;
+  #lastBatch: BatchPosition | undefined;
+  #fileBytes = 0;
+  #successor: number | undefined;
+  #tornTail: TornTail | undefined;
+
+  constructor(fileSystem: FileSystem, incarnation: Incarnation, run: SegmentRun, sectorBytes: number) {
+    this.#fileSystem = fileSystem;
+    this.#incarnation = incarnation;
+    this.#run = run;
+    this.#sectorBytes = sectorBytes;
+  }
+
+  async readSegment(sequence: number): Promise<void> {
+    const path = segmentPath(sequence);
+    const file = await this.#fileSystem.open(path, 'existing');
+    try {
+      this.#checkHeader(sequence, await file.read(0, segmentHeaderBytes));
+      this.#fileBytes = await file.size();
+      this.#lastBatch = undefined;
+      this.#successor = undefined;
+      const salt = segmentSalt(this.#incarnation, sequence);
+      await this.#readBatches(sequence, new SegmentReader(file, this.#fileBytes, salt));
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Checks that no segment is missing between the recorded start of the log and the first segment that was read. */
+  checkBegin(): void {
+    const first = this.#run.sequences[0] ?? 1;
+    const beforeGap = this.#run.beforeGap.at(-1);
+    if (first > this.#logStart)
+      throw missingSegment(
+        first - 1,
+        `the log starts in segment ${this.#logStart}, and the first existing one is ${first}`,
+      );
+    if (beforeGap !== undefined && beforeGap >= this.#logStart)
+      throw missingSegment(beforeGap + 1, `segments ${beforeGap} and ${first} exist`);
+  }
+
+  /**
+   * If the last segment has an end record, its successor must exist. After a crash the successor may still have its
+   * temporary name.
+   */
+  async checkEnd(names: ReadonlySet<string>): Promise<number | undefined> {
+    const next = this.#successor;
+    if (next === undefined) return undefined;
+    const prepared = preparedName(next);
+    if (prepared === undefined || !names.has(prepared)) {
+      throw missingSegment(next, `segment ${next - 1} refers to it as its successor`);
+    }
+    const path = segmentPath(next) + preparedSuffix;
+    this.#checkHeader(next, (await readWhole(this.#fileSystem, path)).subarray(0, segmentHeaderBytes), path);
+    this.#segments.push({ sequence: next, lengthBytes: segmentHeaderBytes });
+    this.#fileBytes = segmentHeaderBytes;
+    return next;
+  }
+
+  checkClosed(mark: ReturnType<typeof decodeClosedMark>): void {
+    const last = this.#segments.at(-1);
+    checkClosedMark(mark, {
+      segment: last?.sequence ?? 0,
+      lengthBytes: last?.lengthBytes ?? 0,
+      fileBytes: this.#fileBytes,
+      nextBatch: this.#nextBatch ?? 1,
+    });
+  }
+
+  finish(rest: Pick<RecoveredLog, 'closed' | 'unpublishedSegment' | 'leftovers'>): RecoveredLog {
+    const obsolete = this.#segments.filter(({ sequence }) => sequence < this.#logStart);
+    return {
+      ...rest,
+      leftovers: [...rest.leftovers, ...obsolete.map(({ sequence }) => segmentPath(sequence))],
+      groups: this.#groups,
+      segments: this.#segments.slice(obsolete.length),
+      nextBatch: this.#nextBatch ?? 1,
+      batches: this.#batches,
+      lastBatch: this.#lastBatch,
+      fileBytes: this.#tornTail?.offset ?? this.#fileBytes,
+      tornTail: this.#tornTail,
+    };
+  }
+
+  #checkHeader(sequence: number, bytes: Uint8Array, file = segmentPath(sequence)): void {
+    const header = decodeSegmentHeader(bytes, file);
+    const expected = {
+      incarnation: this.#incarnation,
+      sequence,
+      firstBatch: this.#nextBatch ?? header.firstBatch,
+    };
+    this.#nextBatch ??= header.firstBatch;
+    if (
+      header.incarnation === expected.incarnation &&
+      header.sequence === expected.sequence &&
+      header.firstBatch === expected.firstBatch
+    ) {
+      return;
+    }
+    throw new StorageCorruptError({ file, offset: 0, expected: describe(expected), found: describe(header) });
+  }
+
+  async #readBatches(sequence: number, reader: SegmentReader): Promise<void> {
+    const file = segmentPath(sequence);
+    let frame = await reader.next();
+    for (; frame.type === 'whole' && this.#successor === undefined; frame = await reader.next()) {
+      const batch = this.#checkBatch(file, frame.offset, frame.payload);
+      for (const record of batch.records) this.#apply(record, sequence);
+      this.#lastBatch = { sequence, offset: frame.offset, end: frame.end };
+    }
+    const { offset } = frame;
+    const isLast = sequence === this.#run.sequences.at(-1);
+    if (this.#successor !== undefined) {
+      if (frame.type !== 'end' && !(isLast && (await reader.isZeroFrom(offset))))
+        throw corrupt(file, offset, 'the end of the file after its end record', 'more bytes');
+    } else if (!isLast) {
+      const found = frame.type === 'broken' ? frame.found : 'the end of the file';
+      throw corrupt(file, offset, this.#nextExpected(), `${found}, although segment ${sequence + 1} exists`);
+    } else if (frame.type === 'broken') {
+      await this.#checkBrokenEnd(file, reader, frame);
+    }
+    this.#segments.push({ sequence, lengthBytes: offset });
+  }
+
+  /**
+   * Decides whether an invalid frame at the end of the last segment is a torn write. That requires two things: part of
+   * the frame is missing, and no valid frame follows it.
+   */
+  async #checkBrokenEnd(file: string, reader: SegmentReader, broken: BrokenFrame): Promise<void> {
+    const { offset, found } = broken;
+    if (await reader.isZeroFrom(offset)) return;
+    const whole = await reader.findWhole(broken.resumeAt);
+    if (whole !== undefined) {
+      throw corrupt(file, offset, this.#nextExpected(), `${found}, followed by a valid frame at ${whole}`);
+    }
+    const { lengthBytes } = broken;
+    const bytes = await reader.rest(offset);
+    const reason = reasonNotTorn({ offset, bytes, lengthBytes, sectorBytes: this.#sectorBytes });
+    if (reason !== undefined) throw corrupt(file, offset, `batch ${this.#nextBatch}`, `${found}, ${reason}`);
+    this.#tornTail = { file, offset, bytes: this.#fileBytes - offset };
+  }
+
+  #nextExpected(): string {
+    return `batch ${this.#nextBatch}, which was acknowledged`;
+  }
+
+  #checkBatch(file: string, offset: number, payload: Uint8Array): Batch {
+    const expected = `batch ${this.#nextBatch}`;
+    const batch = decodeStored(file, offset, payload, expected);
+    if (batch.number !== this.#nextBatch) throw corrupt(file, offset, expected, `batch ${batch.number}`);
+    this.#nextBatch = batch.number + 1;
+    this.#batches++;
+    return batch;
+  }
+
+  #apply(record: LogRecord, sequence: number): void {
+    if (record.type === 'logBegins') this.#logStart = Math.max(this.#logStart, record.segment);
+    else if (record.type === 'segmentEnd') this.#successor = record.next;
+    else {
+      let group = this.#groups.get(record.group);
+      if (group === undefined) {
+        group = { log: new GroupLog(record.group), entries: new RecoveredEntries() };
+        this.#groups.set(record.group, group);
+      }
+      group.log.apply(record.change, sequence);
+      group.entries.apply(record.change);
+    }
+  }
+}
+
+function decodeStored(file: string, offset: number, payload: Uint8Array, expected: string): Batch {
+  try {
+    return decodeBatch(payload);
+  } catch (error) {
+    if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
+    throw corrupt(file, offset, expected, `a valid frame that is not a batch: ${error.message}`);
+  }
+}
+
+function corrupt(file: string, offset: number, expected: string, found: string): StorageCorruptError {
+  return new StorageCorruptError({ file, offset, expected, found });
+}
+
+function describe(header: {
+  readonly incarnation: string;
+  readonly sequence: number;
+  readonly firstBatch: number;
+}): string {
+  return `segment ${header.sequence} of storage ${header.incarnation} from batch ${header.firstBatch}`;
+}
+
+function missingSegment(sequence: number, reason: string): StorageCorruptError {
+  return new StorageCorruptError({
+    file: segmentPath(sequence),
+    offset: 0,
+    expected: `this segment, because ${reason}`,
+    found: 'no such file',
+  });
+}

@@ -1,0 +1,302 @@
+/**
+ * Presents the segments of an open log as one append-only file. Each batch takes one write and one sync. Also creates
+ * the next segment and deletes the oldest ones. Not re-entrant: the caller must await each call.
+ *
+ * The current segment ends in preallocated space that is filled with zeros. From time to time, the write of a batch
+ * also appends a range of zeros, which needs no extra sync. The next batches overwrite these zeros. A sync that changes
+ * neither the length nor the blocks of a file needs no metadata write, which makes it nearly twice as fast on a
+ * journaling file system. The remaining zeros are truncated when the last batch of a segment is synced, and when the
+ * log is closed cleanly.
+ */
+import {
+  ByteWriter,
+  type FileHandle,
+  type FileSystem,
+  type Incarnation,
+  StorageFullError,
+} from '@synod/core';
+import { isOutOfSpace, StorageFailedError } from '../errors.js';
+import type { WalLimits } from '../wal-options.js';
+import { beginBatch, encodeSegmentEnd, sealBatch } from './batch.js';
+import type { SegmentFile } from './recovery.js';
+import {
+  encodeSegmentHeader,
+  preparedSuffix,
+  type SegmentHeader,
+  segmentHeaderBytes,
+  segmentPath,
+  segmentSalt,
+  segmentSequenceMax,
+  walDirectory,
+} from './segment.js';
+
+/** Options of a {@link SegmentChain}. */
+export interface SegmentChainInit {
+  /** File system of the storage. */
+  readonly fileSystem: FileSystem;
+  /** Incarnation of the storage. */
+  readonly incarnation: Incarnation;
+  /** Segments, oldest first, at least one. The chain modifies this array. */
+  readonly segments: SegmentFile[];
+  /** Number of the next batch. */
+  readonly nextBatch: number;
+  /** Length of the last segment's file in bytes, including its zeros. */
+  readonly fileBytes: number;
+  /** Number of zeros to preallocate, and maximum length of a segment. */
+  readonly limits: Pick<WalLimits, 'preallocateBytes' | 'segmentBytesMax'>;
+}
+
+/**
+ * No space is preallocated after a batch that is larger than this fraction of `preallocateBytes`, because large batches
+ * gain little from preallocation.
+ */
+const shortBatchShare = 1 / 8;
+/** Zeros are written in chunks of at most this length, from one array that all logs share. */
+const zeros = new Uint8Array(1 << 20);
+
+/** The segments of one open log. */
+export class SegmentChain {
+  readonly #fileSystem: FileSystem;
+  readonly #incarnation: Incarnation;
+  readonly #segments: SegmentFile[];
+  readonly #endWriter = new ByteWriter(64);
+  #last: SegmentFile;
+  #file: FileHandle;
+  #salt: number;
+  #nextBatch: number;
+  /** Length of the current segment's file. */
+  #fileBytes: number;
+  readonly #limits: SegmentChainInit['limits'];
+  #syncs = 0;
+
+  private constructor(init: SegmentChainInit, last: SegmentFile, file: FileHandle) {
+    this.#fileSystem = init.fileSystem;
+    this.#incarnation = init.incarnation;
+    this.#segments = init.segments;
+    this.#nextBatch = init.nextBatch;
+    this.#last = last;
+    this.#file = file;
+    this.#fileBytes = init.fileBytes;
+    this.#limits = init.limits;
+    this.#salt = segmentSalt(init.incarnation, last.sequence);
+  }
+
+  /**
+   * Opens the last segment for appending.
+   *
+   * @param init - Options.
+   */
+  static async open(init: SegmentChainInit): Promise<SegmentChain> {
+    const last = init.segments.at(-1) ?? { sequence: 1, lengthBytes: segmentHeaderBytes };
+    return new SegmentChain(init, last, await init.fileSystem.open(segmentPath(last.sequence), 'existing'));
+  }
+
+  /** Number of the oldest segment. */
+  get first(): number {
+    return this.#segments[0]?.sequence ?? this.#last.sequence;
+  }
+
+  /** Number of the current segment. */
+  get last(): number {
+    return this.#last.sequence;
+  }
+
+  /** Length of the current segment in bytes, without zeros at the end. */
+  get lastBytes(): number {
+    return this.#last.lengthBytes;
+  }
+
+  /** Whether the current segment contains no batches yet. */
+  get lastIsEmpty(): boolean {
+    return this.#last.lengthBytes === segmentHeaderBytes;
+  }
+
+  /** Number of the next batch. */
+  get nextBatch(): number {
+    return this.#nextBatch;
+  }
+
+  /** Number of batch syncs since the chain was opened. */
+  get syncs(): number {
+    return this.#syncs;
+  }
+
+  /** Total length of all segments in bytes. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { lengthBytes } of this.#segments) bytes += lengthBytes;
+    return bytes;
+  }
+
+  /**
+   * Makes a batch durable at the end of the log.
+   *
+   * @param batch - A batch created with {@link beginBatch}. This method numbers and seals it; do not change it until
+   * the promise settles.
+   * @throws {@link StorageFullError} when the disk is full; the log is then unchanged.
+   */
+  async append(batch: ByteWriter): Promise<void> {
+    await this.#put(batch, this.#zerosAfter(batch.length));
+    await this.#file.dataSync();
+    this.#advance(batch);
+  }
+
+  /** Appends the last batch of a segment and truncates the zeros after it. One sync covers both changes. */
+  async #appendLast(batch: ByteWriter): Promise<void> {
+    await this.#put(batch, []);
+    await this.#truncateZeros(this.#last.lengthBytes + batch.length);
+    await this.#file.dataSync();
+    this.#advance(batch);
+  }
+
+  async #put(batch: ByteWriter, ahead: readonly Uint8Array[]): Promise<void> {
+    sealBatch(batch, this.#nextBatch, this.#salt);
+    const start = this.#last.lengthBytes;
+    let end = start + batch.length;
+    for (const part of ahead) end += part.length;
+    try {
+      await this.#file.write([batch.view(), ...ahead], start);
+      this.#fileBytes = Math.max(this.#fileBytes, end);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      await this.#undoAppend();
+      if (ahead.length === 0) throw new StorageFullError(`a batch of ${batch.length} bytes`, error);
+      await this.#put(batch, []);
+    }
+  }
+
+  /**
+   * Undoes a write that ran out of disk space. Otherwise parts of the refused batch could be recovered after a crash.
+   */
+  async #undoAppend(): Promise<void> {
+    const { lengthBytes } = this.#last;
+    await this.#file.truncate(lengthBytes);
+    await this.#file.dataSync();
+    this.#fileBytes = lengthBytes;
+  }
+
+  #advance(batch: ByteWriter): void {
+    this.#syncs++;
+    this.#last.lengthBytes += batch.length;
+    this.#nextBatch++;
+  }
+
+  /** Returns the chunks of zeros to write after a batch of this length. */
+  #zerosAfter(batchBytes: number): readonly Uint8Array[] {
+    const { preallocateBytes, segmentBytesMax } = this.#limits;
+    const end = this.#last.lengthBytes + batchBytes;
+    if (end <= this.#fileBytes || batchBytes > preallocateBytes * shortBatchShare) return [];
+    const pieces: Uint8Array[] = [];
+    for (let left = Math.min(preallocateBytes, segmentBytesMax - end); left > 0; left -= zeros.length)
+      pieces.push(zeros.subarray(0, left));
+    return pieces;
+  }
+
+  async #truncateZeros(end: number): Promise<void> {
+    if (this.#fileBytes <= end) return;
+    await this.#file.truncate(end);
+    this.#fileBytes = end;
+  }
+
+  /**
+   * Continues the log in a new segment. The order of the steps makes the log recoverable after a crash at any point:
+   * the new segment is durable under its temporary name before the end record of the old segment is written, and is
+   * renamed after that. So if a segment exists under its final name, the previous one is complete; and if a segment has
+   * an end record, the next one exists.
+   */
+  async roll(): Promise<void> {
+    const next = this.#last.sequence + 1;
+    if (next > segmentSequenceMax)
+      throw new StorageFailedError('creating a segment', `its number ${next} does not fit into 32 bits`);
+    // The end record is a batch too, so the first batch of the new segment has the next higher number.
+    const firstBatch = this.#nextBatch + 1;
+    await prepareSegment(this.#fileSystem, { incarnation: this.#incarnation, sequence: next, firstBatch });
+    beginBatch(this.#endWriter);
+    encodeSegmentEnd(this.#endWriter, next);
+    await this.#appendLast(this.#endWriter);
+    await this.#file.close();
+    await publishSegment(this.#fileSystem, next);
+    this.#file = await this.#fileSystem.open(segmentPath(next), 'existing');
+    this.#last = { sequence: next, lengthBytes: segmentHeaderBytes };
+    this.#fileBytes = segmentHeaderBytes;
+    this.#segments.push(this.#last);
+    this.#salt = segmentSalt(this.#incarnation, next);
+  }
+
+  /**
+   * Deletes the oldest segments. Before the call, the log's new start must be durably stored in a `logBegins` record.
+   *
+   * @param begin - First segment to keep.
+   * @returns Numbers of the deleted segments.
+   */
+  async removeBefore(begin: number): Promise<readonly number[]> {
+    const removed: number[] = [];
+    for (
+      let oldest = this.#segments[0];
+      oldest !== undefined && oldest.sequence < begin;
+      oldest = this.#segments[0]
+    ) {
+      await this.#fileSystem.remove(segmentPath(oldest.sequence));
+      this.#segments.shift();
+      removed.push(oldest.sequence);
+    }
+    return removed;
+  }
+
+  /** Durably cuts off the zeros at the end. */
+  async trim(): Promise<void> {
+    if (this.#fileBytes === this.#last.lengthBytes) return;
+    await this.#truncateZeros(this.#last.lengthBytes);
+    await this.#file.dataSync();
+  }
+
+  /** Closes the file. */
+  async close(): Promise<void> {
+    await this.#file.close();
+  }
+}
+
+/**
+ * Creates a segment under its temporary name and makes its header durable.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param header - Content of the header.
+ * @throws {@link StorageFullError} when the disk is full.
+ */
+export async function prepareSegment(fileSystem: FileSystem, header: SegmentHeader): Promise<void> {
+  const path = segmentPath(header.sequence) + preparedSuffix;
+  await fileSystem.remove(path);
+  const file = await convertFullError(() => fileSystem.open(path, 'create'));
+  try {
+    await convertFullError(() => file.write([encodeSegmentHeader(header)], 0));
+    await file.dataSync();
+  } finally {
+    await file.close();
+  }
+  await fileSystem.syncDirectory(walDirectory);
+}
+
+/**
+ * Converts "disk full" errors to {@link StorageFullError}. They are not fatal here: the log is unchanged, and the next
+ * attempt starts from the beginning.
+ */
+async function convertFullError<Value>(work: () => Promise<Value>): Promise<Value> {
+  try {
+    return await work();
+  } catch (error) {
+    if (isOutOfSpace(error)) throw new StorageFullError('a new segment', error);
+    throw error;
+  }
+}
+
+/**
+ * Durably renames a prepared segment to its final name.
+ *
+ * @param fileSystem - File system of the storage.
+ * @param sequence - Number of the segment.
+ */
+export async function publishSegment(fileSystem: FileSystem, sequence: number): Promise<void> {
+  const path = segmentPath(sequence);
+  await fileSystem.rename(path + preparedSuffix, path);
+  await fileSystem.syncDirectory(walDirectory);
+}

@@ -1,0 +1,177 @@
+/**
+ * The snapshots of one group. Only the newest is needed; older ones are deleted when no reader has them open. Several
+ * snapshots can be written at the same time (one by the node itself and one from the leader); the one with the highest
+ * index is kept.
+ */
+import {
+  type FileSystem,
+  type GroupId,
+  InvalidArgumentError,
+  type SnapshotMeta,
+  type SnapshotReader,
+  type SnapshotWriter,
+} from '@synod/core';
+import { SnapshotFailedError } from '../errors.js';
+import { rootDirectory, temporarySuffix } from '../files/file-operations.js';
+import type { WalLimits } from '../wal-options.js';
+import { groupDirectory, type SnapshotHeader, snapshotPath, snapshotsDirectory } from './snapshot-format.js';
+import { readSnapshotEnds, SnapshotFileReader } from './snapshot-reader.js';
+import { SnapshotFileWriter } from './snapshot-writer.js';
+
+/** Stores and reads the snapshots of one group. */
+export class GroupSnapshots {
+  readonly #fileSystem: FileSystem;
+  readonly #group: GroupId;
+  readonly #limits: WalLimits;
+  readonly #releaseSpace: () => Promise<boolean>;
+  /** Number of open readers, by path. */
+  readonly #readers = new Map<string, number>();
+  /** One cleanup function for each open reader and writer. They are called when the storage is closed. */
+  readonly #open = new Set<() => Promise<void>>();
+  #newest: SnapshotMeta | undefined;
+  #directoryMade: boolean;
+  #temporaryFiles = 0;
+  /** Settles when all snapshots that were committed so far have been renamed to their final names or discarded. */
+  #completing: Promise<void> = Promise.resolve();
+
+  /**
+   * @param fileSystem - File system of the storage.
+   * @param group - The group.
+   * @param limits - Limits and event listener.
+   * @param newest - The newest stored snapshot, if any.
+   * @param releaseSpace - Releases reserved space when the disk is full; resolves to `true` if any space was released.
+   */
+  constructor(
+    fileSystem: FileSystem,
+    group: GroupId,
+    limits: WalLimits,
+    newest: SnapshotMeta | undefined,
+    releaseSpace: () => Promise<boolean>,
+  ) {
+    this.#fileSystem = fileSystem;
+    this.#group = group;
+    this.#limits = limits;
+    this.#newest = newest;
+    this.#releaseSpace = releaseSpace;
+    this.#directoryMade = newest !== undefined;
+  }
+
+  /** The newest complete snapshot. */
+  get newest(): SnapshotMeta | undefined {
+    return this.#newest;
+  }
+
+  /**
+   * Starts to write a snapshot.
+   *
+   * @param meta - Description of the snapshot.
+   */
+  async begin(meta: SnapshotMeta): Promise<SnapshotWriter> {
+    if (!Number.isSafeInteger(meta.index) || meta.index < 1) {
+      throw new InvalidArgumentError(`the index of the snapshot is ${meta.index}: it must be at least 1`);
+    }
+    const path = snapshotPath(this.#group, meta);
+    const temporaryPath = `${path}.${++this.#temporaryFiles}${temporarySuffix}`;
+    try {
+      await this.#makeDirectory();
+      const file = await this.#fileSystem.open(temporaryPath, 'create');
+      const header: SnapshotHeader = {
+        group: this.#group,
+        meta,
+        chunkBytes: this.#limits.snapshotChunkBytes,
+      };
+      const abort = () => writer.abort();
+      const writer = new SnapshotFileWriter({
+        fileSystem: this.#fileSystem,
+        file,
+        temporaryPath,
+        path,
+        header,
+        releaseSpace: this.#releaseSpace,
+        runInOrder: (publish) => this.#runInOrder(publish),
+        isNewest: () => this.#newest === undefined || meta.index >= this.#newest.index,
+        onStored: (fileBytes) => this.#stored(meta, path, fileBytes),
+        onClosed: () => this.#open.delete(abort),
+      });
+      this.#open.add(abort);
+      return writer;
+    } catch (error) {
+      throw new SnapshotFailedError(`beginning a snapshot in ${temporaryPath}`, error);
+    }
+  }
+
+  /** Opens the newest snapshot. */
+  async open(): Promise<SnapshotReader | undefined> {
+    if (this.#newest === undefined) return undefined;
+    const file = snapshotPath(this.#group, this.#newest);
+    this.#readers.set(file, (this.#readers.get(file) ?? 0) + 1);
+    try {
+      const handle = await this.#fileSystem.open(file, 'existing');
+      const close = () => reader.close();
+      const reader = new SnapshotFileReader({
+        handle,
+        file,
+        ends: await readSnapshotEnds(handle, file),
+        onClosed: () => {
+          this.#open.delete(close);
+          return this.#releaseReader(file);
+        },
+      });
+      this.#open.add(close);
+      return reader;
+    } catch (error) {
+      await this.#releaseReader(file);
+      throw error;
+    }
+  }
+
+  /** Aborts open writers and closes open readers. */
+  async close(): Promise<void> {
+    for (const close of [...this.#open]) await close();
+  }
+
+  async #makeDirectory(): Promise<void> {
+    if (this.#directoryMade) return;
+    await this.#fileSystem.makeDirectory(groupDirectory(this.#group));
+    await this.#fileSystem.syncDirectory(snapshotsDirectory);
+    await this.#fileSystem.syncDirectory(rootDirectory);
+    this.#directoryMade = true;
+  }
+
+  #runInOrder(publish: () => Promise<void>): Promise<void> {
+    const turn = this.#completing.then(publish);
+    this.#completing = turn.catch(() => undefined);
+    return turn;
+  }
+
+  async #stored(meta: SnapshotMeta, path: string, fileBytes: number): Promise<void> {
+    const before = this.#newest;
+    this.#newest = meta;
+    this.#limits.emit({ type: 'snapshotSaved', group: this.#group, file: path, bytes: fileBytes });
+    if (before !== undefined) await this.#removeUnread(snapshotPath(this.#group, before));
+  }
+
+  async #releaseReader(file: string): Promise<void> {
+    const left = (this.#readers.get(file) ?? 1) - 1;
+    if (left > 0) {
+      this.#readers.set(file, left);
+      return;
+    }
+    this.#readers.delete(file);
+    await this.#removeUnread(file);
+  }
+
+  /**
+   * Deletes a snapshot unless it is the newest or has open readers. If this fails, the snapshot is deleted when the
+   * storage is next opened.
+   */
+  async #removeUnread(file: string): Promise<void> {
+    if (this.#readers.has(file)) return;
+    if (this.#newest !== undefined && snapshotPath(this.#group, this.#newest) === file) return;
+    try {
+      await this.#fileSystem.remove(file);
+    } catch {
+      // Not an error: the newer snapshot is already durable.
+    }
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * File format of snapshots, `snapshots/GROUP/INDEX-TERM.snap`. A file gets this name only when it is complete and
+ * durable.
+ *
+ * ```text
+ * header    sealed header: "synod-snapshot", u8 version 1, then varints for group, index, term and chunk length,
+ *           then the membership
+ * chunks    one frame each: u8 1, then the data: chunk length bytes, in the last chunk possibly fewer
+ * trailer   one frame: u8 2, number of bytes in all chunks, u32 low and u32 high
+ * ```
+ *
+ * The checksum of each chunk uses a salt derived from the header and the chunk's number, and the trailer's checksum
+ * uses a salt derived from the header. So the checksum fails if a chunk is misplaced or belongs to another snapshot.
+ * All chunks except the last have the same length, so any offset can be read directly.
+ */
+import {
+  ByteReader,
+  ByteWriter,
+  DecodeError,
+  type GroupId,
+  type LogPosition,
+  readMembership,
+  type SnapshotMeta,
+  writeMembership,
+} from '@synod/core';
+import { crc32c, frameOverheadBytes } from '@synod/integrity';
+import { type FileFormat, openHeader, sealHeader } from '../files/sealed-header.js';
+
+/** Directory of the snapshots. */
+export const snapshotsDirectory = 'snapshots';
+
+const format: FileFormat = { kind: 'synod-snapshot', version: 1 };
+const wordSize = 0x1_0000_0000;
+const chunkBytesMax = 1 << 24;
+/** First byte of a chunk's payload. */
+export const chunkMark = 1;
+const trailerMark = 2;
+/** The trailer uses the salt of this chunk number, which no real chunk can have. */
+const trailerNumber = 0xffff_ffff;
+
+/** Overhead of a chunk's frame, in bytes. */
+export const chunkOverheadBytes = frameOverheadBytes + 1;
+
+/** Length of the trailer's frame in bytes. */
+export const trailerBytes = frameOverheadBytes + 9;
+
+/** Content of a snapshot header. */
+export interface SnapshotHeader {
+  /** The group. */
+  readonly group: GroupId;
+  /** Position and membership of the snapshot. */
+  readonly meta: SnapshotMeta;
+  /** Length of each chunk except the last, in bytes. */
+  readonly chunkBytes: number;
+}
+
+/**
+ * Returns the directory of a group's snapshots.
+ *
+ * @param group - The group.
+ */
+export function groupDirectory(group: GroupId): string {
+  return `${snapshotsDirectory}/${group}`;
+}
+
+/**
+ * Returns the path of a snapshot.
+ *
+ * @param group - The group.
+ * @param meta - Position of the snapshot.
+ */
+export function snapshotPath(group: GroupId, meta: LogPosition): string {
+  return `${groupDirectory(group)}/${fileName(meta)}`;
+}
+
+/**
+ * Returns the position that a snapshot's file name contains.
+ *
+ * @param name - File name without directory.
+ * @returns `undefined` when it is not the name of a snapshot.
+ */
+export function snapshotPosition(
+  name: string,
+): { readonly index: number; readonly term: number } | undefined {
+  const match = /^(\d{1,16})-(\d{1,16})\.snap$/.exec(name);
+  const position = { index: Number(match?.[1]), term: Number(match?.[2]) };
+  return name === fileName(position) ? position : undefined;
+}
+
+function fileName({ index, term }: LogPosition): string {
+  return `${index}-${term}.snap`;
+}
+
+/**
+ * Encodes a snapshot header.
+ *
+ * @param header - Content of the header.
+ */
+export function encodeSnapshotHeader(header: SnapshotHeader): Uint8Array {
+  return sealHeader(format, (writer) => {
+    writer.varint(header.group);
+    writer.varint(header.meta.index);
+    writer.varint(header.meta.term);
+    writer.varint(header.chunkBytes);
+    writeMembership(writer, header.meta.membership);
+  });
+}
+
+/**
+ * Decodes a snapshot header.
+ *
+ * @param bytes - Start of the file, long enough for any header, or the whole file.
+ * @param file - Path of the file, for errors.
+ * @returns The header and the offset of the first chunk.
+ * @throws {@link StorageCorruptError} when the header is damaged, {@link StorageVersionError} when its format version
+ * is unknown.
+ */
+export function decodeSnapshotHeader(
+  bytes: Uint8Array,
+  file: string,
+): { readonly header: SnapshotHeader; readonly end: number } {
+  return openHeader(bytes, format, file, (reader) => {
+    const group = reader.varint();
+    const index = reader.varint();
+    const term = reader.varint();
+    const chunkBytes = reader.varint();
+    if (chunkBytes < 1 || chunkBytes > chunkBytesMax) {
+      throw new DecodeError(`chunkBytes is ${chunkBytes}: it must be from 1 to ${chunkBytesMax}`);
+    }
+    return { group, meta: { index, term, membership: readMembership(reader) }, chunkBytes };
+  });
+}
+
+/**
+ * Returns the salt of a chunk's frame.
+ *
+ * @param header - The encoded header.
+ * @param number - Number of the chunk, from 0.
+ */
+export function chunkSalt(header: Uint8Array, number: number): number {
+  const writer = new ByteWriter(4);
+  writer.u32(number);
+  return crc32c(writer.view(), crc32c(header));
+}
+
+/**
+ * Returns the salt of the trailer's frame.
+ *
+ * @param header - The encoded header.
+ */
+export function trailerSalt(header: Uint8Array): number {
+  return chunkSalt(header, trailerNumber);
+}
+
+/**
+ * Writes the trailer's payload.
+ *
+ * @param writer - Receives the bytes, within the trailer's frame.
+ * @param bytesTotal - Total length of all chunks in bytes.
+ */
+export function writeTrailer(writer: ByteWriter, bytesTotal: number): void {
+  writer.u8(trailerMark);
+  writer.u32(bytesTotal % wordSize);
+  writer.u32(Math.floor(bytesTotal / wordSize));
+}
+
+/**
+ * Reads the trailer's payload.
+ *
+ * @param payload - Payload of the trailer's frame.
+ * @returns Total length of all chunks in bytes.
+ * @throws {@link DecodeError} when it is not a trailer.
+ */
+export function readTrailer(payload: Uint8Array): number {
+  const reader = new ByteReader(payload);
+  if (reader.u8() !== trailerMark) throw new DecodeError('expected the trailer, found another frame');
+  const low = reader.u32();
+  const bytesTotal = reader.u32() * wordSize + low;
+  reader.end();
+  return bytesTotal;
+}
+
+/**
+ * Returns the expected length of a snapshot file in bytes.
+ *
+ * @param headerBytes - Length of the header in bytes.
+ * @param chunkBytes - Length of each chunk except the last, in bytes.
+ * @param bytesTotal - Total length of all chunks in bytes.
+ */
+export function snapshotFileBytes(headerBytes: number, chunkBytes: number, bytesTotal: number): number {
+  const chunks = Math.ceil(bytesTotal / chunkBytes);
+  return headerBytes + chunks * chunkOverheadBytes + bytesTotal + trailerBytes;
+}

@@ -1,0 +1,235 @@
+/**
+ * Reads snapshots. The header and trailer of each group's newest snapshot are read when the storage is opened, and the
+ * data is read on demand. Each chunk is verified by its checksum.
+ */
+import {
+  type FileHandle,
+  type FileSystem,
+  type GroupId,
+  InvalidArgumentError,
+  type LogPosition,
+  type SnapshotMeta,
+  type SnapshotReader,
+} from '@synod/core';
+import { openFrame } from '@synod/integrity';
+import { StorageCorruptError } from '../errors.js';
+import { temporarySuffix } from '../files/file-operations.js';
+import {
+  chunkMark,
+  chunkOverheadBytes,
+  chunkSalt,
+  decodeSnapshotHeader,
+  groupDirectory,
+  readTrailer,
+  type SnapshotHeader,
+  snapshotFileBytes,
+  snapshotPath,
+  snapshotPosition,
+  snapshotsDirectory,
+  trailerBytes,
+  trailerSalt,
+} from './snapshot-format.js';
+
+/** Longer than any header, even with 1023 members with maximum-length ids. */
+const headerReadBytes = 1 << 18;
+
+/** Content of a snapshot's header and trailer. */
+export interface SnapshotEnds {
+  /** Its header. */
+  readonly header: SnapshotHeader;
+  /** The encoded header, from which the salts are derived. */
+  readonly headerBytes: Uint8Array;
+  /** Total length of all chunks in bytes. */
+  readonly bytesTotal: number;
+}
+
+/**
+ * Reads and checks header, trailer and length of a snapshot's file.
+ *
+ * @param handle - The open file.
+ * @param file - Path of the file. Must match the group, index and term in the header.
+ * @throws {@link StorageCorruptError} when they are damaged or inconsistent.
+ */
+export async function readSnapshotEnds(handle: FileHandle, file: string): Promise<SnapshotEnds> {
+  const fileBytes = await handle.size();
+  const head = await handle.read(0, Math.min(fileBytes, headerReadBytes));
+  const { header, end } = decodeSnapshotHeader(head, file);
+  const headerBytes = new Uint8Array(head.subarray(0, end));
+  const bytesTotal = await readTrailerAt(handle, file, Math.max(end, fileBytes - trailerBytes), headerBytes);
+  const bytesExpected = snapshotFileBytes(end, header.chunkBytes, bytesTotal);
+  const fileExpected = snapshotPath(header.group, header.meta);
+  if (bytesExpected === fileBytes && fileExpected === file) return { header, headerBytes, bytesTotal };
+  throw new StorageCorruptError({
+    file,
+    offset: 0,
+    expected: `${fileExpected} with ${bytesExpected} bytes`,
+    found: `${fileBytes} bytes`,
+  });
+}
+
+async function readTrailerAt(
+  handle: FileHandle,
+  file: string,
+  offset: number,
+  headerBytes: Uint8Array,
+): Promise<number> {
+  const bytes = await handle.read(offset, trailerBytes);
+  const opened = openFrame(bytes, 0, { frameBytesMax: trailerBytes, salt: trailerSalt(headerBytes) });
+  if (opened.type !== 'whole') {
+    const found =
+      opened.type === 'damaged' ? `a frame with an invalid ${opened.reason}` : `${bytes.length} bytes`;
+    throw new StorageCorruptError({ file, offset, expected: 'the trailer of the snapshot', found });
+  }
+  return readTrailer(opened.payload);
+}
+
+/** Options of a {@link SnapshotFileReader}. */
+export interface SnapshotFileReaderInit {
+  /** The open file. */
+  readonly handle: FileHandle;
+  /** Path of the file, for errors. */
+  readonly file: string;
+  /** Header and trailer of the snapshot. */
+  readonly ends: SnapshotEnds;
+  /** Called once, when the reader is closed. */
+  readonly onClosed: () => Promise<void>;
+}
+
+/** Reads the bytes of one snapshot. */
+export class SnapshotFileReader implements SnapshotReader {
+  /** See {@link SnapshotReader.meta}. */
+  readonly meta: SnapshotMeta;
+  /** See {@link SnapshotReader.bytesTotal}. */
+  readonly bytesTotal: number;
+  readonly #init: SnapshotFileReaderInit;
+  #closed = false;
+
+  /** @param init - The open file, its header and trailer. */
+  constructor(init: SnapshotFileReaderInit) {
+    this.#init = init;
+    this.meta = init.ends.header.meta;
+    this.bytesTotal = init.ends.bytesTotal;
+  }
+
+  /** See {@link SnapshotReader.read}. */
+  async read(offset: number, length: number): Promise<Uint8Array> {
+    if (this.#closed)
+      throw new InvalidArgumentError('this snapshot reader is closed: open the snapshot again');
+    if (!Number.isSafeInteger(offset) || offset < 0)
+      throw new InvalidArgumentError(`offset is ${offset}: it must be an integer, 0 or greater`);
+    if (!Number.isSafeInteger(length) || length < 0)
+      throw new InvalidArgumentError(`length is ${length}: it must be an integer, 0 or greater`);
+    const end = Math.min(offset + length, this.bytesTotal);
+    if (offset >= end) return new Uint8Array(0);
+    const { chunkBytes } = this.#init.ends.header;
+    const first = Math.floor(offset / chunkBytes);
+    const last = Math.floor((end - 1) / chunkBytes);
+    if (first === last)
+      return (await this.#readChunk(first)).subarray(offset - first * chunkBytes, end - first * chunkBytes);
+    const bytes = new Uint8Array(end - offset);
+    for (let number = first; number <= last; number++) {
+      const chunk = await this.#readChunk(number);
+      const start = number * chunkBytes;
+      const part = chunk.subarray(Math.max(0, offset - start), end - start);
+      bytes.set(part, Math.max(0, start - offset));
+    }
+    return bytes;
+  }
+
+  /** See {@link SnapshotReader.close}. */
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    await this.#init.handle.close();
+    await this.#init.onClosed();
+  }
+
+  async #readChunk(number: number): Promise<Uint8Array> {
+    const { handle, file, ends } = this.#init;
+    const { chunkBytes } = ends.header;
+    const length = Math.min(chunkBytes, this.bytesTotal - number * chunkBytes) + chunkOverheadBytes;
+    const position = ends.headerBytes.length + number * (chunkBytes + chunkOverheadBytes);
+    const bytes = await handle.read(position, length);
+    const opened = openFrame(bytes, 0, { frameBytesMax: length, salt: chunkSalt(ends.headerBytes, number) });
+    if (opened.type === 'whole' && opened.end === length && opened.payload[0] === chunkMark)
+      return opened.payload.subarray(1);
+    const found =
+      opened.type === 'damaged'
+        ? `a frame with an invalid ${opened.reason}`
+        : `${bytes.length} bytes of other data`;
+    throw new StorageCorruptError({
+      file,
+      offset: position,
+      expected: `chunk ${number} of the snapshot`,
+      found,
+    });
+  }
+}
+
+/** Content of the snapshot directory. */
+export interface RecoveredSnapshots {
+  /** The newest snapshot of each group that has one. */
+  readonly newest: ReadonlyMap<GroupId, SnapshotMeta>;
+  /** Directories of the groups. */
+  readonly directories: readonly string[];
+  /** Paths of files that are no longer needed. */
+  readonly leftovers: readonly string[];
+}
+
+/**
+ * Finds each group's newest snapshot and checks its header and trailer. A snapshot file gets its final name only when
+ * it is durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would
+ * silently lose the changes made between the two snapshots.
+ *
+ * @param fileSystem - File system of the storage.
+ * @throws {@link StorageCorruptError} when one is damaged.
+ */
+export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {
+  const newest = new Map<GroupId, SnapshotMeta>();
+  const leftovers: string[] = [];
+  const directories: string[] = [];
+  for (const name of [...(await fileSystem.list(snapshotsDirectory))].sort()) {
+    if (!/^\d{1,10}$/.test(name)) continue;
+    const group = Number(name);
+    const directory = groupDirectory(group);
+    directories.push(directory);
+    const names = await fileSystem.list(directory);
+    leftovers.push(
+      ...names.filter((file) => file.endsWith(temporarySuffix)).map((file) => `${directory}/${file}`),
+    );
+    const [last, ...older] = names
+      .map(snapshotPosition)
+      .filter((position) => position !== undefined)
+      .sort((left, right) => right.index - left.index || right.term - left.term);
+    leftovers.push(...older.map((position) => snapshotPath(group, position)));
+    if (last !== undefined) newest.set(group, await readMeta(fileSystem, snapshotPath(group, last)));
+  }
+  return { newest, directories, leftovers };
+}
+
+/**
+ * Checks that there is no gap between a group's snapshot and its log.
+ *
+ * @param group - The group.
+ * @param discarded - Position up to which its log was discarded.
+ * @param newest - Its newest snapshot.
+ * @throws {@link StorageCorruptError} when entries in between are lost.
+ */
+export function checkCovered(group: GroupId, discarded: LogPosition, newest: SnapshotMeta | undefined): void {
+  if (discarded.index <= (newest?.index ?? 0)) return;
+  throw new StorageCorruptError({
+    file: groupDirectory(group),
+    offset: 0,
+    expected: `a snapshot through index ${discarded.index} or later, because the log before it was discarded`,
+    found: newest === undefined ? 'no snapshot' : `a newest snapshot through index ${newest.index}`,
+  });
+}
+
+async function readMeta(fileSystem: FileSystem, file: string): Promise<SnapshotMeta> {
+  const handle = await fileSystem.open(file, 'existing');
+  try {
+    return (await readSnapshotEnds(handle, file)).header.meta;
+  } finally {
+    await handle.close();
+  }
+}

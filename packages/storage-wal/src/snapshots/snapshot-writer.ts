@@ -1,0 +1,181 @@
+/** Writes one snapshot to a temporary file, chunk by chunk, and renames the file once it is durable. */
+import {
+  ByteWriter,
+  type FileHandle,
+  type FileSystem,
+  InvalidArgumentError,
+  type SnapshotWriter,
+} from '@synod/core';
+import { beginFrame, endFrame } from '@synod/integrity';
+import { isOutOfSpace, SnapshotFailedError } from '../errors.js';
+import { directoryOf } from '../files/file-operations.js';
+import {
+  chunkMark,
+  chunkOverheadBytes,
+  chunkSalt,
+  encodeSnapshotHeader,
+  type SnapshotHeader,
+  trailerSalt,
+  writeTrailer,
+} from './snapshot-format.js';
+
+/** Options of a {@link SnapshotFileWriter}. */
+export interface SnapshotFileWriterInit {
+  /** File system of the storage. */
+  readonly fileSystem: FileSystem;
+  /** The empty file. */
+  readonly file: FileHandle;
+  /** Temporary path during writing. */
+  readonly temporaryPath: string;
+  /** Final path. */
+  readonly path: string;
+  /** Content of the header. */
+  readonly header: SnapshotHeader;
+  /** Releases reserved space when the disk is full; resolves to `true` if any space was released. */
+  readonly releaseSpace: () => Promise<boolean>;
+  /** Serializes the final steps of all snapshots of one group, so that an older snapshot never replaces a newer one. */
+  readonly runInOrder: (publish: () => Promise<void>) => Promise<void>;
+  /** Called before the file is renamed; returns `false` if a newer snapshot exists and this one must be deleted. */
+  readonly isNewest: () => boolean;
+  /** Called when the snapshot is durable under its final name. */
+  readonly onStored: (fileBytes: number) => Promise<void>;
+  /** Called when the file was closed, whether or not the snapshot was stored. */
+  readonly onClosed: () => void;
+}
+
+/**
+ * Number of written bytes after which the file is synced. A sync of the log may have to wait for a sync of the snapshot
+ * file, so a single sync at the end of a large snapshot would delay commands.
+ */
+const unsyncedBytesMax = 2 * 1024 * 1024;
+
+/** Writes the bytes of one snapshot. */
+export class SnapshotFileWriter implements SnapshotWriter {
+  readonly #init: SnapshotFileWriterInit;
+  readonly #headerBytes: Uint8Array;
+  readonly #chunk: ByteWriter;
+  #position = 0;
+  #syncedPosition = 0;
+  #bytesTotal = 0;
+  #chunks = 0;
+  #inChunk = 0;
+  #state: 'open' | 'busy' | 'closed' = 'open';
+
+  /** @param init - Files, header and callbacks. */
+  constructor(init: SnapshotFileWriterInit) {
+    this.#init = init;
+    this.#headerBytes = encodeSnapshotHeader(init.header);
+    this.#chunk = new ByteWriter(init.header.chunkBytes + chunkOverheadBytes);
+    this.#beginChunk();
+  }
+
+  /** See {@link SnapshotWriter.write}. */
+  write(chunk: Uint8Array): Promise<void> {
+    return this.#runExclusively('writing a snapshot', async () => {
+      let written = 0;
+      while (written < chunk.length) {
+        const part = chunk.subarray(written, written + this.#init.header.chunkBytes - this.#inChunk);
+        this.#chunk.raw(part);
+        this.#inChunk += part.length;
+        written += part.length;
+        if (this.#inChunk === this.#init.header.chunkBytes) await this.#endChunk();
+      }
+    });
+  }
+
+  /** See {@link SnapshotWriter.commit}. */
+  async commit(): Promise<void> {
+    const { file, runInOrder } = this.#init;
+    await this.#runExclusively('completing a snapshot', async () => {
+      if (this.#inChunk > 0) await this.#endChunk();
+      this.#chunk.clear();
+      beginFrame(this.#chunk);
+      writeTrailer(this.#chunk, this.#bytesTotal);
+      endFrame(this.#chunk, 0, trailerSalt(this.#headerBytes));
+      await this.#put(this.#chunk.view());
+      await file.dataSync();
+      await runInOrder(() => this.#publish());
+    });
+    if (this.#state === 'closed') this.#init.onClosed();
+    else await this.abort();
+  }
+
+  /** See {@link SnapshotWriter.abort}. */
+  async abort(): Promise<void> {
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
+    const { fileSystem, file, temporaryPath, onClosed } = this.#init;
+    onClosed();
+    await ignoreErrors(file.close());
+    // If deleting the file fails, it is deleted when the storage is next opened.
+    await ignoreErrors(fileSystem.remove(temporaryPath));
+  }
+
+  async #publish(): Promise<void> {
+    const { fileSystem, file, temporaryPath, path, isNewest, onStored } = this.#init;
+    if (!isNewest()) return;
+    await file.close();
+    await fileSystem.rename(temporaryPath, path);
+    await fileSystem.syncDirectory(directoryOf(path));
+    this.#state = 'closed';
+    await onStored(this.#position);
+  }
+
+  async #runExclusively(what: string, work: () => Promise<void>): Promise<void> {
+    if (this.#state === 'closed')
+      throw new InvalidArgumentError(`${what}: this snapshot is already committed or aborted`);
+    if (this.#state === 'busy')
+      throw new InvalidArgumentError(`${what}: wait until the previous call has finished`);
+    this.#state = 'busy';
+    try {
+      await work();
+    } catch (error) {
+      this.#state = 'open';
+      await this.abort();
+      throw new SnapshotFailedError(`${what} to ${this.#init.path}`, error);
+    }
+    if (this.#state === 'busy') this.#state = 'open';
+  }
+
+  #beginChunk(): void {
+    this.#inChunk = 0;
+    this.#chunk.clear();
+    beginFrame(this.#chunk);
+    this.#chunk.u8(chunkMark);
+  }
+
+  async #endChunk(): Promise<void> {
+    endFrame(this.#chunk, 0, chunkSalt(this.#headerBytes, this.#chunks));
+    await this.#put(this.#chunk.view());
+    this.#bytesTotal += this.#inChunk;
+    this.#chunks++;
+    this.#beginChunk();
+    if (this.#position - this.#syncedPosition < unsyncedBytesMax) return;
+    await this.#init.file.dataSync();
+    this.#syncedPosition = this.#position;
+  }
+
+  async #write(parts: readonly Uint8Array[]): Promise<void> {
+    try {
+      await this.#init.file.write(parts, this.#position);
+    } catch (error) {
+      // The log can shrink only after a snapshot, so snapshots may use the reserved space too.
+      if (!isOutOfSpace(error) || !(await this.#init.releaseSpace())) throw error;
+      await this.#init.file.write(parts, this.#position);
+    }
+  }
+
+  async #put(bytes: Uint8Array): Promise<void> {
+    const parts = this.#position === 0 ? [this.#headerBytes, bytes] : [bytes];
+    await this.#write(parts);
+    for (const part of parts) this.#position += part.length;
+  }
+}
+
+async function ignoreErrors(work: Promise<void>): Promise<void> {
+  try {
+    await work;
+  } catch {
+    // The snapshot is aborted anyway; errors when closing or deleting its file do not matter.
+  }
+}
