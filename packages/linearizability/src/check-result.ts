@@ -1,5 +1,5 @@
 /** Result of a check: the verdict and the evidence for it. */
-import type { Operation } from './operation.js';
+import type { Operation } from './history.js';
 
 /**
  * Verdict on a history or on one of its partitions.

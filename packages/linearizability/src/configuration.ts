@@ -7,7 +7,7 @@
  * beyond the frontier can have taken effect only if it is concurrent with the one at the frontier. So the frontier and
  * a small bitset identify the closed operations that have taken effect, regardless of the length of the history.
  */
-import type { Operation } from './operation.js';
+import type { Operation } from './history.js';
 import { type ClosedOperations, none, type OpenOperations, realTimeOrder } from './real-time-order.js';
 import { initialState, refused, type Transitions } from './transitions.js';
 

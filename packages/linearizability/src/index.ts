@@ -21,9 +21,9 @@
  *
  * @packageDocumentation
  */
-export { type CheckOptions, checkHistory } from './check-history.js';
+export { type CheckOptions, checkHistory, type TimeLimit } from './check-history.js';
 export type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
-export { type CallId, History } from './history.js';
+export { type CallId, History, type Operation } from './history.js';
 export type { AcceptedStep, Behaviour, Model, RejectedStep, StateKey, Step } from './model.js';
 export {
   type KeyChange,
@@ -54,6 +54,4 @@ export {
   type RevisionRecord,
   revisionKeyValue,
 } from './models/revision-key-value.js';
-export type { Operation } from './operation.js';
-export type { TimeLimit } from './partition-scheduler.js';
 export { type PictureOptions, renderHistory } from './picture/render-history.js';

@@ -22,6 +22,7 @@
  * holds for a configuration that was visited in place of a pruned one. So the search reaches the end.
  */
 import {
+  anyState,
   beforeLastOverwrite,
   beforeNextOverwrite,
   Configuration,
@@ -29,9 +30,7 @@ import {
   immediate,
   type Placement,
 } from './configuration.js';
-import { LongestPath } from './longest-path.js';
-import { isDeadEnd } from './look-ahead.js';
-import type { Operation } from './operation.js';
+import type { Operation } from './history.js';
 import { none } from './real-time-order.js';
 import { refused, type Transitions } from './transitions.js';
 import { VisitedConfigurations } from './visited-configurations.js';
@@ -338,5 +337,184 @@ export class PartitionSearch<State, Input, Output> {
       this.#tryNext = tryOpen;
       this.#nextGroup = (open.group[choice - closed.count] ?? none) + 1;
     }
+  }
+}
+
+/**
+ * Base number of answers to look ahead. The search adds twice the maximum number of concurrent operations to this base.
+ */
+const leastAnswers = 16;
+
+/**
+ * Returns whether a configuration can be abandoned, because no continuation linearizes the first `goal` completed
+ * operations. Only the next few operations are examined. Look-ahead prunes the search. After a wrong step, the search
+ * often runs for a long time before it reaches an answer that contradicts the state. If the model can tell in advance
+ * that an answer has become impossible, the search backtracks immediately.
+ *
+ * @param goal - Number of operations to linearize, in the order of their responses.
+ */
+function isDeadEnd<State, Input, Output>(
+  configuration: Configuration<State, Input, Output>,
+  goal: number,
+): boolean {
+  const { closed, frontier, state, unobserved } = configuration;
+  if (state === anyState) return false;
+  const end = Math.min(goal, frontier + 2 * closed.slots + leastAnswers);
+  return missesAnswer(configuration, end) || (unobserved === 1 && staysUnseen(configuration, end));
+}
+
+/** Returns whether one of the next answers can no longer be explained, regardless of what takes effect before it. */
+function missesAnswer<State, Input, Output>(
+  configuration: Configuration<State, Input, Output>,
+  end: number,
+): boolean {
+  const { closed, transitions, state } = configuration;
+  const before = openInputs(configuration, closed.returnedAt[closed.byReturn[end - 1] ?? none] ?? none);
+  let caller = configuration.nextCall(closed.count);
+  for (let rank = configuration.frontier; rank < end; rank++) {
+    const number = closed.byReturn[rank] ?? none;
+    const kind = closed.kind[number] ?? none;
+    if (configuration.isEffective(number) || transitions.fitsEveryState(kind)) continue;
+    const moment = closed.returnedAt[number] ?? none;
+    while (caller !== closed.count && (closed.calledAt[caller] ?? none) < moment) {
+      const other = closed.kind[caller] ?? none;
+      if (transitions.behaviourOf(other) !== 'reads') before.push(transitions.inputOf(other));
+      caller = configuration.nextCall(caller);
+    }
+    if (!transitions.mayFitLater(state, kind, before)) return true;
+  }
+  return false;
+}
+
+/**
+ * Returns whether the last state change is bound to be overwritten before any operation observes it. Such a
+ * configuration can be abandoned, because the search covers unobserved changes separately: it places them directly
+ * before an overwriting operation.
+ */
+function staysUnseen<State, Input, Output>(
+  configuration: Configuration<State, Input, Output>,
+  end: number,
+): boolean {
+  const { closed, transitions } = configuration;
+  for (let rank = configuration.frontier; rank < end; rank++) {
+    const number = closed.byReturn[rank] ?? none;
+    if (configuration.isEffective(number)) continue;
+    const behaviour = transitions.behaviourOf(closed.kind[number] ?? none);
+    if (behaviour === 'depends') return false;
+    if (
+      behaviour === 'reads' ||
+      (behaviour === 'overwrites' && !configuration.canPrecedeLastOverwrite(number))
+    ) {
+      return !canBeSeen(configuration, closed.returnedAt[number] ?? none);
+    }
+  }
+  return false;
+}
+
+/** Returns whether an operation called before a moment can observe the last change, possibly after further changes. */
+function canBeSeen<State, Input, Output>(
+  configuration: Configuration<State, Input, Output>,
+  moment: number,
+): boolean {
+  const { closed, open, transitions, state } = configuration;
+  const changes: Input[] = [];
+  const readers: number[] = [];
+  for (let group = 0; group + 1 < open.groupStarts.length; group++) {
+    const head = configuration.openHead(group);
+    if (head === none || (open.calledAt[head] ?? none) > moment) continue;
+    const kind = open.kind[head] ?? none;
+    if (transitions.behaviourOf(kind) === 'depends') return true;
+    if (transitions.behaviourOf(kind) === 'changes') changes.push(transitions.inputOf(kind));
+  }
+  let caller = configuration.nextCall(closed.count);
+  while (caller !== closed.count && (closed.calledAt[caller] ?? none) < moment) {
+    const kind = closed.kind[caller] ?? none;
+    const behaviour = transitions.behaviourOf(kind);
+    if (behaviour === 'depends') return true;
+    if (behaviour === 'changes') changes.push(transitions.inputOf(kind));
+    if (behaviour === 'reads') readers.push(kind);
+    caller = configuration.nextCall(caller);
+  }
+  return readers.some((kind) => transitions.mayFitLater(state, kind, changes));
+}
+
+/**
+ * Returns the inputs of open operations that were called before a moment and have not taken effect, one for each kind.
+ */
+function openInputs<State, Input, Output>(
+  configuration: Configuration<State, Input, Output>,
+  moment: number,
+): Input[] {
+  const { open, transitions } = configuration;
+  const inputs: Input[] = [];
+  for (let group = 0; group + 1 < open.groupStarts.length; group++) {
+    const head = configuration.openHead(group);
+    if (head !== none && (open.calledAt[head] ?? none) < moment) {
+      inputs.push(transitions.inputOf(open.kind[head] ?? none));
+    }
+  }
+  return inputs;
+}
+
+/**
+ * Longest path that a search has found. Paths are compared by their frontier, then by their number of closed
+ * operations; in a tie, the earlier path is kept. Successive paths share a prefix. So only the part that changed since
+ * the last copy is copied, and only when the search backtracks. The total cost is proportional to the number of steps.
+ */
+class LongestPath {
+  readonly #path: Int32Array;
+  readonly #placements: Uint8Array;
+  #frontier = -1;
+  #answered = 0;
+  #length = 0;
+  #isCopied = true;
+  /** Length of the prefix that the copy shares with the current path of the search. */
+  #shared = 0;
+
+  /** @param longest - Maximum length of a path. */
+  constructor(longest: number) {
+    this.#path = new Int32Array(longest);
+    this.#placements = new Uint8Array(longest);
+  }
+
+  /** Frontier of the longest path. */
+  get frontier(): number {
+    return this.#frontier;
+  }
+
+  /** Operations of the longest path. Valid after {@link LongestPath.beforeBacktrack}. */
+  get path(): Int32Array {
+    return this.#path.subarray(0, this.#length);
+  }
+
+  /** How the operations took effect. Valid after {@link LongestPath.beforeBacktrack}. */
+  get placements(): Uint8Array {
+    return this.#placements.subarray(0, this.#length);
+  }
+
+  /**
+   * Records that the search has reached a frontier after `depth` steps. `answered` is the number of closed operations
+   * among these steps.
+   */
+  reach(frontier: number, answered: number, depth: number): void {
+    if (frontier < this.#frontier || (frontier === this.#frontier && answered <= this.#answered)) return;
+    this.#frontier = frontier;
+    this.#answered = answered;
+    this.#length = depth;
+    this.#isCopied = false;
+  }
+
+  /** Copies the current path if it is the longest. Must be called before the search backtracks. */
+  beforeBacktrack(path: Int32Array, placements: Uint8Array): void {
+    if (this.#isCopied) return;
+    this.#path.set(path.subarray(this.#shared, this.#length), this.#shared);
+    this.#placements.set(placements.subarray(this.#shared, this.#length), this.#shared);
+    this.#shared = this.#length;
+    this.#isCopied = true;
+  }
+
+  /** Records that the search has backtracked to `depth` steps. */
+  afterBacktrack(depth: number): void {
+    if (depth < this.#shared) this.#shared = depth;
   }
 }

@@ -3,7 +3,7 @@
  * each operation occupies a slot (a bit position) from its call to its answer. Slots are reused, so a set of concurrent
  * operations fits into a small bitset, regardless of the length of the history.
  */
-import type { Operation } from './operation.js';
+import type { Operation } from './history.js';
 import type { Transitions } from './transitions.js';
 
 /** Stands for no operation. */

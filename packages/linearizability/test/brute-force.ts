@@ -1,6 +1,7 @@
 // A brute-force checker that tries every order. Tests compare the real checker with it.
+
+import type { Operation } from '../src/history.js';
 import type { Model } from '../src/model.js';
-import type { Operation } from '../src/operation.js';
 
 /** Result of the brute-force search for one partition. */
 export interface BruteForceResult<Input, Output> {

@@ -3,10 +3,10 @@
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from '../src/check-history.js';
+import type { Operation } from '../src/history.js';
 import { type KeyValueInput, keyValue } from '../src/models/key-value.js';
 import { type CompareAndSetRegisterInput, compareAndSetRegister } from '../src/models/register.js';
 import { revisionKeyValue } from '../src/models/revision-key-value.js';
-import type { Operation } from '../src/operation.js';
 import { errorIn } from './brute-force.js';
 import { simulate, simulatedRegister, simulatedRevisions, simulatedStore } from './simulated-object.js';
 

@@ -1,10 +1,10 @@
 // Histories of an object that is linearizable by construction: each operation takes effect at one moment between its
 // call and its answer. Some are never answered, and take effect late or not at all.
 import type { Random } from '@synod/core';
+import type { Operation } from '../src/history.js';
 import type { KeyValueInput, KeyValueOutput } from '../src/models/key-value.js';
 import type { CompareAndSetRegisterInput, RegisterValue } from '../src/models/register.js';
 import type { RevisionKeyValueInput, RevisionKeyValueOutput } from '../src/models/revision-key-value.js';
-import type { Operation } from '../src/operation.js';
 
 /** Parameters of the clients. */
 export interface Load<Input> {

@@ -1,5 +1,6 @@
 // Arbitrary small histories of every model, dense enough that about half of them are linearizable.
 import fc from 'fast-check';
+import type { Operation } from '../src/history.js';
 import type { Model } from '../src/model.js';
 import { type KeyValueInput, type KeyValueOutput, keyValue } from '../src/models/key-value.js';
 import {
@@ -12,7 +13,6 @@ import {
   type RevisionKeyValueOutput,
   revisionKeyValue,
 } from '../src/models/revision-key-value.js';
-import type { Operation } from '../src/operation.js';
 
 interface Exchange<Input, Output> {
   readonly input: Input;

@@ -8,11 +8,11 @@ export { type MetricDefinition, type MetricName, metricDefinitions } from './met
 export {
   type FormatOptions,
   formatMetrics,
+  Histogram,
   type MetricValue,
   type MetricValues,
   metricsContentType,
   type Sample,
 } from './metrics/format.js';
-export { Histogram } from './metrics/histogram.js';
 export { ProcessMeter } from './metrics/process-meter.js';
 export { ReplicaMeter } from './metrics/replica-meter.js';

@@ -4,5 +4,254 @@
  *
  * @packageDocumentation
  */
-export { inSpan } from './tracing/spans.js';
-export { type TraceTransport, WriteTracer } from './tracing/write-tracer.js';
+import {
+  type Context,
+  context,
+  isSpanContextValid,
+  ROOT_CONTEXT,
+  type Span,
+  type SpanContext,
+  type SpanOptions,
+  SpanStatusCode,
+  TraceFlags,
+  trace,
+} from '@opentelemetry/api';
+import {
+  ByteReader,
+  ByteWriter,
+  type ConsensusEngine,
+  DecodeError,
+  type EngineMessage,
+  type LogIndex,
+  type NodeId,
+  wrapEngine,
+} from '@synod/core';
+import { IndexTimes } from './index-times.js';
+
+/** Calls between nodes, as `@synod/transport-ws` provides them. */
+export interface TraceTransport {
+  /** Calls a method of a peer. */
+  call(peer: NodeId, method: string, payload: Uint8Array): Promise<unknown>;
+  /** Registers the handler of a method, and returns a function that removes the handler. */
+  handle(method: string, handler: (call: { readonly payload: Uint8Array }) => Uint8Array): () => void;
+}
+
+/**
+ * A stage of a write. It starts when the log index `start` reaches the entry, and ends when the log index `end` reaches
+ * it.
+ */
+interface Stage {
+  readonly name: string;
+  readonly start: IndexTimes;
+  readonly end: IndexTimes;
+  readonly peer?: NodeId;
+}
+
+/** A stage of a sampled write whose span has not been recorded. */
+interface OpenStage extends Stage {
+  readonly index: LogIndex;
+  readonly parent: Context;
+  readonly deadlineMs: number;
+}
+
+/** Limits on the number and age of open stages, which accumulate while a follower is down. */
+const openStagesMax = 1024;
+const openMsMax = 10_000;
+/** Maximum number of unanswered calls per peer, so that traces do not exhaust the transport's limit on calls. */
+const callsMax = 64;
+
+/**
+ * Traces the writes of one group through all replicas. Every node of the group needs its own tracer. Each node
+ * remembers when its recent entries were appended, saved, acknowledged, committed and applied. When a sampled write
+ * completes, its index and trace context are sent to the peers, and each node creates its spans from these times. So
+ * engine messages, log entries and recordings contain no trace data.
+ */
+export class WriteTracer<Message extends EngineMessage> {
+  /** The wrapped engine that the replica must use. Return it from `createEngine`. */
+  readonly engine: ConsensusEngine<Message>;
+  /** Stops accepting traces from peers. */
+  readonly close: () => void;
+  readonly #transport: TraceTransport;
+  readonly #method: string;
+  readonly #appended = new IndexTimes();
+  readonly #saved = new IndexTimes();
+  readonly #committed = new IndexTimes();
+  readonly #applied = new IndexTimes();
+  /** The acknowledged index of each follower; empty unless this node leads. */
+  readonly #acknowledged = new Map<NodeId, IndexTimes>();
+  readonly #calls = new Map<NodeId, number>();
+  #open: OpenStage[] = [];
+
+  /**
+   * @param engine - The engine to observe.
+   * @param transport - Carries trace contexts to the peers.
+   */
+  constructor(engine: ConsensusEngine<Message>, transport: TraceTransport) {
+    this.#transport = transport;
+    this.#method = `trace.entry.${engine.group}`;
+    this.engine = wrapEngine(engine, {
+      step: (input) => {
+        engine.step(input);
+        if (input.type === 'saved' || input.type === 'applied') this.#update();
+      },
+      takeEffects: () => {
+        const effects = engine.takeEffects();
+        this.#update();
+        return effects;
+      },
+    });
+    this.close = transport.handle(this.#method, ({ payload }) => {
+      this.#openStages(...decodeEntry(payload));
+      return new Uint8Array();
+    });
+  }
+
+  /**
+   * Traces a proposal as a child of the active span. Does nothing unless that span is sampled.
+   *
+   * @param proposal - The result of `replica.propose`, or the log index of a write that was forwarded to the leader.
+   */
+  follow(proposal: Promise<{ readonly index: LogIndex } | LogIndex>): void {
+    if (trace.getActiveSpan()?.isRecording() !== true) return;
+    const { id } = this.engine;
+    inSpan('synod.propose', { attributes: { 'synod.node': id } }, async (span) => {
+      const outcome = await proposal;
+      const index = typeof outcome === 'number' ? outcome : outcome.index;
+      const { term, membership } = this.engine.status();
+      span.setAttributes({ 'synod.index': index, 'synod.term': term });
+      this.#openStages(index, span.spanContext());
+      const payload = encodeEntry(index, span.spanContext());
+      for (const member of membership.members) if (member.id !== id) void this.#send(member.id, payload);
+    }).catch(() => {
+      // The caller handles the error of its proposal.
+    });
+  }
+
+  async #send(peer: NodeId, payload: Uint8Array): Promise<void> {
+    const calls = () => this.#calls.get(peer) ?? 0;
+    if (calls() >= callsMax) return;
+    this.#calls.set(peer, calls() + 1);
+    // The call fails if the peer is down or does not trace. The only consequence is that the trace lacks that peer's
+    // spans.
+    await this.#transport.call(peer, this.#method, payload).catch(() => {});
+    this.#calls.set(peer, calls() - 1);
+  }
+
+  #openStages(index: LogIndex, proposal: SpanContext): void {
+    const start = this.#appended;
+    const stages: Stage[] = [
+      { name: 'synod.save', start, end: this.#saved },
+      ...[...this.#acknowledged].map(([peer, end]) => ({ name: 'synod.replicate', start, end, peer })),
+      { name: 'synod.commit', start, end: this.#committed },
+      { name: 'synod.apply', start: this.#committed, end: this.#applied },
+    ];
+    const parent = trace.setSpanContext(ROOT_CONTEXT, proposal);
+    const deadlineMs = performance.now() + openMsMax;
+    for (const stage of stages) {
+      const open = { index, parent, deadlineMs, ...stage };
+      if (!this.#complete(open) && this.#open.push(open) > openStagesMax) this.#open.shift();
+    }
+  }
+
+  #update(): void {
+    const nowMs = performance.now();
+    const { lastIndex, durableIndex, commitIndex, appliedIndex, peers } = this.engine.status();
+    this.#appended.set(lastIndex, nowMs);
+    this.#saved.set(durableIndex, nowMs);
+    this.#committed.set(commitIndex, nowMs);
+    this.#applied.set(appliedIndex, nowMs);
+    if (this.#acknowledged.size > peers.length) this.#acknowledged.clear();
+    for (const { id, matchIndex } of peers) {
+      if (!this.#acknowledged.has(id)) this.#acknowledged.set(id, new IndexTimes());
+      this.#acknowledged.get(id)?.set(matchIndex, nowMs);
+    }
+    this.#open = this.#open.filter((stage) => !this.#complete(stage) && nowMs < stage.deadlineMs);
+  }
+
+  /** If a stage has ended, records its span and returns `true`. */
+  #complete({ name, start, end, peer, index, parent }: OpenStage): boolean {
+    if (end.index < index) return false;
+    const [startMs, endMs] = [start.timeOf(index), end.timeOf(index)];
+    const attributes = { 'synod.node': this.engine.id, 'synod.index': index, 'synod.peer': peer };
+    if (startMs !== undefined && endMs !== undefined)
+      recordSpan(name, { attributes }, startMs, endMs, parent);
+    return true;
+  }
+}
+
+function encodeEntry(index: LogIndex, { traceId, spanId }: SpanContext): Uint8Array {
+  const writer = new ByteWriter();
+  writer.varint(index);
+  writer.string(traceId);
+  writer.string(spanId);
+  return writer.view();
+}
+
+function decodeEntry(payload: Uint8Array): [LogIndex, SpanContext] {
+  const reader = new ByteReader(payload);
+  const index = reader.varint();
+  const proposal = {
+    traceId: reader.string(),
+    spanId: reader.string(),
+    traceFlags: TraceFlags.SAMPLED,
+    isRemote: true,
+  };
+  if (!isSpanContextValid(proposal)) throw new DecodeError(`the trace context of entry ${index} is invalid`);
+  return [index, proposal];
+}
+
+// Creates spans. All start and end times are passed explicitly from one clock, because the SDK's default start time is
+// rounded to milliseconds.
+
+/** Maximum drift of span times from the wall clock before they are resynchronized, in milliseconds. */
+const driftMsMax = 2;
+let originMs = performance.timeOrigin;
+
+/**
+ * Runs a function in a new active span, which ends when the function's result has settled.
+ *
+ * @param name - Name of the span.
+ * @param options - Its kind and attributes.
+ * @param run - The function. If it throws, only the error code is recorded, because the message may contain a key.
+ * @param parent - Context of the parent span. Default: the active one.
+ */
+export function inSpan<Value>(
+  name: string,
+  options: SpanOptions,
+  run: (span: Span) => Value | Promise<Value>,
+  parent: Context = context.active(),
+): Promise<Value> {
+  const startTime = wallTimeOf(performance.now());
+  return trace.getTracer('synod').startActiveSpan(name, { startTime, ...options }, parent, async (span) => {
+    try {
+      return await run(span);
+    } catch (error) {
+      const type = error instanceof Error && 'code' in error ? String(error.code) : '_OTHER';
+      span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR });
+      throw error;
+    } finally {
+      span.end(wallTimeOf(performance.now()));
+    }
+  });
+}
+
+/** Records a span whose start and end are earlier readings of `performance.now()`. */
+function recordSpan(
+  name: string,
+  options: SpanOptions,
+  startMs: number,
+  endMs: number,
+  parent: Context,
+): void {
+  const startTime = wallTimeOf(startMs);
+  trace
+    .getTracer('synod')
+    .startSpan(name, { startTime, ...options }, parent)
+    .end(wallTimeOf(Math.max(startMs, endMs)));
+}
+
+function wallTimeOf(monotonicMs: number): number {
+  const currentOriginMs = Date.now() - performance.now();
+  if (Math.abs(currentOriginMs - originMs) > driftMsMax) originMs = currentOriginMs;
+  return originMs + monotonicMs;
+}

@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from '../check-history.js';
+import type { Operation } from '../history.js';
 import type { Model } from '../model.js';
 import { keyValue } from '../models/key-value.js';
 import { register } from '../models/register.js';
-import type { Operation } from '../operation.js';
 import { renderHistory } from './render-history.js';
 
 const { POSITIVE_INFINITY: never } = Number;

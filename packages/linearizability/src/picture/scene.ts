@@ -4,8 +4,8 @@
  */
 import { describeContent } from '@synod/core';
 import type { CheckResult, Failure, PartitionReport, Verdict } from '../check-result.js';
+import type { Operation } from '../history.js';
 import type { Model } from '../model.js';
-import type { Operation } from '../operation.js';
 
 /** An operation in a picture. */
 export interface DrawnOperation {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatMetrics } from './format.js';
-import { Histogram } from './histogram.js';
+import { formatMetrics, Histogram } from './format.js';
 
 it('escapes labels, keeps zeros and leaves out metrics without a value', async () => {
   const text = await formatMetrics({

@@ -1,7 +1,6 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
 import { readdirSync } from 'node:fs';
-import type { MetricValues } from './format.js';
-import { Histogram } from './histogram.js';
+import { Histogram, type MetricValues } from './format.js';
 
 /** Interval of the timer whose delay is measured, in milliseconds. */
 const probeMs = 100;

@@ -2,8 +2,7 @@
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
 import type { HostEvent, Replica } from '@synod/replica';
 import { IndexTimes } from '../index-times.js';
-import type { MetricValues } from './format.js';
-import { Histogram } from './histogram.js';
+import { Histogram, type MetricValues } from './format.js';
 
 /** Measures one replica for as long as it is open. */
 export class ReplicaMeter {
