@@ -2,11 +2,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError, type NodeId } from '@synod/core';
-import { encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
+import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { HostEvent, Replica } from '@synod/replica';
 import { rootOnly } from './auth/access-control.js';
 import { etcdError } from './errors.js';
-import { AutoCompactor } from './replication/auto-compactor.js';
 import type { PeerCalls } from './replication/batched-calls.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
 import { type ProposalListener, ReplicatedKv, type WriteOptions } from './replication/replicated-kv.js';
@@ -19,7 +18,7 @@ import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
 import { maintenanceService } from './services/maintenance-service.js';
 import { WatchService } from './services/watch-service.js';
-import { type EtcdSettings, etcdVersion, resolveSettings } from './settings.js';
+import { type AutoCompaction, type EtcdSettings, etcdVersion, resolveSettings } from './settings.js';
 import type { EtcdServices } from './wire/messages.js';
 
 /** Options of {@link EtcdServer}. */
@@ -239,5 +238,49 @@ export class EtcdServer {
     if (!settings.corruptAlarm) return;
     // If raising the alarm fails, the next comparison of the replicas' states tries again.
     for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});
+  }
+}
+
+/** Time between compactions in the mode `revision`, in milliseconds. */
+const revisionIntervalMs = 1000;
+/** Number of compactions per retention time in the mode `periodic`. */
+const samplesPerPeriod = 10;
+
+/**
+ * Automatic compaction. Every node tracks the revision up to which the history should be compacted, and the leader
+ * proposes the compaction.
+ */
+class AutoCompactor {
+  readonly #kv: ReplicatedKv;
+  readonly #policy: AutoCompaction;
+  /** Recent samples of the store's revision, one per interval, oldest first. */
+  readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
+  #nextMs = 0;
+
+  constructor(kv: ReplicatedKv, policy: AutoCompaction) {
+    this.#kv = kv;
+    this.#policy = policy;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#nextMs) return;
+    const { machine, replica } = this.#kv;
+    const policy = this.#policy;
+    const isPeriodic = policy.mode === 'periodic';
+    this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
+    this.#samples.push({ atMs: nowMs, revision: machine.revision });
+    // In the mode `revision`, use the revision of one interval ago, so that watches have time to catch up after a burst
+    // of writes.
+    const untilMs = nowMs - (isPeriodic ? policy.ms : revisionIntervalMs);
+    const due = this.#samples
+      .splice(
+        0,
+        this.#samples.findIndex(({ atMs }) => atMs > untilMs),
+      )
+      .at(-1);
+    const revision = (due?.revision ?? 0) - (isPeriodic ? 0 : policy.revisions);
+    if (!replica.isLeader || revision <= machine.compactRevision) return;
+    // If the compaction fails, it is retried in the next interval.
+    this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});
   }
 }

@@ -19,7 +19,6 @@ export {
   sizeLimits,
   type TokenSettings,
 } from './settings.js';
-export type { EtcdEndpoint } from './snapshot/etcd-connection.js';
 export {
   createEtcdSnapshot,
   type EtcdSnapshot,
@@ -31,7 +30,7 @@ export {
   type RestoredMember,
   readRestoredEtcdDirectory,
 } from './snapshot/restored-directory.js';
-export { copyFromEtcd, copyToEtcd } from './snapshot/running-etcd.js';
+export { copyFromEtcd, copyToEtcd, type EtcdEndpoint } from './snapshot/running-etcd.js';
 export { type Etcd, type EtcdNode, type StartEtcdOptions, startEtcd } from './start-etcd.js';
 export { ClientProtocols, type ClientProtocolsOptions } from './wire/client-protocols.js';
 export type { EtcdServices } from './wire/messages.js';

@@ -22,11 +22,9 @@ import {
   readEtcdSnapshot,
   readRestoredEtcdDirectory,
 } from '../src/index.js';
-import { branch, header, pageTypes } from '../src/snapshot/bbolt-format.js';
-import { type Buckets, bboltFile } from '../src/snapshot/bbolt-writer.js';
-import { bucketsOf } from '../src/snapshot/etcd-buckets.js';
-import { loadDatabase } from '../src/snapshot/etcd-snapshot.js';
-import { snapshotHandler } from '../src/snapshot/snapshot-stream.js';
+import { snapshotHandler } from '../src/services/maintenance-service.js';
+import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
+import { bucketsOf, loadDatabase } from '../src/snapshot/etcd-snapshot.js';
 import { status } from '../src/wire/rpc.js';
 import { framed, rawClient, serve } from './wire/stub-server.js';
 

@@ -20,7 +20,6 @@ import {
   type Replica,
   TimedOutError,
 } from '@synod/replica';
-import { BatchWindow } from './batch-window.js';
 import { BatchedCalls, type PeerCalls } from './batched-calls.js';
 
 /** Options of a write. */
@@ -270,3 +269,54 @@ export class ReplicatedKv {
 }
 
 function ignore(): void {}
+
+/** Requests start immediately while fewer than this many are in flight. */
+const busyFrom = 4;
+/**
+ * Maximum delay of a request. It limits the added latency when consensus rounds are slow, for example across regions.
+ */
+const delayMsMax = 4;
+
+/**
+ * Delays requests while earlier ones are in flight, and then starts them together, in order. Makes concurrent requests
+ * share rounds of the consensus protocol, in the manner of Nagle's algorithm (RFC 896). A round costs several system
+ * calls on every node, whether it carries one request or a hundred.
+ */
+export class BatchWindow {
+  #inFlight = 0;
+  readonly #waiting: (() => void)[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  /** Whether a batch was started in this event-loop iteration, so that further requests can still join it. */
+  #isOpen = false;
+
+  /** Starts a request now or with the next batch. `start` must report errors by rejecting. */
+  run<Value>(start: () => Promise<Value>): Promise<Value> {
+    if (this.#isOpen || this.#inFlight < busyFrom) return this.#start(start);
+    this.#timer ??= setTimeout(() => this.#startWaiting(), delayMsMax);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() => void this.#start(start).then(resolve, reject));
+    });
+  }
+
+  #start<Value>(start: () => Promise<Value>): Promise<Value> {
+    if (++this.#inFlight >= busyFrom && !this.#isOpen) {
+      this.#isOpen = true;
+      setImmediate(() => {
+        this.#isOpen = false;
+      });
+    }
+    const request = start();
+    request.then(this.#onSettled, this.#onSettled);
+    return request;
+  }
+
+  readonly #onSettled = (): void => {
+    if (--this.#inFlight < busyFrom && this.#waiting.length > 0) this.#startWaiting();
+  };
+
+  #startWaiting(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    for (const start of this.#waiting.splice(0)) start();
+  }
+}

@@ -1,4 +1,6 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isSynodError, type NodeId } from '@synod/core';
 import { encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import { AccessControl, type Rule } from '../auth/access-control.js';
@@ -8,7 +10,6 @@ import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 import type { ResponseHeader } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';
-import { ReadPacer } from './read-pacer.js';
 
 /** A member as etcd's API describes it. */
 export interface EtcdMember {
@@ -134,5 +135,47 @@ export class Backend {
   async raiseAlarm(type: 'NOSPACE' | 'CORRUPT', member = this.#memberId): Promise<void> {
     if (this.machine.alarms.some((alarm) => alarm.type === type && alarm.member === member)) return;
     await this.kv.write(() => encodeSetAlarm({ member, type }, true), { freesSpace: true });
+  }
+}
+
+/** Time budget for reads per event-loop iteration, in milliseconds. Further reads wait for the next iteration. */
+const turnMsMax = 10;
+/** Estimated encoding speed. Responses are encoded later, so that time cannot be measured here. */
+const bytesPerMs = 512 * 1024;
+
+/**
+ * Spreads expensive reads over several event-loop iterations. Many reads can become ready at once, because they share a
+ * read barrier. Running them together would hold all their results in memory and delay heartbeats.
+ */
+class ReadPacer {
+  #spentMs = 0;
+  #pause: Promise<void> | undefined;
+
+  /**
+   * Runs a query once the time budget allows, unless the call has ended by then. `bytesOf` returns the size of a
+   * result.
+   */
+  async run<Result>(
+    call: Pick<Call, 'signal'>,
+    query: () => Result,
+    bytesOf?: (result: Result) => number,
+  ): Promise<Result> {
+    while (this.#pause !== undefined) {
+      await this.#pause;
+      call.signal.throwIfAborted();
+    }
+    const startMs = performance.now();
+    try {
+      const result = query();
+      this.#spentMs += (bytesOf?.(result) ?? 0) / bytesPerMs;
+      return result;
+    } finally {
+      this.#spentMs += performance.now() - startMs;
+      if (this.#spentMs > turnMsMax)
+        this.#pause = nextTurn().then(() => {
+          this.#spentMs = 0;
+          this.#pause = undefined;
+        });
+    }
   }
 }

@@ -19,8 +19,7 @@ import type { Subscriber } from '../watch/change-feed.js';
 import type { CampaignRequest, EtcdServices, LeaderKey } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
-import { keyOf } from './kv-messages.js';
-import { transact } from './kv-service.js';
+import { keyOf, transact } from './kv-service.js';
 import { grantLease } from './lease-service.js';
 
 /** TTL of the lease that is created when a request names no lease, as in etcd. */

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, SynodError } from '@synod/core';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
-import { BboltReader, type ByteFile } from './bbolt-reader.js';
-import { bboltFile } from './bbolt-writer.js';
-import { bucketsOf, contentsOf } from './etcd-buckets.js';
+import { type KeyValue, type KvContents, KvStateMachine, keyText, widestKvLimits } from '@synod/kv';
+import { Accounts, accountChanges, grantOf, type MetadataChange, permissionOf } from '../auth/accounts.js';
+import { decode, encode } from '../wire/protobuf.js';
+import { BboltReader, type Buckets, type ByteFile, bboltFile, type Entry, sortedByKey } from './bbolt.js';
 
 /** A snapshot that is being produced. */
 export interface EtcdSnapshot {
@@ -109,4 +109,153 @@ function byteFileOf(descriptor: number): ByteFile {
       throw new DecodeError(`it has ${size} bytes, but its content needs at least ${offset + length}`);
     },
   };
+}
+
+// Converts between a store and the buckets of etcd's database (packages mvcc, lease and auth of etcd 3.4). Members and
+// alarms belong to a cluster rather than to its data, so they are neither imported nor exported.
+
+/**
+ * Size of a revision key: the revision, `_`, and the position within the transaction. Both numbers are big-endian. The
+ * key of a tombstone has an additional `t` at the end.
+ */
+const revisionBytes = 17;
+const compactionKeys = ['finishedCompactRev', 'scheduledCompactRev'];
+
+/** Returns the buckets for the current state of a store. Later commands do not affect them. */
+export function bucketsOf(machine: KvStateMachine): Buckets {
+  const { compactRevision } = machine;
+  const versions = machine.versions();
+  const { isEnabled, users, roles } = new Accounts(machine.metadata);
+  const leaseIds = BigUint64Array.from(machine.leaseIds()).sort();
+  const ttls = Array.from(leaseIds, (id) => machine.leaseTtl(BigInt.asIntN(64, id)));
+  return {
+    key: () => versionEntries(versions),
+    meta: () =>
+      compactRevision === 0
+        ? []
+        : compactionKeys.map((name) => [Buffer.from(name), revisionKey(compactRevision)]),
+    *lease() {
+      for (const [index, ID] of leaseIds.entries()) {
+        const key = Buffer.allocUnsafe(8);
+        key.writeBigUInt64BE(ID);
+        yield [key, encode('StoredLease', { ID, TTL: ttls[index] })];
+      }
+    },
+    auth: () => [[Buffer.from('authEnabled'), Buffer.of(isEnabled ? 1 : 0)]],
+    authUsers: () =>
+      namedEntries(users, (name, user) =>
+        encode('User', {
+          name,
+          password: Buffer.from(user.password),
+          roles: user.roles,
+          options: { noPassword: user.password === '' },
+        }),
+      ),
+    authRoles: () =>
+      namedEntries(roles, (name, grants) =>
+        encode('Role', { name, keyPermission: grants.map(permissionOf) }),
+      ),
+    alarm: () => [],
+    cluster: () => [],
+    members: () => [],
+    members_removed: () => [],
+  };
+}
+
+function* versionEntries(versions: Iterable<KeyValue>): Generator<Entry> {
+  let revision = 0;
+  let position = 0;
+  for (const kv of versions) {
+    position = kv.modRevision === revision ? position + 1 : 0;
+    revision = kv.modRevision;
+    const isTombstone = kv.version === 0;
+    yield [
+      revisionKey(revision, position, isTombstone),
+      encode('KeyValue', isTombstone ? { key: kv.key } : kv),
+    ];
+  }
+}
+
+function revisionKey(revision: number, position = 0, isTombstone = false): Buffer {
+  const key = Buffer.allocUnsafe(revisionBytes + (isTombstone ? 1 : 0));
+  key.writeBigUInt64BE(BigInt(revision));
+  key[8] = '_'.charCodeAt(0);
+  key.writeBigUInt64BE(BigInt(position), 9);
+  if (isTombstone) key[revisionBytes] = 't'.charCodeAt(0);
+  return key;
+}
+
+function namedEntries<Value>(
+  values: ReadonlyMap<string, Value>,
+  encodeValue: (name: Buffer, value: Value) => Buffer,
+): Entry[] {
+  return sortedByKey(
+    [...values].map(([name, value]) => [Buffer.from(name), encodeValue(Buffer.from(name), value)]),
+  );
+}
+
+/** Returns the contents of a database. The versions of the keys are read lazily, during iteration. */
+function contentsOf(database: BboltReader): KvContents {
+  if (!database.has('key')) throw new DecodeError('it has no bucket "key", so it is not an etcd database');
+  // A compaction that is scheduled may have removed some versions already.
+  const compactRevision = Math.max(
+    ...compactionKeys.map((name) => Number(database.find('meta', name)?.readBigUInt64BE() ?? 0)),
+  );
+  const leases = [...database.entries('lease')].map(([, value]) => {
+    const { ID, TTL } = decode('StoredLease', value);
+    return { id: ID, ttlSeconds: TTL };
+  });
+  const { lastRevision, orphans } = survey(database, new Set(leases.map(({ id }) => id)));
+  function* versions(): Generator<KeyValue> {
+    for (const kv of readVersions(database))
+      yield kv.lease !== 0n && orphans.get(keyText(kv.key)) === kv.modRevision ? { ...kv, lease: 0n } : kv;
+  }
+  return {
+    revision: Math.max(lastRevision, compactRevision),
+    compactRevision,
+    versions: versions(),
+    leases,
+    metadata: [...readAccounts(database)].flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, value] as const],
+    ),
+    historyLimit: Infinity,
+  };
+}
+
+/** Finds the last revision, and the existing keys whose lease is missing. etcd treats such keys as having no lease. */
+function survey(
+  database: BboltReader,
+  leases: ReadonlySet<bigint>,
+): { lastRevision: number; orphans: Map<string, number> } {
+  const orphans = new Map<string, number>();
+  let lastRevision = 1;
+  for (const { key, lease, modRevision } of readVersions(database)) {
+    lastRevision = modRevision;
+    if (lease !== 0n && !leases.has(lease)) orphans.set(keyText(key), modRevision);
+    else if (orphans.size > 0) orphans.delete(keyText(key));
+  }
+  return { lastRevision, orphans };
+}
+
+function* readVersions(database: BboltReader): Generator<KeyValue> {
+  for (const [key, value] of database.entries('key')) {
+    const kv = decode('KeyValue', value);
+    // `etcdutl snapshot restore --bump-revision` leaves an empty entry, at the revision that the command marks as
+    // compacted.
+    if (value.length === 0) continue;
+    yield key.length > revisionBytes ? { ...kv, version: 0, modRevision: Number(key.readBigUInt64BE()) } : kv;
+  }
+}
+
+function* readAccounts(database: BboltReader): Generator<MetadataChange> {
+  yield accountChanges.enabled(database.find('auth', 'authEnabled')?.[0] === 1);
+  for (const [name, value] of database.entries('authUsers')) {
+    const { password, roles, options } = decode('User', value);
+    yield accountChanges.user(name.toString(), {
+      password: options?.noPassword ? '' : Buffer.from(password).toString(),
+      roles,
+    });
+  }
+  for (const [name, value] of database.entries('authRoles'))
+    yield accountChanges.role(name.toString(), decode('Role', value).keyPermission.map(grantOf));
 }

@@ -9,7 +9,7 @@ import * as path from 'node:path';
 import { DecodeError } from '@synod/core';
 import type { KvStateMachine } from '@synod/kv';
 import { decode } from '../wire/protobuf.js';
-import type { ByteFile } from './bbolt-reader.js';
+import type { ByteFile } from './bbolt.js';
 import { EtcdSnapshotError, loadDatabase, withFile } from './etcd-snapshot.js';
 
 /** A member that was listed in the `--initial-cluster` option of `etcdctl snapshot restore`. */

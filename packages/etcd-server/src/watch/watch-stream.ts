@@ -8,8 +8,13 @@ import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
 import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../wire/messages.js';
 import type { Sink } from '../wire/rpc.js';
-import { type ChangeFeed, eventOverheadBytes, matchChanges, type Subscriber } from './change-feed.js';
-import { IntervalIndex } from './interval-index.js';
+import {
+  type ChangeFeed,
+  eventOverheadBytes,
+  IntervalIndex,
+  matchChanges,
+  type Subscriber,
+} from './change-feed.js';
 
 /** What the streams of one node share. */
 export interface WatchContext {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { BatchWindow } from './batch-window.js';
+import { BatchWindow } from './replicated-kv.js';
 
 let window: BatchWindow;
 /** Functions that end the started requests with their position in this list. */
