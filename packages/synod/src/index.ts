@@ -40,12 +40,13 @@ export {
   type MachineDefinition,
   machine,
   type Result,
+  type SchemaIssue,
+  type SchemaResult,
+  type StandardSchema,
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
-export type { SchemaIssue, SchemaResult, StandardSchema } from './machine/standard-schema.js';
-export type { ClusterMember, MemberOptions, Members } from './node/members.js';
-export type { Node, ReadOptions } from './node/node.js';
+export type { ClusterMember, MemberOptions, Members, Node, ReadOptions } from './node/node.js';
 export { type OpenOptions, open } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';

@@ -24,12 +24,11 @@ import {
 } from '@synod/transport-ws';
 import type { ServeOptions } from './clients/client-server.js';
 import { type Machine, parseMachine } from './machine/machine.js';
-import { AddressFile } from './node/address-file.js';
 import { JoinRequests, joinCluster } from './node/join-request.js';
 import { MachineNode } from './node/machine-node.js';
 import type { Node } from './node/node.js';
 import { NodeWarnings } from './node/node-warnings.js';
-import { type JoinedMembers, type KnownMembers, PeerAddresses } from './node/peer-addresses.js';
+import { AddressFile, type JoinedMembers, type KnownMembers, PeerAddresses } from './node/peer-addresses.js';
 import { parseAddress, parseEngine } from './options.js';
 
 /** Options of {@link open}. */

@@ -2,7 +2,7 @@
 import { SynodError } from '@synod/core';
 import { expect, it } from 'vitest';
 import { machine, open, type StandardSchema } from '../src/index.js';
-import { clientKeyPrefix, KeptResults } from '../src/machine/kept-results.js';
+import { clientKeyPrefix, KeptResults } from '../src/machine/sessions.js';
 import { StateTree } from '../src/state/state-tree.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 import { locks } from './support/locks.js';

@@ -2,7 +2,6 @@
  * State of a machine with its time and timers. It is changed only through the methods in this file, which have the same
  * effect on every node.
  */
-
 import {
   describeAsyncValue,
   describeThrown,
@@ -11,6 +10,7 @@ import {
   SynodError,
   timerDelayMsMax,
 } from '@synod/core';
+import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
 import { StateAccessError } from '../state/draft-owner.js';
@@ -19,7 +19,6 @@ import { StateTree } from '../state/state-tree.js';
 import { Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
 import { type HandlerEffects, runHandler, seededRandom, type TimerChange } from './run-handler.js';
-import { TimerQueue } from './timer-queue.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
 
 /** Timestamp and settings that the leader attaches to a command. */
@@ -381,4 +380,47 @@ function errorOf(name: string, cause: unknown): SynodError {
   for (const type of [PlainDataError, StateAccessError, NotDeterministicError, InvalidArgumentError])
     if (cause instanceof type) return cause;
   return new CommandFailedError(name, describeThrown(cause), cause);
+}
+
+interface Due {
+  readonly atMs: number;
+  readonly id: string;
+}
+
+/**
+ * Order in which the timers of a machine fire: by due time, then in the order in which they were started. The timers
+ * themselves are part of the state; this index is built from them after a restart. It is a binary heap. Entries of
+ * cancelled and rescheduled timers are removed lazily: when they reach the top, or when they make up more than half of
+ * the heap.
+ */
+export class TimerQueue {
+  #heap = new Timetable<Due>();
+  /** The current entry of each timer, in the order in which they were started. */
+  readonly #current = new Map<string, Due>();
+
+  /** Adds a timer, or reschedules it. */
+  set(id: string, atMs: number): void {
+    const due = { atMs, id };
+    this.#current.delete(id);
+    this.#current.set(id, due);
+    this.#heap.put(atMs, due);
+    if (this.#heap.size <= 2 * this.#current.size + 64) return;
+    this.#heap = new Timetable();
+    for (const each of this.#current.values()) this.#heap.put(each.atMs, each);
+  }
+
+  /** Removes a timer. */
+  delete(id: string): void {
+    this.#current.delete(id);
+  }
+
+  /** Returns the timer that fires next. */
+  get next(): { readonly id: string; readonly atMs: number } | undefined {
+    let first = this.#heap.next;
+    while (first !== undefined && this.#current.get(first.id) !== first) {
+      this.#heap.take();
+      first = this.#heap.next;
+    }
+    return first;
+  }
 }

@@ -8,11 +8,10 @@ import {
   SynodError,
 } from '@synod/core';
 import { OverloadedError } from '@synod/replica';
-import { KeptResults } from './kept-results.js';
 import { type Command, decodeEntry, type LogRequest } from './log-format.js';
 import type { Machine } from './machine.js';
 import { MachineState, type Outcome } from './machine-state.js';
-import { type Answer, Sessions } from './sessions.js';
+import { type Answer, KeptResults, Sessions } from './sessions.js';
 
 /** Receives events about the calls made on any node. Its methods must not throw. */
 export interface MachineListener {

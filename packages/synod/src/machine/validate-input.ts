@@ -2,8 +2,7 @@
 import { describeThrown } from '@synod/core';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
-import type { Machine } from './machine.js';
-import { isStandardSchema, type SchemaIssue, type SchemaResult } from './standard-schema.js';
+import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } from './machine.js';
 
 /**
  * Validates and copies an input.

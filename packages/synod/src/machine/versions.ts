@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describeAsyncValue, describeThrown, SynodError } from '@synod/core';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
-import { withoutClocks } from './without-clocks.js';
+import { withoutClocks } from './run-handler.js';
 
 /** A handler of a command or timer. */
 export type Handler = (state: unknown, input: unknown, context: object) => unknown;

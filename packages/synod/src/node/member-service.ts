@@ -31,7 +31,7 @@ import {
 } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
 import { parseAddress } from '../options.js';
-import type { ClusterMember, MemberOptions, Members } from './members.js';
+import type { ClusterMember, MemberOptions, Members } from './node.js';
 import type { JoinedMembers, PeerAddresses } from './peer-addresses.js';
 import type { RequestChannel } from './request-channel.js';
 

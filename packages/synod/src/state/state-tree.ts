@@ -1,10 +1,7 @@
 /** The state of a machine: a tree of plain data that can be written to a snapshot while it changes. */
-import type { StateMachineRestore } from '@synod/core';
-import { DecodeError } from '@synod/core';
-import { Capture } from './capture.js';
-import { ChangeDigest } from './change-digest.js';
-import { deleteKey, hasKey, type Key, type Keyed, setKey, valueAt } from './container.js';
-import { StateReader, writeState } from './snapshot-format.js';
+import { DecodeError, type StateMachineRestore } from '@synod/core';
+import { deleteKey, hasKey, isContainer, type Key, type Keyed, setKey, valueAt } from './container.js';
+import { Capture, StateReader, writeState } from './snapshot-format.js';
 
 /**
  * Maximum number of snapshots that are written at the same time. At the limit, a new snapshot cancels the oldest, which
@@ -92,4 +89,97 @@ export class StateTree {
       },
     };
   }
+}
+
+/** Number of elements at each end of a changed array that are included in the digest. */
+const elementsMax = 16;
+
+/** Longer strings are encoded as UTF-8 and hashed four bytes at a time, which is faster than hashing each character. */
+const shortTextMax = 32;
+/** Number of characters that are encoded at a time. Each takes at most three bytes. */
+const sliceLength = 4096;
+const encoded = Buffer.alloc(3 * sliceLength + 4);
+const words = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
+
+/**
+ * Digest of all changes of a state since its cluster was founded. Replicas that apply the same commands must have the
+ * same digest. The digests differ if a handler is not deterministic, or if the nodes run different code.
+ */
+export class ChangeDigest {
+  /** The digest. */
+  value = 0;
+
+  /** Adds the change of a key. */
+  changed(key: Key, value: unknown): void {
+    this.#add(key);
+    this.#add(value);
+  }
+
+  /** Adds the deletion of a key. */
+  deleted(key: Key): void {
+    this.#mix(1);
+    this.#add(key);
+  }
+
+  /**
+   * Adds the change of an array. Only the first and last elements are read, because arrays can be long and mostly
+   * change at their ends.
+   */
+  replaced(elements: readonly unknown[]): void {
+    this.#mix(elements.length);
+    for (const element of elements.slice(0, elementsMax)) this.#add(element);
+    for (const element of elements.slice(elementsMax).slice(-elementsMax)) this.#add(element);
+  }
+
+  #add(value: unknown): void {
+    if (typeof value === 'string') this.#addText(value);
+    else if (typeof value === 'number') this.#addNumber(value);
+    else if (value === undefined) this.#mix(4);
+    else if (isContainer(value)) this.#addContainer(value);
+    else if (value instanceof Uint8Array) for (const byte of value) this.#mix(byte);
+    else this.#addText(value instanceof Date ? `${value.getTime()}` : String(value));
+  }
+
+  #addContainer(value: object): void {
+    if (value instanceof Map) {
+      for (const [key, part] of value) this.changed(key, part);
+    } else if (Array.isArray(value) || value instanceof Set) for (const part of value) this.#add(part);
+    else {
+      const record = value as Readonly<Record<string, unknown>>;
+      for (const name in record) this.changed(name, record[name]);
+    }
+    this.#mix(2);
+  }
+
+  #addText(text: string): void {
+    let digest = this.value;
+    if (text.length <= shortTextMax) {
+      for (let at = 0; at < text.length; at++) digest = mix(digest, text.charCodeAt(at));
+    } else {
+      for (let start = 0; start < text.length; start += sliceLength) {
+        const length = encoded.write(text.slice(start, start + sliceLength));
+        // The last word must not include bytes of an earlier text.
+        words.setInt32(length, 0);
+        for (let at = 0; at < length; at += 4) digest = mix(digest, words.getInt32(at, true));
+      }
+    }
+    this.value = mix(digest, ~text.length);
+  }
+
+  #addNumber(value: number): void {
+    if (Number.isInteger(value)) {
+      this.#mix(value | 0);
+      this.#mix(Math.floor(value / 2 ** 32) | 0);
+    } else this.#addText(String(value));
+  }
+
+  #mix(word: number): void {
+    this.value = mix(this.value, word);
+  }
+}
+
+/** FNV-1a with 32-bit words instead of bytes. */
+function mix(digest: number, word: number): number {
+  const mixed = Math.imul(digest ^ word, 0x01000193);
+  return mixed ^ (mixed >>> 15);
 }

@@ -5,8 +5,7 @@
  */
 import { type Container, isContainer, type Keyed } from './container.js';
 import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
-import { KeyedChanges } from './keyed-changes.js';
-import { MapView, ObjectTraps, SetView, viewTraps } from './keyed-draft.js';
+import { KeyedChanges, MapView, ObjectTraps, SetView, viewTraps } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 
 /** A container with its changes. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ChangeDigest } from './change-digest.js';
+import { ChangeDigest } from './state-tree.js';
 
 function digestOf(text: string): number {
   const digest = new ChangeDigest();
