@@ -1,3 +1,4 @@
+import { ballotOf } from '@synod/paxos';
 import { describe, expect, it } from 'vitest';
 import {
   formatAmount,
@@ -5,6 +6,7 @@ import {
   formatDuration,
   formatLatency,
   formatRate,
+  formatTerm,
   formatTimeOfDay,
   shorten,
 } from './formatting.js';
@@ -64,5 +66,17 @@ describe('formatting', () => {
     expect(shorten('abc', 3)).toBe('abc');
     expect(shorten('abcd', 3)).toBe('ab…');
     expect(shorten('🙂🙂🙂🙂', 3)).toBe('🙂🙂…');
+  });
+});
+
+describe('formatTerm', () => {
+  it('shows the term of Raft, and round and proposer of a Paxos ballot', () => {
+    expect(formatTerm('raft', 1234)).toBe('term 1,234');
+    expect(formatTerm('paxos', ballotOf(3, 1))).toBe('ballot 3.1');
+  });
+
+  it('shows an unknown term as ?', () => {
+    expect(formatTerm('raft', undefined)).toBe('term ?');
+    expect(formatTerm(undefined, 7)).toBe('term 7');
   });
 });

@@ -1,4 +1,5 @@
 /** Formats numbers, times and values for display. All functions are independent of the locale. */
+import { formatBallot } from '@synod/paxos';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -61,4 +62,18 @@ export function shorten(text: string, charactersMax: number): string {
 /** Returns the message of a thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** Formats a term with its noun: `term 5`, or `ballot 3.1` for round 3 of the first member. */
+export function formatTerm(engine: string | undefined, term: number | undefined): string {
+  if (term === undefined) return engine === 'paxos' ? 'ballot ?' : 'term ?';
+  return engine === 'paxos' ? `ballot ${formatBallot(term)}` : `term ${formatCount(term)}`;
+}
+
+/**
+ * Returns the current time in milliseconds since 1970. It is based on the system clock at the time when the page was
+ * opened, and does not jump when the clock is changed. So differences are real durations.
+ */
+export function pageTimeMs(): number {
+  return performance.timeOrigin + performance.now();
 }

@@ -1,7 +1,50 @@
-// Entry point of the page. index.html loads the styles, so that they apply before the first paint.
+/**
+ * Entry point. Selects the page by the URL fragment. The pages that bundle the consensus engines are loaded when they
+ * are first opened.
+ */
 import './valid-locale.js';
-import { render } from 'preact';
-import { Pages } from './pages.js';
+import { type ComponentChildren, render } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { App } from './cluster/app.js';
+import { PageHeader } from './components/page-header.js';
 
+const loaders = {
+  recordings: () => import('./recordings/recordings.js').then(({ Recordings }) => <Recordings />),
+  playground: () => import('./playground/playground.js').then(({ Playground }) => <Playground />),
+};
+
+const pageOfAddress = () => location.hash.slice(1).split('?')[0];
+
+/** The root component. */
+function Pages() {
+  const [page, setPage] = useState(pageOfAddress);
+  useLayoutEffect(() => {
+    const update = () => setPage(pageOfAddress());
+    addEventListener('hashchange', update);
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  return page === 'recordings' || page === 'playground' ? <LazyPage key={page} page={page} /> : <App />;
+}
+
+function LazyPage({ page }: { readonly page: keyof typeof loaders }) {
+  const [content, setContent] = useState<ComponentChildren>(<p class="waiting">Loading…</p>);
+  useEffect(() => {
+    loaders[page]().then(setContent, () =>
+      setContent(
+        <p class="waiting" role="alert">
+          This page could not be loaded. Check that the gateway is running, and reload.
+        </p>,
+      ),
+    );
+  }, [page]);
+  return (
+    <div class="page">
+      <PageHeader page={page} />
+      <main>{content}</main>
+    </div>
+  );
+}
+
+// index.html loads the styles, so that they apply before the first paint.
 const page = document.getElementById('page');
 if (page !== null) render(<Pages />, page);

@@ -2,7 +2,7 @@
 import { createMembership, EffectExecutor, type EngineInput, type EngineKind, encodeUtf8 } from '@synod/core';
 import { EngineRecorder } from '@synod/core/recording';
 import { DiskModel } from '@synod/testing';
-import type { RecordingFile } from '../src/recordings/recording-sources.js';
+import type { RecordingFile } from '../src/recordings/load-recording.js';
 import { type Message, protocols, throughCodec } from '../src/viewer/protocols.js';
 
 /** What the sample contains. Defects affect n2. */

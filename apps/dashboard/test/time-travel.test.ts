@@ -2,7 +2,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { lessons } from '../src/playground/lessons.js';
-import type { RecordingFile } from '../src/recordings/recording-sources.js';
+import type { RecordingFile } from '../src/recordings/load-recording.js';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 import { FakeGateway } from './fake-gateway.js';

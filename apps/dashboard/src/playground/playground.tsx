@@ -1,6 +1,5 @@
 /** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
-import { flightsAt, indexAt, stateAt, stepsAround } from '../viewer/trace.js';
-import type { Editor } from '../viewer/view.js';
+import { type Editor, flightsAt, indexAt, stateAt, stepsAround } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
 import { addAction, pastActions, removeAction } from './scene.js';
 import { type Action, formatAction, isCutAfter } from './script.js';

@@ -1,13 +1,12 @@
 /** Replays the files of a recording into a trace, and finds where replicas or builds differ. */
 import { DecodeError, type EngineKind, InvalidArgumentError } from '@synod/core';
 import { groupByCluster, type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
-import { formatCount, formatLatency } from '../formatting.js';
+import { formatBytes, formatCount, formatLatency } from '../formatting.js';
+import { parseJson, record, text } from '../gateway/untrusted.js';
 import { protocols } from '../viewer/protocols.js';
 import { createTrace, type Step, type Trace } from '../viewer/trace.js';
-import { Comparison, type Difference } from './comparison.js';
 import { type Lane, mergeLanes } from './merge-lanes.js';
-import type { RecordingFile } from './recording-sources.js';
-import { RunTracer } from './run-tracer.js';
+import { Comparison, type Difference, RunTracer } from './run-tracer.js';
 
 /** A replayed recording. */
 export interface Recording {
@@ -187,4 +186,43 @@ function defaultStart({ marked, steps, byNode }: Trace): Step | undefined {
     marked.filter(({ mark }) => mark === 'leader').at(-1) ??
     steps[Math.max(...[...byNode.values()].map(([first]) => first?.position ?? 0))]
   );
+}
+
+// Reads the bytes of recordings from files or from the gateway.
+
+/** The content of a file, and its name for error messages. */
+export interface RecordingFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+  /** A warning for the user if the file is known to be incomplete. */
+  readonly warning?: string | undefined;
+}
+
+const bytesMax = 500_000_000;
+
+/** Reads files. Rejects if their total size exceeds the limit. */
+export async function readFiles(files: readonly File[]): Promise<readonly RecordingFile[]> {
+  const total = files.reduce((sum, { size }) => sum + size, 0);
+  if (total > bytesMax)
+    throw new InvalidArgumentError(
+      `it has ${formatBytes(total)}, but the limit is ${formatBytes(bytesMax)}. Open fewer files, or use synod replay.`,
+    );
+  return await Promise.all(
+    files.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) })),
+  );
+}
+
+/** Downloads the recordings of all reachable nodes. Rejects with the gateway's message if there are none. */
+export async function fetchRecording(signal: AbortSignal): Promise<readonly RecordingFile[]> {
+  const response = await fetch('v1/recording', { cache: 'no-store', signal }).catch((cause: unknown) => {
+    throw new Error('the connection to the gateway failed. Check whether it is still running.', { cause });
+  });
+  if (response.ok) {
+    const missing = response.headers.get('synod-missing-nodes');
+    const warning = missing ? `No recording was received from ${missing}.` : undefined;
+    const files = await readFiles([new File([await response.blob()], 'the download')]);
+    return files.map((file) => ({ warning, ...file }));
+  }
+  const error = record(record(parseJson(await response.text()))?.error) ?? {};
+  throw new Error(text(error, 'message') ?? `the gateway responded with status ${response.status}.`);
 }

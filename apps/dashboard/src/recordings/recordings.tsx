@@ -1,10 +1,15 @@
 /** The page that loads recordings from files or from the running cluster, and shows them in the viewer. */
-import { useRef } from 'preact/hooks';
-import { formatCount } from '../formatting.js';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { formatCount, messageOf } from '../formatting.js';
+import type { Step } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
-import type { Recording } from './load-recording.js';
-import { fetchRecording, readFiles } from './recording-sources.js';
-import { type RecordingControl, useRecording } from './use-recording.js';
+import {
+  fetchRecording,
+  loadRecording,
+  type Recording,
+  type RecordingFile,
+  readFiles,
+} from './load-recording.js';
 
 /** The page. */
 export function Recordings() {
@@ -110,4 +115,74 @@ function Findings({ recording, go, openPart }: RecordingControl & { readonly rec
       )}
     </>
   );
+}
+
+type Source = (signal: AbortSignal) => Promise<readonly RecordingFile[]>;
+
+type State =
+  | { readonly type: 'empty'; readonly problem?: string }
+  | { readonly type: 'loading'; readonly progress: string }
+  | {
+      readonly type: 'open';
+      readonly files: readonly RecordingFile[];
+      readonly recording: Recording;
+      readonly step: Step;
+    };
+
+/** The open recording and the functions that change it. */
+interface RecordingControl {
+  readonly state: State;
+  readonly open: (source: Source) => void;
+  /** Opens the part of the current recording that ends at `untilUs`. With `undefined`, opens the latest part. */
+  readonly openPart: (untilUs: number | undefined) => void;
+  readonly go: (step: Step | undefined) => void;
+  readonly close: () => void;
+}
+
+const sliceMs = 80;
+
+/** Loads a recording in short slices, so that the page can show progress and the user can cancel. */
+function useRecording(): RecordingControl {
+  const [state, setState] = useState<State>({ type: 'empty' });
+  const loading = useRef<AbortController | undefined>(undefined);
+  useEffect(() => () => loading.current?.abort(), []);
+
+  function open(source: Source, untilUs?: number): void {
+    loading.current?.abort();
+    loading.current = new AbortController();
+    const { signal } = loading.current;
+    load(source, untilUs, signal, setState).catch((error: unknown) => {
+      if (!signal.aborted) setState({ type: 'empty', problem: messageOf(error) });
+    });
+  }
+
+  return {
+    state,
+    open,
+    openPart: (untilUs) => state.type === 'open' && open(() => Promise.resolve(state.files), untilUs),
+    go: (step) => state.type === 'open' && step !== undefined && setState({ ...state, step }),
+    close: () => {
+      loading.current?.abort();
+      setState({ type: 'empty' });
+    },
+  };
+}
+
+async function load(
+  source: Source,
+  untilUs: number | undefined,
+  signal: AbortSignal,
+  show: (state: State) => void,
+): Promise<void> {
+  show({ type: 'loading', progress: 'Reading…' });
+  const files = await source(signal);
+  const work = loadRecording(files, { untilUs });
+  while (!signal.aborted) {
+    const endMs = performance.now() + sliceMs;
+    let next = work.next();
+    while (!next.done && performance.now() < endMs) next = work.next();
+    if (next.done) return show({ type: 'open', files, recording: next.value, step: next.value.start });
+    show({ type: 'loading', progress: next.value });
+    await new Promise((resolve) => setTimeout(resolve));
+  }
 }

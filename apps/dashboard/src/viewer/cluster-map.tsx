@@ -1,10 +1,9 @@
 /** The nodes on a circle, with their links and the messages in flight. */
 import type { NodeId } from '@synod/core';
+import { RoleMark } from '../components/marks.js';
 import { formatCount } from '../formatting.js';
-import { RoleMark } from '../role-mark.js';
 import { isHeartbeat, messageName, protocols } from './protocols.js';
-import { type Flight, flightsAt, stateAt } from './trace.js';
-import type { View } from './view.js';
+import { type Flight, flightsAt, stateAt, type View } from './trace.js';
 
 /** Position of a node, in percent of the map's size. */
 interface Place {

@@ -1,9 +1,8 @@
 /** Describes a step in sentences. A sentence can cite the section of the Raft or Paxos paper that defines the rule. */
 import type { EngineEvent, EngineEventType, EngineKind } from '@synod/core';
 import { formatBallot } from '@synod/paxos';
-import { describeEvent } from '../describe-event.js';
-import { formatTerm } from '../format-term.js';
-import { formatCount } from '../formatting.js';
+import { describeEvent } from '../events/describe-event.js';
+import { formatCount, formatTerm } from '../formatting.js';
 import { inWords, isHeartbeat, messageName } from './protocols.js';
 import type { Step } from './trace.js';
 

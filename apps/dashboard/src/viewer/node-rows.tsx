@@ -1,14 +1,12 @@
 /** State and log of every node. The logs are aligned by index, as in the figures of the Raft paper. */
 import type { EngineKind, NodeId } from '@synod/core';
 import { ordinalOf } from '@synod/paxos';
-import { formatTerm } from '../format-term.js';
-import { formatCount } from '../formatting.js';
-import { RoleMark, stateLabels } from '../role-mark.js';
+import { RoleMark, stateLabels } from '../components/marks.js';
+import { formatCount, formatTerm } from '../formatting.js';
 import { describeEntry } from './describe-message.js';
 import { formatBallots } from './describe-step.js';
 import { protocols } from './protocols.js';
-import { type Field, fields, lastChange, logAt, type NodeState, stateAt } from './trace.js';
-import type { View } from './view.js';
+import { type Field, fields, lastChange, logAt, type NodeState, stateAt, type View } from './trace.js';
 
 type RowProperties = View & { readonly node: NodeId; readonly state: NodeState };
 

@@ -1,8 +1,7 @@
 /** The steps around the current one: a line per node, an arrow per message, and a sentence per step. */
 import { shorten } from '../formatting.js';
 import { describeStep } from './describe-step.js';
-import { type Flight, indexAt, type Step } from './trace.js';
-import type { View } from './view.js';
+import { type Flight, indexAt, type Step, type View } from './trace.js';
 
 const rowsBefore = 6;
 const rowCount = 11;

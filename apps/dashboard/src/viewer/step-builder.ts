@@ -1,6 +1,6 @@
 /** Collects the inputs and effects of one node into the steps of a trace. */
 import type { Effects, EngineEvent, EngineInput, EngineStatus, Entry } from '@synod/core';
-import type { DisplayedState } from '../role-mark.js';
+import type { DisplayedState } from '../components/marks.js';
 import type { Message } from './protocols.js';
 import { type Flight, fields, type Mark, type NodeState, type Step } from './trace.js';
 

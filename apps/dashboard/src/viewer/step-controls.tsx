@@ -1,8 +1,7 @@
 /** Buttons, keys and the slider that move through a trace. */
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
-import { type Mark, type Step, stepsAround, type Trace } from './trace.js';
-import type { View } from './view.js';
+import { type Mark, type Step, stepsAround, type Trace, type View } from './trace.js';
 
 interface Move {
   readonly label: string;

@@ -11,7 +11,8 @@ import type {
   LogIndex,
   NodeId,
 } from '@synod/core';
-import type { DisplayedState } from '../role-mark.js';
+import type { ComponentChildren } from 'preact';
+import type { DisplayedState } from '../components/marks.js';
 import type { Message } from './protocols.js';
 
 /** State of a node after a step. */
@@ -21,6 +22,23 @@ export interface NodeState
     'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'firstIndex' | 'lastIndex' | 'explanation'
   > {
   readonly role: DisplayedState;
+}
+
+/** Ways to change a run at the current step. Only the playground has them. */
+export interface Editor {
+  isCut(a: NodeId, b: NodeId): boolean;
+  toggleLink(a: NodeId, b: NodeId): void;
+  changeMessage(type: 'drop' | 'delay', flight: Flight): void;
+  nodeButtons(node: NodeId): ComponentChildren;
+}
+
+/** A trace, and the step that is shown. */
+export interface View {
+  readonly trace: Trace;
+  readonly step: Step;
+  /** Shows another step. Does nothing for `undefined`. */
+  readonly go: (step: Step | undefined) => void;
+  readonly editor?: Editor;
 }
 
 /** The fields of a node's state for which the viewer shows changes. */

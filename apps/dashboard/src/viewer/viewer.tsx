@@ -1,12 +1,13 @@
 /** The time-travel viewer: shows a trace at one step, and moves forwards and backwards through it. */
 import { useMemo, useState } from 'preact/hooks';
+import { formatCount } from '../formatting.js';
 import { ClusterMap } from './cluster-map.js';
-import { isHeartbeatStep } from './describe-step.js';
+import { describeStep, isHeartbeatStep } from './describe-step.js';
 import { NodeRows } from './node-rows.js';
+import { inWords, protocols } from './protocols.js';
 import { SequenceDiagram } from './sequence-diagram.js';
 import { StepControls } from './step-controls.js';
-import { StepPanel } from './step-panel.js';
-import type { View } from './view.js';
+import type { Flight, View } from './trace.js';
 
 /** The viewer. Its parent holds the current step. */
 export function Viewer(view: View) {
@@ -48,5 +49,74 @@ export function Viewer(view: View) {
         <SequenceDiagram {...view} shown={shown} />
       </section>
     </div>
+  );
+}
+
+const linesMax = 12;
+
+/** Explains the current step: what happened and why, and the steps that caused it or follow from it. */
+function StepPanel(view: View) {
+  const { trace, step, go } = view;
+  const sentences = describeStep(step, trace.engine);
+  const flights = [...step.received, ...step.sent];
+  const omitted = Math.max(0, sentences.length - linesMax) + Math.max(0, flights.length - linesMax);
+  const details = [
+    omitted > 0 && `${formatCount(omitted)} more lines`,
+    step.inputs.length > 0 && `Inputs: ${step.inputs.map(inWords).join(', ')}`,
+    step.recordedStep !== undefined && `Step ${step.recordedStep} in the recording of ${step.node}`,
+  ];
+  return (
+    <section class="panel is-step" aria-label="This step">
+      <ul class="reasons" aria-live="polite">
+        {sentences.slice(0, linesMax).map(({ text, source }, line) => (
+          <li key={line}>
+            <b>{step.node}</b> {text} {source !== undefined && <cite class="chip">{source}</cite>}
+          </li>
+        ))}
+      </ul>
+      <ul class="messages">
+        {step.cause !== undefined && step.cause.position >= 0 && (
+          <li>
+            <span>
+              <b>from its disk</b> the save is durable
+            </span>
+            <button type="button" onClick={() => go(step.cause)}>
+              Cause
+            </button>
+          </li>
+        )}
+        {flights.slice(0, linesMax).map((flight, line) => (
+          <MessageLine key={line} {...view} flight={flight} />
+        ))}
+      </ul>
+      <p class="panel-note">{details.filter(Boolean).join(' · ')}</p>
+    </section>
+  );
+}
+
+function MessageLine({ trace, step, go, editor, flight }: View & { readonly flight: Flight }) {
+  const { message, sent, received } = flight;
+  // Only the playground knows that a message was lost. A recording may lack the steps of the receiver.
+  const [peer, other, label, missing] =
+    received === step
+      ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded']
+      : [`to ${message.to}`, received, 'Effect', editor ? 'not received' : 'receipt not recorded'];
+  return (
+    <li>
+      <span>
+        <b>{peer}</b> {protocols[trace.engine].describe(message)}
+      </span>
+      {other === undefined ? (
+        <i>{missing}</i>
+      ) : (
+        <button
+          type="button"
+          title={`Go to step ${formatCount(other.position + 1)}`}
+          onClick={() => go(other)}
+        >
+          {label}
+        </button>
+      )}
+    </li>
   );
 }

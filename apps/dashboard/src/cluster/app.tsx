@@ -1,0 +1,148 @@
+/** The page of the live cluster: holds the state, updates it, and arranges the panels. */
+import { useEffect, useReducer } from 'preact/hooks';
+import { PageHeader } from '../components/page-header.js';
+import { EventTimeline } from '../events/event-timeline.js';
+import { formatCount, formatTerm, pageTimeMs } from '../formatting.js';
+import { ClusterFeed } from '../gateway/cluster-feed.js';
+import { type ClusterView, commitIndexOf, leaderOf } from '../gateway/cluster-view.js';
+import { requestFault } from '../gateway/gateway-requests.js';
+import { BalancerPanel } from './balancer-panel.js';
+import { ChartsPanel } from './charts-panel.js';
+import { ClientsPanel } from './clients-panel.js';
+import { type DashboardState, initialState, type Link, linkOf, reduce } from './dashboard-state.js';
+import { FaultBar, type FaultControl, useFaultControl } from './fault-bar.js';
+import { KeyBrowserButton } from './key-browser.js';
+import { LogLegend, logWindowOf } from './log-strip.js';
+import { LogTailPanel } from './log-tail.js';
+import { MembersButton } from './members-dialog.js';
+import { NetworkMap } from './network-map.js';
+import { NodeCard } from './node-card.js';
+import { TryBox } from './try-box.js';
+import { VerdictBanner } from './verdict-banner.js';
+
+/** The dashboard. */
+export function App() {
+  const [state, dispatch] = useReducer(reduce, initialState);
+
+  useEffect(() => {
+    const feed = new ClusterFeed(dispatch);
+    feed.start();
+    return () => feed.stop();
+  }, []);
+
+  async function inject(node: string, fault: 'kill' | 'restart'): Promise<void> {
+    dispatch({ type: 'faultRequested', node, request: { fault, requestedAtMs: pageTimeMs() } });
+    const problem = await requestFault(node, fault);
+    if (problem !== undefined) dispatch({ type: 'faultRefused', node, problem });
+  }
+
+  return (
+    <div class={`page ${linkOf(state) === 'lost' ? 'is-lost' : ''}`}>
+      <ClusterHeader state={state} />
+      <p class="visually-hidden" role="status" aria-live="polite">
+        {state.announcement}
+      </p>
+      {state.cluster === undefined ? (
+        <main class="waiting">{state.problem ?? 'Connecting to the gateway…'}</main>
+      ) : (
+        <Panels state={state} cluster={state.cluster} inject={(node, fault) => void inject(node, fault)} />
+      )}
+    </div>
+  );
+}
+
+interface PanelsProperties {
+  readonly state: DashboardState;
+  readonly cluster: ClusterView;
+  readonly inject: (node: string, fault: 'kill' | 'restart') => void;
+}
+
+function Panels({ state, cluster, inject }: PanelsProperties) {
+  const { diagnosis, samples } = state;
+  const control = useFaultControl(cluster);
+  const local = cluster.nodes.filter(({ process }) => process !== undefined);
+  return (
+    <main class="panels">
+      <VerdictBanner diagnosis={diagnosis} />
+      <ClientsPanel />
+      <Nodes state={state} cluster={cluster} inject={inject} control={control} />
+      {cluster.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
+      <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
+      <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
+      <EventTimeline items={state.timeline} isStreamed={state.streaming} />
+      <BalancerPanel cluster={cluster} samples={samples} />
+      <TryBox verdict={diagnosis?.verdict} />
+      <LogTailPanel log={state.log} />
+    </main>
+  );
+}
+
+function Nodes({ state, cluster, inject, control }: PanelsProperties & { readonly control: FaultControl }) {
+  const logWindow = logWindowOf(cluster.nodes);
+  return (
+    <section class="is-nodes" aria-labelledby="nodes-title">
+      <div class="section-line">
+        <h2 id="nodes-title">Nodes</h2>
+        <MembersButton nodes={cluster.nodes} />
+        <KeyBrowserButton />
+        <LogLegend />
+      </div>
+      <ul class="nodes">
+        {cluster.nodes.map((node) => (
+          <NodeCard
+            key={node.id}
+            node={node}
+            cluster={cluster}
+            logWindow={logWindow}
+            findings={state.diagnosis?.findings ?? []}
+            control={control}
+            pendingFault={state.faultRequests.get(node.id)?.fault}
+            faultError={state.faultErrors.get(node.id)}
+            onFault={(fault) => inject(node.id, fault)}
+          />
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+const linkTexts: Readonly<Record<Link, { readonly label: string; readonly hint: string }>> = {
+  connecting: { label: 'Connecting', hint: 'The gateway has not responded yet.' },
+  live: { label: 'Live', hint: 'Polls twice a second and receives events as they happen.' },
+  polling: { label: 'Polling', hint: 'Polls twice a second. The event stream is not connected.' },
+  lost: { label: 'Disconnected', hint: 'The gateway does not respond. The page shows old data.' },
+};
+
+const engineNames: Readonly<Record<string, string>> = { raft: 'Raft', paxos: 'Multi-Paxos' };
+
+/** Header: name of the cluster, its state in one sentence, and whether the page is up to date. */
+function ClusterHeader({ state }: { readonly state: DashboardState }) {
+  const { cluster } = state;
+  const link = linkOf(state);
+  const engine = cluster?.engine;
+  return (
+    <PageHeader page="cluster">
+      {cluster?.name !== undefined && <span class="cluster-name">{cluster.name}</span>}
+      {engine !== undefined && <span class="chip">{engineNames[engine] ?? engine}</span>}
+      <p class="health">{state.problem ?? (cluster && healthOf(cluster))}</p>
+      <span class={`link is-${link}`} title={linkTexts[link].hint}>
+        <span class="link-dot" aria-hidden="true" />
+        {linkTexts[link].label}
+      </span>
+    </PageHeader>
+  );
+}
+
+/** Returns the state of the cluster in one sentence. */
+function healthOf(cluster: ClusterView): string {
+  const up = cluster.nodes.filter((node) => node.reachable).length;
+  const leader = leaderOf(cluster);
+  const commitIndex = commitIndexOf(cluster);
+  const leadership =
+    leader === undefined
+      ? 'No leader'
+      : `Leader ${leader.id}, ${formatTerm(cluster.engine, leader.status?.term)}`;
+  const nodes = `${up} of ${cluster.nodes.length} nodes up`;
+  const committed = commitIndex === undefined ? [] : [`commit index ${formatCount(commitIndex)}`];
+  return [leadership, nodes, ...committed].join(' · ');
+}

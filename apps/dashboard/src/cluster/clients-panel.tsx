@@ -1,0 +1,228 @@
+/** Panel that runs concurrent clients, and shows whether their history is linearizable. */
+
+import {
+  checkHistory,
+  type Operation,
+  type RegisterInput,
+  type RegisterValue,
+  register,
+  type Verdict,
+} from '@synod/linearizability';
+import { useEffect, useState } from 'preact/hooks';
+import { StatusMark } from '../components/marks.js';
+import { formatCount, formatLatency } from '../formatting.js';
+import { type KeyValueRequest, type KeyValueResult, requestKey } from '../gateway/gateway-requests.js';
+
+const verdicts = {
+  none: { tone: 'unknown', label: 'Consistency test' },
+  linearizable: { tone: 'good', label: 'Linearizable' },
+  unknown: { tone: 'warning', label: 'Undecided: a check took too long' },
+  'not linearizable': { tone: 'bad', label: 'Not linearizable' },
+} as const;
+
+const reportEveryMs = 250;
+
+/** Panel with the clients. */
+export function ClientsPanel() {
+  const [isOn, setOn] = useState(false);
+  const [isStale, setStale] = useState(false);
+  const report = useTraffic(isOn, isStale);
+  const verdict = report === undefined || report.succeeded === 0 ? 'none' : report.verdict;
+  const { tone, label } = verdicts[verdict];
+  return (
+    <section class="panel is-clients" aria-label="Clients" data-history={verdict}>
+      <div class={`status-line tone-${tone}`}>
+        <StatusMark tone={tone} />
+        <h2 aria-live="polite">{label}</h2>
+        <p>
+          {report === undefined
+            ? 'Select “steady traffic” to run it with three clients.'
+            : describeTraffic(report)}
+        </p>
+      </div>
+      <div class="client-options">
+        <label
+          class="check"
+          title="Three clients write and read a key below demo/, about 25 times per second."
+        >
+          <input type="checkbox" checked={isOn} onInput={(event) => setOn(event.currentTarget.checked)} />
+          steady traffic
+        </label>
+        <label
+          class="check"
+          title="Stale reads are not linearizable. Partition a node to see the check fail."
+        >
+          <input
+            type="checkbox"
+            checked={isStale}
+            onInput={(event) => setStale(event.currentTarget.checked)}
+          />
+          with stale reads
+        </label>
+      </div>
+      {report?.violation !== undefined && <p class="refusal">{report.violation}</p>}
+    </section>
+  );
+}
+
+/** Runs the clients. A new report begins whenever they are started or the read consistency changes. */
+function useTraffic(isOn: boolean, isStale: boolean): TrafficReport | undefined {
+  const [report, setReport] = useState<TrafficReport>();
+  useEffect(() => {
+    if (!isOn) return;
+    const stopping = new AbortController();
+    let newest: TrafficReport | undefined;
+    const timer = setInterval(() => setReport(newest), reportEveryMs);
+    void new SteadyTraffic({
+      consistency: isStale ? 'stale' : 'linearizable',
+      request: requestKey,
+      onReport: (next) => {
+        newest = next;
+      },
+    }).run(stopping.signal);
+    return () => {
+      stopping.abort();
+      clearInterval(timer);
+      setReport(newest);
+    };
+  }, [isOn, isStale]);
+  return report;
+}
+
+function describeTraffic(report: TrafficReport): string {
+  const failed = report.failed === 0 ? '' : ` · ${formatCount(report.failed)} failed`;
+  return `Clients: ${formatCount(report.succeeded)} ok${failed} · longest gap ${formatLatency(report.longestGapMs)}`;
+}
+
+/** Results since the clients were started. */
+export interface TrafficReport {
+  succeeded: number;
+  failed: number;
+  /** Longest time without a successful write. */
+  longestGapMs: number;
+  /** The worst verdict of all histories. */
+  verdict: Verdict;
+  /** Describes the first response that made a history non-linearizable. */
+  violation?: string;
+}
+
+/** Options of {@link SteadyTraffic}. */
+export interface TrafficOptions {
+  readonly consistency: 'linearizable' | 'stale';
+  readonly request: (request: KeyValueRequest) => Promise<KeyValueResult>;
+  /** Called after each response. */
+  readonly onReport: (report: TrafficReport) => void;
+}
+
+/** The requests for one key. */
+interface Round {
+  readonly key: string;
+  readonly history: Map<number, Operation<RegisterInput, RegisterValue>>;
+  started: number;
+  pending: number;
+}
+
+/**
+ * Browsers open at most six connections per host. Three clients leave enough for the rest of the page, even while all
+ * three wait for a response.
+ */
+const clients = 3;
+const pauseMs = 100;
+const requestsPerKey = 100;
+const stepsMax = 50_000;
+
+/**
+ * Concurrent clients that write and read one key, and check after each response that their history is linearizable.
+ *
+ * They move to a new key after a fixed number of requests and delete the old one. So each history stays short, and a
+ * write with an unknown outcome cannot affect a later history.
+ */
+export class SteadyTraffic {
+  readonly #options: TrafficOptions;
+  readonly #report: TrafficReport = { succeeded: 0, failed: 0, longestGapMs: 0, verdict: 'linearizable' };
+  #round = newRound();
+  #writtenAtMs = performance.now();
+
+  constructor(options: TrafficOptions) {
+    this.#options = options;
+  }
+
+  /** Sends requests until the signal is aborted. Resolves when the last key is deleted. */
+  async run(signal: AbortSignal): Promise<void> {
+    const client = async (process: number): Promise<void> => {
+      for (let turn = process; !signal.aborted; turn += 1) {
+        await this.#send(process, turn % 3 === 0);
+        if (!signal.aborted) this.#options.onReport({ ...this.#report });
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      }
+    };
+    await Promise.all(Array.from({ length: clients }, (_, process) => client(process)));
+    await this.#options.request({ operation: 'delete', key: this.#round.key });
+  }
+
+  async #send(process: number, isWrite: boolean): Promise<void> {
+    const { request, consistency } = this.#options;
+    const round = this.#round;
+    const { key, history } = round;
+    const id = ++round.started;
+    if (id === requestsPerKey) this.#round = newRound();
+    const value = String(id);
+    const input: RegisterInput = isWrite ? { type: 'write', value } : { type: 'read' };
+    const call = {
+      process,
+      input,
+      output: undefined,
+      calledAt: performance.now(),
+      returnedAt: Number.POSITIVE_INFINITY,
+    };
+    // Record a write before sending it, because another client can read the value before the write returns.
+    if (isWrite) history.set(id, call);
+    round.pending += 1;
+    const result = await request(
+      isWrite ? { operation: 'put', key, value } : { operation: 'get', key, consistency },
+    );
+    round.pending -= 1;
+    if (result.type !== 'problem')
+      history.set(id, {
+        ...call,
+        output: result.type === 'done' ? result.value : null,
+        returnedAt: performance.now(),
+      });
+    else if (result.effect === 'none') history.delete(id);
+    this.#count(isWrite, result.type !== 'problem');
+    this.#check(round, result);
+    if (round !== this.#round && round.pending === 0) await request({ operation: 'delete', key });
+  }
+
+  #count(isWrite: boolean, hasSucceeded: boolean): void {
+    const report = this.#report;
+    report[hasSucceeded ? 'succeeded' : 'failed'] += 1;
+    report.longestGapMs = Math.max(report.longestGapMs, performance.now() - this.#writtenAtMs);
+    if (isWrite && hasSucceeded) this.#writtenAtMs = performance.now();
+  }
+
+  #check({ key, history }: Round, last: KeyValueResult): void {
+    const report = this.#report;
+    if (report.verdict === 'not linearizable') return;
+    const { verdict } = checkHistory(register(), [...history.values()], { stepsMax });
+    if (verdict !== 'linearizable') report.verdict = verdict;
+    if (verdict === 'not linearizable') report.violation = describeViolation(key, last);
+  }
+}
+
+function newRound(): Round {
+  return {
+    key: `demo/${Math.random().toString(36).slice(2, 10)}`,
+    history: new Map(),
+    started: 0,
+    pending: 0,
+  };
+}
+
+/** The history was linearizable before the last response, so that response shows the violation. */
+function describeViolation(key: string, last: KeyValueResult): string {
+  if (last.type === 'problem')
+    return `A write of ${key} was reported to have had no effect, but its value was read.`;
+  const value = last.type === 'done' ? `"${last.value}"` : '"not found"';
+  return `${last.node ?? 'A node'} answered ${value} for ${key}, which no order of the operations explains.`;
+}

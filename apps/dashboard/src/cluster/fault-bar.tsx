@@ -1,0 +1,163 @@
+/** A form for injecting link, disk and clock faults, and a list of the active faults with buttons to heal them. */
+import { useEffect, useState } from 'preact/hooks';
+import { type ClusterView, type FaultView, parseFaults } from '../gateway/cluster-view.js';
+import { send } from '../gateway/gateway-requests.js';
+
+interface FaultKind {
+  readonly type: string;
+  readonly label: string;
+  /** Labels shown before the first node and, for a link fault, before the second node. */
+  readonly words: readonly [string, string?];
+  /** Unit and initial value of the amount, if the fault has one. */
+  readonly amount?: { readonly unit: string; readonly initial: number };
+}
+
+const between = ['between', 'and'] as const;
+const kinds: readonly [FaultKind, ...FaultKind[]] = [
+  { type: 'delay', label: 'Slow link', words: between, amount: { unit: 'ms', initial: 100 } },
+  { type: 'loss', label: 'Lossy link', words: between, amount: { unit: '%', initial: 40 } },
+  { type: 'cut', label: 'Cut link', words: between },
+  { type: 'cut-one-way', label: 'Cut one way', words: ['from', 'to'] },
+  { type: 'slow-disk', label: 'Slow disk', words: ['on'], amount: { unit: 'ms', initial: 200 } },
+  { type: 'full-disk', label: 'Full disk', words: ['on'] },
+  { type: 'clock', label: 'Clock skew', words: ['on'], amount: { unit: 'ms', initial: 60_000 } },
+];
+
+interface FaultBarProperties {
+  /** The nodes whose processes the gateway runs. */
+  readonly nodes: readonly string[];
+  readonly control: FaultControl;
+}
+
+/** The bar with the faults. */
+export function FaultBar({ nodes, control }: FaultBarProperties) {
+  const { active, problem, heal } = control;
+  return (
+    <section class="panel is-faults" aria-labelledby="faults-title">
+      <h2 id="faults-title">Faults</h2>
+      <FaultForm nodes={nodes} control={control} />
+      <div class="active-faults">
+        {active.map(({ id, description }) => (
+          <button
+            key={id}
+            type="button"
+            class={`fault tone-${isGradual(id) ? 'warning' : 'bad'}`}
+            aria-label={`Heal: ${description}`}
+            title="Heals this fault."
+            onClick={() => void heal(id)}
+          >
+            {description} <span aria-hidden="true">×</span>
+          </button>
+        ))}
+        <button type="button" class="is-primary" disabled={active.length === 0} onClick={() => void heal()}>
+          Heal all
+        </button>
+      </div>
+      {problem !== undefined && (
+        <p class="refusal" role="alert">
+          {problem}
+        </p>
+      )}
+    </section>
+  );
+}
+
+/** Returns whether a fault has an amount. The other faults stop a link, disk or process completely. */
+function isGradual(id: string): boolean {
+  return kinds.some(({ type, amount }) => amount !== undefined && id.startsWith(type));
+}
+
+function FaultForm({ nodes, control }: FaultBarProperties) {
+  const [{ type, words, amount }, setKind] = useState(kinds[0]);
+  const [chosen, setChosen] = useState<string>();
+  const first = nodes.find((id) => id === chosen) ?? nodes[0];
+  const options = (ids: readonly string[]) => ids.map((id) => <option key={id}>{id}</option>);
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        const form = new FormData(event.currentTarget);
+        void control.inject({
+          type,
+          nodes: form.getAll('node').map(String),
+          amount: amount && Number(form.get('amount')),
+        });
+      }}
+    >
+      <select
+        aria-label="Kind of fault"
+        onChange={(event) => setKind(kinds[event.currentTarget.selectedIndex] ?? kinds[0])}
+      >
+        {options(kinds.map(({ label }) => label))}
+      </select>
+      {words[0]}
+      <select name="node" aria-label="First node" onChange={(event) => setChosen(event.currentTarget.value)}>
+        {options(nodes)}
+      </select>
+      {words[1]}
+      {words[1] !== undefined && (
+        <select key={first} name="node" aria-label="Second node">
+          {options(nodes.filter((id) => id !== first))}
+        </select>
+      )}
+      {amount !== undefined && (
+        <label key={type}>
+          <span class="visually-hidden">Amount in</span>
+          <input name="amount" type="number" required defaultValue={String(amount.initial)} /> {amount.unit}
+        </label>
+      )}
+      <button type="submit" class="is-kill">
+        Inject
+      </button>
+    </form>
+  );
+}
+
+// Injects and heals the faults of `v1/faults` (`apps/cluster/src/rest/fault-documents.ts`).
+
+/** The injected faults, and the methods that change them. The methods never reject. */
+export interface FaultControl {
+  readonly active: readonly FaultView[];
+  /** Error of the last request. */
+  readonly problem: string | undefined;
+  inject(fault: {
+    readonly type: string;
+    readonly nodes: readonly string[];
+    readonly amount?: number | undefined;
+  }): Promise<void>;
+  /** Heals the fault with the given id, or all faults if the id is omitted. */
+  heal(id?: string): Promise<void>;
+}
+
+/**
+ * After a change, the faults in its response are shown for this long instead of the polled faults, because a poll may
+ * have started before the change.
+ */
+const responseMs = 1500;
+const problemMs = 15_000;
+
+/** Returns the faults of a cluster. A change shows as soon as the gateway has confirmed it. */
+export function useFaultControl(cluster: ClusterView): FaultControl {
+  const [last, setLast] = useState<{ readonly faults?: readonly FaultView[]; readonly problem?: string }>();
+  useEffect(() => {
+    const timer = setTimeout(() => setLast(undefined), last?.problem === undefined ? responseMs : problemMs);
+    return () => clearTimeout(timer);
+  }, [last]);
+
+  async function request(url: string, init: RequestInit): Promise<void> {
+    const sent = await send(url, init);
+    setLast(
+      sent.type === 'problem'
+        ? { problem: `${sent.code}: ${sent.message}` }
+        : { faults: parseFaults(sent.body) },
+    );
+  }
+
+  return {
+    active: last?.faults ?? cluster.faults,
+    problem: last?.problem,
+    inject: (fault) => request('v1/faults', { method: 'POST', body: JSON.stringify(fault) }),
+    heal: (id) =>
+      request(id === undefined ? 'v1/faults' : `v1/faults/${encodeURIComponent(id)}`, { method: 'DELETE' }),
+  };
+}

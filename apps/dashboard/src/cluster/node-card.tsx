@@ -1,0 +1,296 @@
+/**
+ * Card of one node: its role and the reason for it, its log, the replication progress of its peers, and buttons to pause,
+ * kill and restart it.
+ */
+
+import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
+import { formatBytes, formatCount, formatDuration, formatTerm, pageTimeMs } from '../formatting.js';
+import {
+  type ClusterView,
+  leaderOf,
+  linkBetween,
+  type NodeView,
+  type PeerView,
+  type StatusView,
+} from '../gateway/cluster-view.js';
+import type { Finding } from '../gateway/diagnosis.js';
+import type { FaultControl } from './fault-bar.js';
+import { LogStrip, type LogWindow } from './log-strip.js';
+import { FindingBadge } from './verdict-banner.js';
+
+interface NodeCardProperties {
+  readonly node: NodeView;
+  readonly cluster: ClusterView;
+  readonly logWindow: LogWindow;
+  readonly findings: readonly Finding[];
+  readonly control: FaultControl;
+  /** Fault that was requested and whose effect is not visible yet. */
+  readonly pendingFault: 'kill' | 'restart' | undefined;
+  /** Error of the last request for a fault. */
+  readonly faultError: string | undefined;
+  readonly onFault: (fault: 'kill' | 'restart') => void;
+}
+
+/** The card of one node. */
+export function NodeCard({
+  node,
+  cluster,
+  logWindow,
+  findings,
+  control,
+  pendingFault,
+  faultError,
+  onFault,
+}: NodeCardProperties) {
+  const { status } = node;
+  const displayedState = displayedStateOf(node, control.active, findings);
+  const ownFindings = findings.filter(
+    ({ nodes }) => node.reachable && nodes.length === 1 && nodes[0] === node.id,
+  );
+  const isOutdated = displayedState === 'leader' && leaderOf(cluster)?.id !== node.id;
+  return (
+    <li
+      class={`node is-${displayedState} ${isOutdated ? 'is-outdated' : ''}`}
+      data-node={node.id}
+      data-state={displayedState}
+    >
+      <div class="node-head">
+        <RoleMark displayedState={displayedState} />
+        <h3>{node.id}</h3>
+        <span class="role">
+          {isOutdated
+            ? `Leader of an old ${cluster.engine === 'paxos' ? 'ballot' : 'term'}`
+            : stateLabels[displayedState]}
+        </span>
+        {ownFindings.map((finding) => (
+          <FindingBadge key={finding.code} finding={finding} />
+        ))}
+        {status !== undefined && <span class="term">{formatTerm(cluster.engine, status.term)}</span>}
+      </div>
+      <p class="why">
+        {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node, ownFindings)}
+      </p>
+      {status !== undefined && (
+        <>
+          <LogStrip status={status} shown={logWindow} />
+          <Indexes status={status} />
+          {/* Same height as on the leader's card, so that cards keep their size when the leader changes. */}
+          <div class="peers-frame" style={{ '--rows': cluster.nodes.length - 1 }}>
+            {displayedState === 'leader' ? (
+              <Peers node={node} status={status} cluster={cluster} />
+            ) : (
+              <Following node={node} cluster={cluster} />
+            )}
+          </div>
+        </>
+      )}
+      <div class="node-foot">
+        <span class="process">{describeProcess(node)}</span>
+        {cluster.faultsEnabled && node.process !== undefined && (
+          <FaultButtons node={node} control={control} pendingFault={pendingFault} onFault={onFault} />
+        )}
+      </div>
+      {faultError !== undefined && (
+        <p class="refusal" role="alert">
+          {faultError}
+        </p>
+      )}
+    </li>
+  );
+}
+
+function explain(node: NodeView, findings: readonly Finding[]): string {
+  const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
+  if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
+  if (!node.reachable && node.process?.state === 'stopped') {
+    return node.process.exit === undefined ? 'Its process has ended.' : sentence(node.process.exit);
+  }
+  if (!node.reachable && node.process?.state === 'starting')
+    return 'Its process has started and does not respond yet.';
+  if (!node.reachable) return sentence(node.problem ?? 'it does not respond');
+  if (node.state !== undefined && node.state !== 'running')
+    return sentence(node.problem ?? 'it is not part of the cluster yet');
+  return sentence(node.status?.explanation ?? 'no details available');
+}
+
+function sentence(words: string): string {
+  const capitalized = words.charAt(0).toUpperCase() + words.slice(1);
+  return /[.!?…]$/.test(capitalized) ? capitalized : `${capitalized}.`;
+}
+
+function Indexes({ status }: { readonly status: StatusView }) {
+  const indexes = [
+    { name: 'commit', index: status.commitIndex },
+    { name: 'applied', index: status.appliedIndex },
+    { name: 'last', index: status.lastIndex },
+    { name: 'snapshot', index: status.snapshotIndex },
+  ];
+  return (
+    <dl class="indexes">
+      {indexes.map(({ name, index }) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{name === 'snapshot' && index === 0 ? 'none' : formatCount(index)}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function Peers({
+  node,
+  status,
+  cluster,
+}: Pick<NodeCardProperties, 'node' | 'cluster'> & { readonly status: StatusView }) {
+  const isCutOff = (id: string) =>
+    cluster.nodes.some((other) => other.id === id && linkBetween(node, other).quality === 'broken');
+  return (
+    <ul class="peers" aria-label="Replication progress of the peers">
+      {status.peers.map((peer) => (
+        <PeerLine
+          key={peer.id}
+          label={peer.id}
+          peer={peer}
+          lastIndex={status.lastIndex}
+          isCutOff={isCutOff(peer.id)}
+        />
+      ))}
+    </ul>
+  );
+}
+
+function Following({ node, cluster }: { readonly node: NodeView; readonly cluster: ClusterView }) {
+  const leader = leaderOf(cluster);
+  const progress = leader?.status?.peers.find((peer) => peer.id === node.id);
+  const isFollowing =
+    leader?.status !== undefined && progress !== undefined && node.status?.leader === leader.id;
+  return (
+    <ul class="peers" aria-label="Leader that this node follows">
+      {isFollowing && node.reachable ? (
+        <PeerLine
+          label={describeRole(node, cluster.engine)}
+          peer={progress}
+          lastIndex={leader.status.lastIndex}
+          isCutOff={linkBetween(node, leader).quality === 'broken'}
+          isBrief
+        />
+      ) : (
+        <li class="peer">{describeRole(node, cluster.engine)}</li>
+      )}
+    </ul>
+  );
+}
+
+function describeRole({ reachable, status }: NodeView, engine: string | undefined): string {
+  if (!reachable && status?.role === 'leader') return `Was leader in ${formatTerm(engine, status.term)}`;
+  if (status?.leader === undefined) return reachable ? 'No leader' : 'Had no leader';
+  return `${reachable ? 'Follows' : 'Followed'} ${status.leader}`;
+}
+
+const barEntries = 64;
+
+interface PeerLineProperties {
+  readonly label: string;
+  readonly peer: PeerView;
+  /** Last index of the leader's log. */
+  readonly lastIndex: number;
+  /** Whether the link is broken, so that the leader's knowledge of the peer's log may be wrong. */
+  readonly isCutOff: boolean;
+  /** Whether to omit the indexes. */
+  readonly isBrief?: boolean;
+}
+
+// Shows a peer's replication progress. The bar covers only the newest entries of the leader, so that a lag is visible
+// regardless of the length of the log.
+function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLineProperties) {
+  const behind = Math.max(0, lastIndex - peer.matchIndex);
+  const span = Math.max(1, Math.min(barEntries, lastIndex));
+  const filled = isCutOff ? 0 : Math.max(0, 1 - behind / span);
+  const state = peer.state ?? 'state unknown';
+  return (
+    <li class="peer">
+      <span class="peer-id">{label}</span>
+      <svg
+        class={`peer-bar is-${peer.state ?? 'unknown'}`}
+        viewBox="0 0 100 6"
+        preserveAspectRatio="none"
+        aria-hidden="true"
+      >
+        <rect class="peer-track" width="100" height="6" rx="1" />
+        <rect class="peer-fill" width={filled * 100} height="6" rx="1" />
+      </svg>
+      <span class="peer-text">
+        {isCutOff ? 'not connected' : describeLag(peer, behind)}
+        {!isBrief && (
+          <span class="peer-more">
+            {' '}
+            · {state} · match {formatCount(peer.matchIndex)} · next {formatCount(peer.nextIndex)}
+          </span>
+        )}
+      </span>
+    </li>
+  );
+}
+
+// A new leader does not know a peer's log until the peer has answered. Until then, match index 0 does not mean that the
+// peer lacks all entries.
+function describeLag(peer: PeerView, behind: number): string {
+  if (behind === 0) return 'up to date';
+  if (peer.state === 'probe' && peer.matchIndex === 0) return 'no response yet';
+  return `${formatCount(behind)} behind`;
+}
+
+function describeProcess(node: NodeView): string {
+  if (!node.reachable && node.process?.state !== 'starting') return node.url ?? '';
+  const pid = node.pid === undefined ? [] : [`pid ${node.pid}`];
+  const age = node.startedAtMs === undefined ? [] : [`up ${formatDuration(pageTimeMs() - node.startedAtMs)}`];
+  const disk = node.freeBytes === undefined ? [] : [`${formatBytes(node.freeBytes)} free`];
+  return [...pid, ...age, ...disk].join(' · ');
+}
+
+type FaultButtonsProperties = Pick<NodeCardProperties, 'node' | 'control' | 'pendingFault' | 'onFault'>;
+
+// A kill needs no confirmation, because the node can be restarted and no committed entry is lost.
+function FaultButtons({ node, control, pendingFault, onFault }: FaultButtonsProperties) {
+  const isUp = node.process?.state !== 'stopped';
+  const pause = control.active.find(({ id }) => id === `pause-${node.id}`);
+  const pauseLabel = pause === undefined ? 'Pause' : 'Resume';
+  return (
+    <span class="switch">
+      <button
+        type="button"
+        class={pause === undefined ? '' : 'is-primary'}
+        disabled={!isUp}
+        aria-label={`${pauseLabel} ${node.id}`}
+        title="Stops or continues the process, like kill -STOP and kill -CONT."
+        onClick={() =>
+          void (pause === undefined
+            ? control.inject({ type: 'pause', nodes: [node.id] })
+            : control.heal(pause.id))
+        }
+      >
+        {pauseLabel}
+      </button>
+      <button
+        type="button"
+        class="is-kill"
+        disabled={!isUp || pendingFault !== undefined}
+        aria-label={`Kill ${node.id}`}
+        title="Ends the process immediately, like kill -9. Use Restart to start it again."
+        onClick={() => onFault('kill')}
+      >
+        {pendingFault === 'kill' ? 'Killing…' : 'Kill'}
+      </button>
+      <button
+        type="button"
+        class={isUp ? '' : 'is-primary'}
+        disabled={isUp || pendingFault !== undefined}
+        aria-label={`Restart ${node.id}`}
+        title="Starts the process again with the same data."
+        onClick={() => onFault('restart')}
+      >
+        {pendingFault === 'restart' ? 'Starting…' : 'Restart'}
+      </button>
+    </span>
+  );
+}

@@ -1,0 +1,157 @@
+/** Panel for requests to the cluster: puts, gets or deletes a key and shows the result. */
+import { useEffect, useState } from 'preact/hooks';
+import { formatCount, formatLatency, shorten } from '../formatting.js';
+import type { Diagnosis } from '../gateway/diagnosis.js';
+import {
+  type KeyValueResult,
+  type KeyValueSuccess,
+  type Operation,
+  type RequestProblem,
+  requestKey,
+} from '../gateway/gateway-requests.js';
+
+interface TryBoxProperties {
+  readonly verdict: Diagnosis['verdict'] | undefined;
+}
+
+/** Panel for requests to the cluster. */
+export function TryBox({ verdict }: TryBoxProperties) {
+  const [key, setKey] = useState('colour');
+  const [value, setValue] = useState('teal');
+  const [isStale, setStale] = useState(false);
+  const [running, setRunning] = useState<Operation>();
+  const [result, setResult] = useState<KeyValueResult>();
+
+  // Clear the error once the cluster has recovered, unless the failed request may have taken effect.
+  useEffect(() => {
+    if (verdict === 'healthy' || verdict === 'degraded')
+      setResult((last) => (last?.type === 'problem' && last.effect === 'none' ? undefined : last));
+  }, [verdict]);
+
+  async function run(operation: Operation): Promise<void> {
+    if (running !== undefined) return;
+    setRunning(operation);
+    const consistency = isStale ? 'stale' : 'linearizable';
+    const received = await requestKey({ operation, key, value, consistency });
+    setRunning(undefined);
+    setResult(received);
+  }
+
+  return (
+    <section class="panel is-try" aria-labelledby="try-title">
+      <div class="panel-head">
+        <h2 id="try-title">Try it</h2>
+      </div>
+      <form
+        class="try"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void run('put');
+        }}
+      >
+        <label>
+          <span>Key</span>
+          <input
+            name="key"
+            value={key}
+            onInput={(event) => setKey(event.currentTarget.value)}
+            autocomplete="off"
+            spellcheck={false}
+          />
+        </label>
+        <label>
+          <span>Value</span>
+          <input
+            name="value"
+            value={value}
+            onInput={(event) => setValue(event.currentTarget.value)}
+            autocomplete="off"
+            spellcheck={false}
+          />
+        </label>
+        <div class="try-buttons">
+          <button type="submit" class="is-primary" disabled={running !== undefined}>
+            Put
+          </button>
+          <button type="button" disabled={running !== undefined} onClick={() => void run('get')}>
+            Get
+          </button>
+          <button type="button" disabled={running !== undefined} onClick={() => void run('delete')}>
+            Delete
+          </button>
+          <label class="check" title="Reads from one node only. The result may be out of date.">
+            <input
+              type="checkbox"
+              checked={isStale}
+              onInput={(event) => setStale(event.currentTarget.checked)}
+            />
+            stale read
+          </label>
+        </div>
+      </form>
+      <div class="request-result" role="status" aria-live="polite" aria-busy={running !== undefined}>
+        <Result result={result} />
+      </div>
+    </section>
+  );
+}
+
+function Result({ result }: { readonly result: KeyValueResult | undefined }) {
+  if (result === undefined)
+    return <p class="empty">A put succeeds when a majority of the nodes has stored it.</p>;
+  if (result.type === 'problem') return <Problem problem={result} />;
+  if (result.type === 'missing') {
+    return (
+      <>
+        <p class="outcome">
+          Key not found: <code>{shorten(result.key, 40)}</code>
+        </p>
+        <Facts facts={[answeredBy(result.node), formatLatency(result.latencyMs)]} />
+      </>
+    );
+  }
+  const revision = result.revision === undefined ? undefined : `revision ${formatCount(result.revision)}`;
+  const changed =
+    result.modRevision === undefined ? undefined : `changed at ${formatCount(result.modRevision)}`;
+  return (
+    <>
+      <Outcome result={result} />
+      <Facts facts={[revision, changed, answeredBy(result.node), formatLatency(result.latencyMs)]} />
+    </>
+  );
+}
+
+function Outcome({ result }: { readonly result: KeyValueSuccess }) {
+  const key = <code>{shorten(result.key, 40)}</code>;
+  if (result.operation === 'delete') {
+    return <p class="outcome">{result.deleted === 0 ? <>Key not found: {key}</> : <>Deleted {key}</>}</p>;
+  }
+  return (
+    <p class="outcome">
+      {result.operation === 'put' ? 'Put' : 'Got'} {key} ={' '}
+      <code title={result.value}>{shorten(result.value ?? '', 120)}</code>
+    </p>
+  );
+}
+
+function Facts({ facts }: { readonly facts: readonly (string | undefined)[] }) {
+  return <p class="facts">{facts.filter((fact) => fact !== undefined).join(' · ')}</p>;
+}
+
+function answeredBy(node: string | undefined): string | undefined {
+  return node === undefined ? undefined : `answered by ${node}`;
+}
+
+function Problem({ problem }: { readonly problem: RequestProblem }) {
+  return (
+    <>
+      <p class="outcome is-problem">
+        <code>{problem.code}</code> {problem.message}
+      </p>
+      <p class="facts">
+        {problem.effect === 'none' ? 'The request had no effect. ' : 'The request may have taken effect. '}
+        {problem.advice}
+      </p>
+    </>
+  );
+}

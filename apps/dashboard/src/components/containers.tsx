@@ -1,0 +1,45 @@
+/** Containers that work with the keyboard: a modal dialog and a scrollable area. */
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+
+interface ModalDialogProperties {
+  readonly title: string;
+  /** Label of the button that closes the dialog. It has the focus at first. */
+  readonly closeLabel: string;
+  readonly onClose: () => void;
+  readonly children: ComponentChildren;
+}
+
+/**
+ * Shows its children in a dialog. A form with `method="dialog"` inside the dialog closes the dialog when it is
+ * submitted.
+ */
+export function ModalDialog({ title, closeLabel, onClose, children }: ModalDialogProperties) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog ref={dialog} aria-label={title} onClose={onClose}>
+      <form method="dialog" class="panel-head">
+        <h2>{title}</h2>
+        <button type="submit">{closeLabel}</button>
+      </form>
+      {children}
+    </dialog>
+  );
+}
+
+interface ScrollBoxProperties {
+  /** Id of the heading that labels the area. */
+  readonly labelledBy: string;
+  readonly children: ComponentChildren;
+}
+
+/** Scrollable area that can also be scrolled with the keyboard. */
+export function ScrollBox({ labelledBy, children }: ScrollBoxProperties) {
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: not every browser lets the keyboard scroll a box without it.
+    <section class="scroll" tabIndex={0} aria-labelledby={labelledBy}>
+      {children}
+    </section>
+  );
+}
