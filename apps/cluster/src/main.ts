@@ -4,8 +4,7 @@
  * programs share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
  */
 import { isSynodError } from '@synod/core';
-import { finishOutput, isReaderGone, watchOutput } from './commands/console-output.js';
-import { printError } from './commands/terminal.js';
+import { finishOutput, isReaderGone, printError, watchOutput } from './commands/terminal.js';
 import { isFlagOfEtcd } from './etcd/flag-table.js';
 import { exitCodeOf, exitOk, exitUsage } from './exit-codes.js';
 import { startTracing, tracing } from './tracing/process-tracing.js';

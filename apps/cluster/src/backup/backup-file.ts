@@ -7,8 +7,7 @@ import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { formatAmount } from '../signals/quantities.js';
-import { BackupDamagedError } from './backup-format.js';
-import { BackupReader, type BackupSummary } from './backup-reader.js';
+import { BackupDamagedError, BackupReader, type BackupSummary } from './backup-format.js';
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 

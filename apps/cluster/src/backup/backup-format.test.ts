@@ -8,7 +8,7 @@ import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@s
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { download } from '../client/download.js';
+import { download } from '../client/node-client.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
 import {
@@ -18,8 +18,7 @@ import {
   verifyBackupFile,
   writeBackupFile,
 } from './backup-file.js';
-import { BackupDamagedError, type BackupHeader, backupBytes } from './backup-format.js';
-import { BackupReader } from './backup-reader.js';
+import { BackupDamagedError, type BackupHeader, BackupReader, backupBytes } from './backup-format.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {

@@ -4,10 +4,10 @@
 import { InvalidArgumentError, parseInteger, parseNodeId } from '@synod/core';
 import type { Command } from 'commander';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
-import type { BackupSummary } from '../backup/backup-reader.js';
+import type { BackupSummary } from '../backup/backup-format.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
+import { parseIds } from '../node/directory-owner.js';
 import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
-import { parseIds } from '../offline/founders.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
 import { formatAmount } from '../signals/quantities.js';

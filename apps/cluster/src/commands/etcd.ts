@@ -1,13 +1,15 @@
 /** `synod etcd`: runs one node with etcd's flags, and prints the log lines that scripts expect from etcd. */
-import { SynodError } from '@synod/core';
+
+import * as fs from 'node:fs';
+import { InvalidArgumentError, SynodError } from '@synod/core';
 import { etcdVersion } from '@synod/etcd-server';
 import { IncarnationLostError } from '@synod/replica';
-import { readEtcdFlags } from '../etcd/etcd-flags.js';
-import { type EtcdLog, openEtcdLog } from '../etcd/etcd-log.js';
+import { type EtcdFlags, readEtcdFlags } from '../etcd/etcd-flags.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
 import { removeMemberRecord, writeMemberRecord } from '../etcd/member-record.js';
-import { logLineOf } from '../log/log-lines.js';
+import { describeError } from '../exit-codes.js';
+import { isEnabled, type LogLevel, type LogThreshold, logLevels, logLineOf } from '../log/log-lines.js';
 import { withDataOption } from '../node/directory-owner.js';
 import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
@@ -82,4 +84,47 @@ function lostDirectory({ id, data }: NodeOptions): SynodError {
       `so its votes are lost: run "etcdctl member remove ${id}" and "etcdctl member ` +
       'add", then start it with --initial-cluster-state existing',
   });
+}
+
+/** Writes one line, if its level is enabled. */
+type EtcdLog = (level: LogLevel, message: string) => void;
+
+/**
+ * Opens the log, with etcd's levels, outputs and two line formats. Its level can be changed through `threshold`.
+ *
+ * @throws InvalidArgumentError when a flag is invalid or a file cannot be opened.
+ */
+function openEtcdLog(flags: EtcdFlags): { readonly log: EtcdLog; readonly threshold: LogThreshold } {
+  const lowest = flags.has('debug') ? 'debug' : flags.choice('log-level', [...logLevels, 'panic', 'fatal']);
+  const threshold: LogThreshold = { level: logLevels.find((level) => level === lowest) ?? 'error' };
+  const isJson = flags.choice('logger', ['capnslog', 'zap']) === 'zap';
+  const outputs = flags.list('log-outputs').map(openOutput);
+  const log: EtcdLog = (level, msg) => {
+    if (!isEnabled(level, threshold)) return;
+    const ts = new Date().toISOString();
+    const line = isJson
+      ? JSON.stringify({ level, ts, msg })
+      : `${ts} ${level.charAt(0).toUpperCase()} | ${msg}`;
+    for (const write of outputs) write(`${line}\n`);
+  };
+  return { log, threshold };
+}
+
+function openOutput(name: string): (text: string) => void {
+  if (['default', 'stderr', 'systemd/journal'].includes(name)) return (text) => process.stderr.write(text);
+  if (name === 'stdout') return (text) => process.stdout.write(text);
+  let descriptor: number;
+  try {
+    descriptor = fs.openSync(name, 'a');
+  } catch (error) {
+    throw new InvalidArgumentError(`--log-outputs cannot be opened: ${describeError(error)}`);
+  }
+  return (text) => {
+    try {
+      fs.writeSync(descriptor, text);
+    } catch {
+      // A full disk must not stop the member.
+      process.stderr.write(text);
+    }
+  };
 }

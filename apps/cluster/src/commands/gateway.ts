@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import { startGateway } from '../gateway/gateway.js';
-import { parseStrategy, strategyNames } from '../gateway/read-strategy.js';
+import { parseStrategy, strategyNames } from '../gateway/read-balancer.js';
 import {
   type ClientPortFlags,
   type ClientSecurityFlags,
@@ -11,7 +11,7 @@ import {
   readClientSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
-import { addClientPortFlags } from './security-flags.js';
+import { addClientPortFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { printLine, printNotices } from './terminal.js';
 

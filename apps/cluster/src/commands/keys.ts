@@ -5,12 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import { parseInteger } from '@synod/core';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import { download } from '../client/download.js';
+import { download } from '../client/node-client.js';
 import { RestClient } from '../client/rest-client.js';
 import { type ClientSecurityFlags, readClientSecurity } from '../security/security-options.js';
-import { writeOutput } from './console-output.js';
-import { addClientSecurityFlags } from './security-flags.js';
-import { paintFor, printLine } from './terminal.js';
+import { addClientSecurityFlags } from './shared-flags.js';
+import { paintFor, printLine, writeOutput } from './terminal.js';
 
 /** Options of every command that connects to a cluster, as parsed from the command line. */
 export interface EndpointFlags extends ClientSecurityFlags {

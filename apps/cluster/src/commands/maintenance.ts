@@ -1,6 +1,6 @@
 /** `synod log-level` and `synod resync`: maintenance of one running node. */
 import { Argument, type Command } from 'commander';
-import { logLevels } from '../log/log-level.js';
+import { logLevels } from '../log/log-lines.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 

@@ -7,15 +7,20 @@ import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import type { FeedEvent } from '../http/event-feed.js';
 import type { NodeReport } from '../local/node-process.js';
-import { isEnabled, type LogLevel, type LogThreshold, logLevels } from '../log/log-level.js';
-import { formatJson, formatText, logLineOf } from '../log/log-lines.js';
+import {
+  formatJson,
+  formatText,
+  isEnabled,
+  type LogLevel,
+  type LogThreshold,
+  logLevels,
+  logLineOf,
+} from '../log/log-lines.js';
 import { limitHeapGrowth } from '../node/heap-settings.js';
-import { type JoinFlags, joinCluster } from '../node/join-cluster.js';
-import { lostDiskError } from '../node/lost-disk.js';
+import { type JoinFlags, joinCluster, lostDiskError } from '../node/join-cluster.js';
 import { startNode } from '../node/node-host.js';
 import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-options.js';
-import { addEngineFlags } from './engine-flags.js';
-import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
+import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { runUntil, shutdownRequested } from './shutdown-signal.js';
 import { printLine } from './terminal.js';
 

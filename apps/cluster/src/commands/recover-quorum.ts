@@ -5,7 +5,7 @@ import { createMembership, InvalidArgumentError, type Membership, type NodeId } 
 import { type QuorumRecovery, recoverQuorum } from '@synod/raft';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import type { Command } from 'commander';
-import { ownerOf, parseIds } from '../offline/founders.js';
+import { ownerOf, parseIds } from '../node/directory-owner.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RecoverFlags {

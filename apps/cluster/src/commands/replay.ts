@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import type { Command } from 'commander';
 import { writeNewFile } from '../backup/backup-file.js';
-import { isNoteworthy } from '../node/noteworthy-events.js';
+import { isNoteworthy } from '../log/frequent-events.js';
 import { recordingExtension } from '../node/recording-files.js';
 import {
   describeDivergence,

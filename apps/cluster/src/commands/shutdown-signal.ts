@@ -1,7 +1,7 @@
 /** Waits for the request to shut down a long-running command: Ctrl-C, SIGTERM, or the exit of the parent process. */
 
 import type { RunningNode } from '../node/node-host.js';
-import { ignoreOutputErrors } from './console-output.js';
+import { ignoreOutputErrors } from './terminal.js';
 
 /** Exit code after Ctrl-C, by shell convention: 128 plus the signal number. */
 const exitInterrupted = 130;

@@ -6,10 +6,9 @@ import type { RestClient } from '../client/rest-client.js';
 import { describeError } from '../exit-codes.js';
 import type { ExplainDocument, NodeSummary } from '../rest/explain-documents.js';
 import { formatBytes, formatDuration } from '../signals/quantities.js';
-import { writeOutput } from './console-output.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { alignColumns, printLine } from './terminal.js';
+import { alignColumns, printLine, writeOutput } from './terminal.js';
 
 /**
  * xterm control sequences that switch to the alternate screen and hide the cursor, switch back, and clear the screen.

@@ -4,7 +4,7 @@ import { InvalidArgumentError, parseInteger } from '@synod/core';
 import type { Command } from 'commander';
 import { parseHostPort } from '../addresses.js';
 import { exitCodes } from '../exit-codes.js';
-import { parseStrategy, strategyNames } from '../gateway/read-strategy.js';
+import { parseStrategy, strategyNames } from '../gateway/read-balancer.js';
 import {
   type ClusterSecurityFlags,
   type LocalCluster,
@@ -13,8 +13,7 @@ import {
 } from '../local/local-cluster.js';
 import { type EngineFlags, readEngineFlags } from '../node/node-options.js';
 import { noticeInLine } from '../rest/operator-notices.js';
-import { addEngineFlags } from './engine-flags.js';
-import { addClientPortFlags, addPeerSecurityFlags } from './security-flags.js';
+import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paintFor, printLine, printNotices } from './terminal.js';
 

@@ -12,10 +12,8 @@ import {
   type WalInspection,
 } from '@synod/storage-wal';
 import type { Command } from 'commander';
-import { findingLines, inspectionLines } from '../offline/inspection-report.js';
-import { dumpDocuments, dumpLines } from '../offline/log-dump.js';
-import { outputDrained } from './console-output.js';
-import { failure, printLine } from './terminal.js';
+import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
+import { failure, outputDrained, printLine } from './terminal.js';
 
 interface VerifyFlags {
   readonly json?: boolean;

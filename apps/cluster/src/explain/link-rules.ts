@@ -1,8 +1,7 @@
 /** Rules for the links between nodes, and for the clock offsets that are measured over these links. */
 import type { NodeId } from '@synod/core';
 import type { Finding, PortProbe } from '../rest/explain-documents.js';
-import { limits } from '../signals/limits.js';
-import { describeStep, formatDuration, median } from '../signals/quantities.js';
+import { describeStep, formatDuration, limits, median } from '../signals/quantities.js';
 import { type ClusterView, type Link, type Symptom, silenceOf, works } from './cluster-view.js';
 
 /** If both directions of a link fail at once, the two ends receive their last pings within this time of each other. */

@@ -3,8 +3,9 @@
  * or its options.
  */
 import { exitCodes } from '../exit-codes.js';
-import { limits } from '../signals/limits.js';
+import { limits } from '../signals/quantities.js';
 import {
+  adviceFor,
   type ClusterView,
   type Link,
   type ObservedNode,
@@ -13,7 +14,6 @@ import {
   works,
 } from './cluster-view.js';
 import { linkFacts } from './link-rules.js';
-import { adviceFor } from './wording.js';
 
 /** A node with its outgoing and incoming links. */
 interface Member extends ObservedNode {

@@ -2,9 +2,15 @@
  * Rules that detect symptoms: there is no leader, nothing commits, or a node lags or reports no status. The other rules
  * look for the causes of these symptoms.
  */
-import { limits } from '../signals/limits.js';
-import { type ClusterView, lagOf, type ObservedNode, type Symptom, works } from './cluster-view.js';
-import { adviceFor } from './wording.js';
+import { limits } from '../signals/quantities.js';
+import {
+  adviceFor,
+  type ClusterView,
+  lagOf,
+  type ObservedNode,
+  type Symptom,
+  works,
+} from './cluster-view.js';
 
 /** Returns why no write can commit; `undefined` while writes commit. */
 export function outageOf(view: ClusterView): Symptom | undefined {

@@ -1,8 +1,14 @@
 /** Rules for what a running node reports about itself: state, disk, certificates, pauses and load. */
-import { isFilling, isSlow, limits, overloadOf } from '../signals/limits.js';
-import { describeSpace, describeSync, formatDuration } from '../signals/quantities.js';
-import type { ClusterView, Report, Symptom } from './cluster-view.js';
-import { adviceFor } from './wording.js';
+import {
+  describeSpace,
+  describeSync,
+  formatDuration,
+  isFilling,
+  isSlow,
+  limits,
+  overloadOf,
+} from '../signals/quantities.js';
+import { adviceFor, type ClusterView, type Report, type Symptom } from './cluster-view.js';
 
 /** Returns the findings about one node. */
 export function nodeFaults(report: Report, view: ClusterView): readonly Symptom[] {

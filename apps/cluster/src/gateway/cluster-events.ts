@@ -3,8 +3,7 @@
  * stopped after a disconnect, and publishes each event once.
  */
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { EventFeed } from '../http/event-feed.js';
-import { EventStreamDecoder } from '../http/server-sent-events.js';
+import { type EventFeed, EventStreamDecoder } from '../http/event-feed.js';
 import type { EventDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { KnownNode } from './node-directory.js';

@@ -1,10 +1,10 @@
 /** Routes of the gateway that inject and heal faults. The JSON documents are described in fault-documents.ts. */
 import type { NodeId } from '@synod/core';
-import { checkHost, checkOrigin } from '../http/client-origin.js';
+import { checkHost, checkOrigin } from '../http/client-access.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
-import { parseFault } from '../rest/fault-kinds.js';
+import { parseFault } from '../rest/fault-documents.js';
 import { parseJson, RestError } from '../rest/rest-errors.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

@@ -1,15 +1,14 @@
 /** Routes of the gateway's REST interface. The JSON documents are described in rest-documents.ts. */
-
 import type { EndpointHealthStatus } from '@synod/balancer';
-import { parseInteger } from '@synod/core';
+import { type NodeId, parseInteger } from '@synod/core';
+import { type MetricValues, ProcessMeter } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
-import { checkHost, checkOrigin } from '../http/client-origin.js';
-import type { EventFeed } from '../http/event-feed.js';
+import { checkHost, checkOrigin } from '../http/client-access.js';
+import { type EventFeed, streamEvents } from '../http/event-feed.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
-import { metricsAnswer } from '../http/metrics-text.js';
-import { streamEvents } from '../http/server-sent-events.js';
+import { metricsAnswer, serverMetrics } from '../http/metrics-text.js';
 import type { TrafficSignals } from '../rest/explain-documents.js';
 import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
@@ -17,14 +16,11 @@ import type { CertificatesInUse } from '../security/certificates-in-use.js';
 import type { ClusterSamples } from './cluster-samples.js';
 import type { DashboardFiles } from './dashboard-files.js';
 import { faultRoutes } from './fault-routes.js';
-import { forwardBackup } from './forward-backup.js';
-import { forwardRecordings } from './forward-recordings.js';
+import { forwardBackup, forwardRecordings } from './forward-downloads.js';
 import type { ForwardedRequest, ForwardedResponse, Forwarder } from './forwarder.js';
-import type { GatewayMetrics } from './gateway-metrics.js';
 import type { GatewayOptions } from './gateway-options.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
-import type { ReadBalancer } from './read-balancer.js';
-import { parseStrategy, readStrategies } from './read-strategy.js';
+import { parseStrategy, type ReadBalancer, readStrategies } from './read-balancer.js';
 
 /** The components that the routes use. */
 export interface GatewayParts extends GatewayOptions {
@@ -303,4 +299,33 @@ function knownNode(parts: GatewayParts, id: string): KnownNode {
 
 function noSuchPage(path: string): HttpAnswer {
   throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown path ${path.slice(0, 80)}` });
+}
+
+/** Collects the metrics of a gateway. */
+export class GatewayMetrics {
+  readonly #process = new ProcessMeter();
+  readonly #ejections = new Map<NodeId, number>();
+
+  /** Counts one ejection of a node by the balancer. */
+  countEjection(id: NodeId): void {
+    this.#ejections.set(id, (this.#ejections.get(id) ?? 0) + 1);
+  }
+
+  /** Returns the current values. */
+  values({ gateway, nodes }: ClusterDocument): MetricValues {
+    return {
+      ...this.#process.values(),
+      ...serverMetrics(gateway.refusals, gateway.certificates),
+      synod_gateway_requests_total: Object.entries(gateway.requests),
+      synod_gateway_node_healthy: nodes.map(({ id, healthy }) => [id, healthy]),
+      synod_gateway_picks_total: nodes.map(({ id, picks }) => [id, picks]),
+      synod_gateway_ejections_total: nodes.map(({ id }) => [id, this.#ejections.get(id) ?? 0]),
+      synod_gateway_requests_pending: nodes.map(({ id, inFlight }) => [id, inFlight]),
+    };
+  }
+
+  /** Stops measuring. */
+  close(): void {
+    this.#process.close();
+  }
 }

@@ -5,7 +5,7 @@ import type { HttpLimits } from '../http/http-limits.js';
 import type { ActiveFault } from '../rest/fault-documents.js';
 import type { ProcessDocument } from '../rest/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
-import type { ReadStrategy } from './read-strategy.js';
+import type { ReadStrategy } from './read-balancer.js';
 
 /** Injects faults into nodes. Provided by the process that runs the nodes. */
 export interface FaultControl {

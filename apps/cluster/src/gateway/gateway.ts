@@ -6,15 +6,14 @@
 import type { NodeId } from '@synod/core';
 import { reachableHost, urlOf } from '../addresses.js';
 import { EventFeed, type FeedEvent } from '../http/event-feed.js';
-import { gatewayConnections } from '../http/file-descriptors.js';
+import { gatewayConnections } from '../http/http-limits.js';
 import { HttpServer } from '../http/http-server.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { NodeEventsFollower } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
 import { readDashboard } from './dashboard-files.js';
 import { Forwarder } from './forwarder.js';
-import { gatewayRoutes } from './gateway-api.js';
-import { GatewayMetrics } from './gateway-metrics.js';
+import { GatewayMetrics, gatewayRoutes } from './gateway-api.js';
 import type { GatewayOptions } from './gateway-options.js';
 import { type KnownNode, NodeDirectory } from './node-directory.js';
 import { ReadBalancer } from './read-balancer.js';

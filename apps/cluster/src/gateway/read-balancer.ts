@@ -3,9 +3,23 @@
  * for some time, and nodes that have recovered get a slowly increasing share of the reads. The strategy can be changed
  * at run time.
  */
-import { Balancer, EndpointHealth, type EndpointHealthStatus, type HealthEvent } from '@synod/balancer';
-import { type NodeId, Random } from '@synod/core';
-import { createStrategy, type ReadStrategy } from './read-strategy.js';
+import {
+  Balancer,
+  EndpointHealth,
+  type EndpointHealthStatus,
+  type HealthEvent,
+  LeastRequest,
+  Maglev,
+  PeakEwma,
+  PowerOfChoices,
+  RandomChoice,
+  Rendezvous,
+  RingHash,
+  RoundRobin,
+  SmoothWeightedRoundRobin,
+  type Strategy,
+} from '@synod/balancer';
+import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
 
 /** A node that was selected for one read. */
 export interface ReadPick {
@@ -24,6 +38,28 @@ const slowStartMs = 5_000;
 const ejectionMs = 2_000;
 const ejectionMostMs = 60_000;
 const checkIntervalMs = 1_000;
+
+/** Names of all strategies. */
+export const readStrategies = [
+  'round-robin',
+  'smooth-weighted-round-robin',
+  'least-request',
+  'power-of-two-choices',
+  'peak-ewma',
+  'random',
+  'ring-hash',
+  'maglev',
+  'rendezvous',
+] as const;
+
+/** Name of a balancing strategy. */
+export type ReadStrategy = (typeof readStrategies)[number];
+
+/**
+ * Maximum load of a node relative to the average, so that popular keys do not overload their node (Mirrokni, Thorup and
+ * Zadimoghaddam, 2016).
+ */
+const loadFactor = 1.25;
 
 /** Selects nodes for reads. */
 export class ReadBalancer {
@@ -132,4 +168,51 @@ export class ReadBalancer {
 
 function endpointsOf(ids: readonly NodeId[]): readonly { readonly id: NodeId }[] {
   return ids.map((id) => ({ id }));
+}
+
+/**
+ * Creates a strategy.
+ *
+ * @param name - Name of the strategy.
+ * @param random - Source of randomness.
+ */
+function createStrategy(name: ReadStrategy, random: Random): Strategy {
+  switch (name) {
+    case 'round-robin':
+      return new RoundRobin({ random });
+    case 'smooth-weighted-round-robin':
+      return new SmoothWeightedRoundRobin({ random });
+    case 'least-request':
+      return new LeastRequest({ random });
+    case 'power-of-two-choices':
+      return new PowerOfChoices({ random });
+    case 'peak-ewma':
+      return new PeakEwma({ random });
+    case 'random':
+      return new RandomChoice({ random });
+    case 'ring-hash':
+      return new RingHash({ random, loadFactor });
+    case 'maglev':
+      return new Maglev({ random, loadFactor });
+    case 'rendezvous':
+      return new Rendezvous({ random, loadFactor });
+  }
+}
+
+/**
+ * Parses the name of a strategy.
+ *
+ * @param text - The name.
+ * @param option - Name of the option, for error messages.
+ * @throws {@link InvalidArgumentError} when there is no strategy with this name.
+ */
+export function parseStrategy(text: string, option = '--strategy'): ReadStrategy {
+  const strategy = readStrategies.find((name) => name === text);
+  if (strategy !== undefined) return strategy;
+  throw new InvalidArgumentError(`${option} is ${JSON.stringify(text)}: it must be ${strategyNames()}`);
+}
+
+/** Returns the names of all strategies as text for people. */
+export function strategyNames(): string {
+  return `${readStrategies.slice(0, -1).join(', ')} or ${readStrategies.at(-1)}`;
 }

@@ -2,8 +2,12 @@
  * Publishes events to many readers. The newest events stay in a bounded history, so that a new or reconnecting reader
  * gets what it missed.
  */
+
+import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import type { EventDocument } from '../rest/rest-documents.js';
+import { RestError } from '../rest/rest-errors.js';
+import type { HttpRequest } from './http-request.js';
 
 /** An event to publish. */
 export interface FeedEvent {
@@ -77,4 +81,100 @@ export class EventFeed {
   get readers(): number {
     return this.#readers.size;
   }
+}
+
+/** Limits of the streams of one feed. */
+export interface EventStreamLimits {
+  /** Maximum number of concurrent readers. */
+  readonly readersMax: number;
+  /** Maximum number of buffered bytes per reader. A reader that exceeds this limit is disconnected. */
+  readonly bufferedBytesMax: number;
+  /** Interval in milliseconds at which a comment line is sent on the stream to detect dead connections. */
+  readonly heartbeatMs: number;
+}
+
+/** Defaults: 64 readers, 1 MiB, 15 seconds. */
+export const eventStreamLimits: EventStreamLimits = {
+  readersMax: 64,
+  bufferedBytesMax: 1024 * 1024,
+  heartbeatMs: 15_000,
+};
+
+/**
+ * Streams an `EventFeed` as server-sent events (WHATWG HTML §9.2): `text/event-stream` with one JSON document per
+ * event, and `Last-Event-ID` to resume after a disconnect. A client that reads too slowly is disconnected to limit
+ * memory use; it can reconnect and resume.
+ *
+ * @param feed - The feed.
+ * @param request - The request. Its `Last-Event-ID` header or `since` parameter is the last event that the client has.
+ * If both are absent, the whole history is sent.
+ * @param outgoing - The response to write to.
+ * @param limits - Limits.
+ * @throws {@link RestError} `TOO_MANY_STREAMS` when there are too many readers.
+ */
+export function streamEvents(
+  feed: EventFeed,
+  request: HttpRequest,
+  outgoing: ServerResponse,
+  limits: EventStreamLimits = eventStreamLimits,
+): void {
+  if (feed.readers >= limits.readersMax) {
+    throw new RestError({
+      code: 'TOO_MANY_STREAMS',
+      message: `too many event streams: at most ${limits.readersMax} are allowed, so close one of them`,
+      retryable: true,
+    });
+  }
+  outgoing.writeHead(200, {
+    'content-type': 'text/event-stream',
+    'cache-control': 'no-store',
+    'x-accel-buffering': 'no',
+  });
+  const send = (text: string): void => {
+    // Events about the shutdown may be published after the server has ended its streams.
+    if (outgoing.writableEnded) return;
+    outgoing.write(text);
+    if (outgoing.writableLength > limits.bufferedBytesMax) outgoing.destroy();
+  };
+  send(`retry: 1000\n\n${feed.since(startOf(request)).map(formatEvent).join('')}`);
+  const unsubscribe = feed.subscribe((event) => send(formatEvent(event)));
+  const heartbeat = setInterval(() => send(': heartbeat\n\n'), limits.heartbeatMs);
+  outgoing.on('close', () => {
+    clearInterval(heartbeat);
+    unsubscribe();
+  });
+}
+
+function startOf(request: HttpRequest): number {
+  const lastId = request.headers['last-event-id'] ?? request.query.get('since') ?? '';
+  const id = Number(lastId);
+  return Number.isSafeInteger(id) && id > 0 ? id : 0;
+}
+
+function formatEvent(event: EventDocument): string {
+  return `id: ${event.id}\ndata: ${JSON.stringify(event)}\n\n`;
+}
+
+/** Decodes a stream of server-sent events from chunks of any size, with limited memory. */
+export class EventStreamDecoder {
+  #rest = '';
+
+  /**
+   * Decodes the next chunk.
+   *
+   * @param text - The chunk.
+   * @returns The `data` of each event that is now complete.
+   */
+  push(text: string): string[] {
+    const blocks = (this.#rest + text).split('\n\n');
+    this.#rest = blocks.pop() ?? '';
+    // Discards an event that exceeds the limit, so that the sender cannot exhaust the memory.
+    if (this.#rest.length > eventStreamLimits.bufferedBytesMax) this.#rest = '';
+    return blocks.map(dataOf).filter((data) => data !== '');
+  }
+}
+
+function dataOf(block: string): string {
+  const lines = block.split('\n').filter((line) => line.startsWith('data:'));
+  return lines.map((line) => line.slice(line[5] === ' ' ? 6 : 5)).join('\n');
 }

@@ -1,4 +1,7 @@
-/** Limits of the resources that clients can use on a server: memory, connections and time. */
+/** Limits of the resources that clients can use on a server: memory, connections, file descriptors and time. */
+
+import * as fs from 'node:fs';
+import { InvalidArgumentError } from '@synod/core';
 import { defaultKvLimits } from '@synod/kv';
 
 /** Limits of the resources that clients can use. */
@@ -45,3 +48,106 @@ export const httpLimits: HttpLimits = {
   keepAliveMs: 60_000,
   discardMs: 5_000,
 };
+
+// Divides the available file descriptors between the log, peer connections and client connections. The log needs a
+// descriptor for each new segment or snapshot, and the node must stop if it gets none. So descriptors are reserved for
+// the log and the peers first, and other connections may use only the rest.
+
+/** Descriptors used by Node.js itself and the console. */
+const platformDescriptors = 32;
+/**
+ * Maximum number of descriptors that the log uses: segments, snapshots being written and read, directory syncs, the
+ * lock file.
+ */
+const logDescriptors = 24;
+/**
+ * Descriptors reserved per peer. A peer normally needs one connection, but more while that connection is being
+ * replaced.
+ */
+const descriptorsPerPeer = 3;
+/** Minimum number of client connections. With fewer, the process refuses to start. */
+const clientsMin = 16;
+/**
+ * Limits for unauthenticated connections on the peer port: an absolute maximum, and a maximum fraction of the
+ * unreserved descriptors.
+ */
+const unauthenticatedMax = 64;
+const unauthenticatedShare = 1 / 8;
+/** Maximum number of connections from a gateway to one node. */
+const connectionsPerNodeMax = 256;
+
+/** Maximum numbers of connections that a node accepts. */
+export interface NodeConnections {
+  /** Client connections. */
+  readonly clients: number;
+  /** Connections on the peer port that are not authenticated yet. */
+  readonly unauthenticated: number;
+}
+
+/** Maximum numbers of connections of a gateway. */
+export interface GatewayConnections {
+  /** Client connections. */
+  readonly clients: number;
+  /** Connections to each node. */
+  readonly perNode: number;
+}
+
+/**
+ * Divides the file descriptors of a node.
+ *
+ * @param peers - Number of other nodes.
+ * @param limit - Maximum number of descriptors of the process.
+ * @param clientsMax - Maximum number of client connections, even if there are enough descriptors for more.
+ * @throws {@link InvalidArgumentError} when the limit is too low for a node.
+ */
+export function nodeConnections(
+  peers: number,
+  limit = descriptorLimit(),
+  clientsMax = httpLimits.connectionsMax,
+): NodeConnections {
+  const reserved = platformDescriptors + logDescriptors + peers * descriptorsPerPeer;
+  const left = limit - reserved;
+  checkRemaining(left, limit, reserved, 'a node');
+  const unauthenticated = Math.min(unauthenticatedMax, Math.floor(left * unauthenticatedShare));
+  return { clients: Math.min(clientsMax, left - unauthenticated), unauthenticated };
+}
+
+/**
+ * Divides the file descriptors of a gateway. Each client request also needs a connection to a node.
+ *
+ * @param nodes - Number of nodes.
+ * @param limit - Maximum number of descriptors of the process.
+ * @throws {@link InvalidArgumentError} when the limit is too low for a gateway.
+ */
+export function gatewayConnections(nodes: number, limit = descriptorLimit()): GatewayConnections {
+  // Reserve descriptors for each node: the pipes to its process under `synod up`, and the connections for its events
+  // and its status.
+  const reserved = platformDescriptors + nodes * 6;
+  const left = limit - reserved;
+  checkRemaining(left, limit, reserved, 'a gateway');
+  return {
+    clients: Math.min(httpLimits.connectionsMax, Math.floor(left / 2)),
+    perNode: Math.min(connectionsPerNodeMax, Math.max(4, Math.floor(left / 2 / Math.max(1, nodes)))),
+  };
+}
+
+function checkRemaining(left: number, limit: number, reserved: number, what: string): void {
+  if (left >= clientsMin) return;
+  throw new InvalidArgumentError(
+    `this process has a limit of ${limit} open files, but ${what} needs at least ${reserved + clientsMin}: raise the limit, for example with ulimit -n 1024`,
+  );
+}
+
+/**
+ * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
+ * limit at startup.
+ */
+export function descriptorLimit(): number {
+  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
+  try {
+    const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}

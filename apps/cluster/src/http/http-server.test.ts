@@ -1,8 +1,7 @@
 import * as net from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { EventFeed } from './event-feed.js';
+import { EventFeed, EventStreamDecoder, eventStreamLimits, streamEvents } from './event-feed.js';
 import { type HttpRoute, HttpServer, json } from './http-server.js';
-import { EventStreamDecoder, eventStreamLimits, streamEvents } from './server-sent-events.js';
 
 /** Maximum time to wait for asynchronous results: long, for busy machines. */
 const pollTimeout = { timeout: 10_000 };

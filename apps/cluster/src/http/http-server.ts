@@ -15,15 +15,12 @@ import { errorDocument, RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { TlsPolicy } from '../security/security-options.js';
 import { tracing } from '../tracing/process-tracing.js';
-import { ClientAccess } from './client-access.js';
-import { checkListedHost } from './client-origin.js';
-import { ClientRefusals } from './client-refusals.js';
+import { ClientAccess, checkListedHost } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
-import { HttpRequest } from './http-request.js';
+import { BodyBudget, HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
-import { RecentTraffic } from './recent-traffic.js';
-import { BodyBudget } from './request-body.js';
+import { ClientRefusals, RecentTraffic } from './recent-traffic.js';
 
 /**
  * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads

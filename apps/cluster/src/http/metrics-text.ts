@@ -1,7 +1,7 @@
 /** The response of `/metrics`, and the metrics that nodes and gateways have in common. */
 import { type FormatOptions, formatMetrics, type MetricValues, metricsContentType } from '@synod/telemetry';
 import type { CertificateDocument } from '../rest/rest-documents.js';
-import { descriptorLimit } from './file-descriptors.js';
+import { descriptorLimit } from './http-limits.js';
 import type { HttpAnswer } from './http-server.js';
 
 /** Returns a response with metrics. */

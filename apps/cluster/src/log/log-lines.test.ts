@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { noticeInLine } from '../rest/operator-notices.js';
 import type { EventDocument } from '../rest/rest-documents.js';
+import { RepeatedEvents } from './frequent-events.js';
 import { formatJson, formatText, logLineOf } from './log-lines.js';
-import { RepeatedEvents } from './repeated-events.js';
 
 const print = (format: typeof formatText, event: EventDocument['event']) =>
   format({ node: 'n1', timeMs: 412, event }, logLineOf(event));

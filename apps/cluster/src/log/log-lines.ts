@@ -1,10 +1,13 @@
-/** Turns events into log lines: a level and a sentence, formatted for a terminal or as JSON. */
-
+/**
+ * The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. Routes
+ * read and change the level while the node runs.
+ */
+import { InvalidArgumentError } from '@synod/core';
 import type { FeedEvent } from '../http/event-feed.js';
+import { type HttpRoute, json } from '../http/http-server.js';
 import { noticeOf } from '../rest/operator-notices.js';
 import type { EventDocument } from '../rest/rest-documents.js';
-import { fieldOf } from '../rest/rest-errors.js';
-import type { LogLevel } from './log-level.js';
+import { fieldOf, parseJson } from '../rest/rest-errors.js';
 
 type Event = EventDocument['event'];
 
@@ -12,6 +15,17 @@ type Event = EventDocument['event'];
 export interface LogLine {
   readonly level: LogLevel;
   readonly message: string;
+}
+
+/** The levels, from most to least output. */
+export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
+
+/** Importance of a line. */
+export type LogLevel = (typeof logLevels)[number];
+
+/** The lowest level that is printed. Shared by the log and the routes. */
+export interface LogThreshold {
+  level: LogLevel;
 }
 
 /** Level and sentence by type of event. `{name}` stands for a field of the event. */
@@ -54,6 +68,32 @@ const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
   writesWait: ['warn', '{message}'],
   clientsRefused: ['warn', '{message}'],
 };
+
+/** Returns whether lines of a level are printed. */
+export function isEnabled(level: LogLevel, threshold: LogThreshold): boolean {
+  return logLevels.indexOf(level) >= logLevels.indexOf(threshold.level);
+}
+
+/** Returns the routes `GET` and `PUT /v1/log-level`. */
+export function logLevelRoutes(threshold: LogThreshold): readonly HttpRoute[] {
+  const path = '/v1/log-level';
+  const current = () => json({ level: threshold.level }, 200, { 'cache-control': 'no-store' });
+  return [
+    { method: 'GET', path, handler: current },
+    {
+      method: 'PUT',
+      path,
+      handler: async (request) => {
+        const requested = fieldOf(parseJson((await request.body()).toString('utf8')), 'level');
+        const level = logLevels.find((each) => each === requested);
+        if (level === undefined)
+          throw new InvalidArgumentError(`the body must be {"level": …} with one of ${logLevels.join(', ')}`);
+        threshold.level = level;
+        return current();
+      },
+    },
+  ];
+}
 
 /** Returns the log level and the sentence for an event. Events without a sentence have the level `debug`. */
 export function logLineOf(event: Event): LogLine {

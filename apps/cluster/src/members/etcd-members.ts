@@ -5,10 +5,18 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
+import {
+  type EngineKind,
+  isNodeId,
+  isSynodError,
+  type LogIndex,
+  type Member,
+  type NodeId,
+} from '@synod/core';
 import { type EtcdMembers, etcdError } from '@synod/etcd-server';
 import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
 import type { Replica } from '@synod/replica';
+import { fieldOf } from '../rest/rest-errors.js';
 import { numericIdOf, transportAddressOf } from './etcd-addresses.js';
 import type { MemberRequest } from './member-request.js';
 import type { MemberService } from './member-service.js';
@@ -210,4 +218,37 @@ export class ClusterMembers implements EtcdMembers {
     const entries = Object.entries(values).map(([field, value]) => [`member/${id}/${field}`, value] as const);
     await this.#parts.propose(encodeSetMetadata(entries));
   }
+}
+
+/** Path of the description on a peer URL. */
+export const descriptionPath = '/synod/cluster';
+
+/**
+ * The cluster description that a `synod etcd` member needs in order to start. Running members serve it on their peer
+ * URLs, where joining members fetch it.
+ */
+export interface ClusterDescription {
+  readonly cluster: string;
+  readonly engine: EngineKind;
+  /** Log index of the membership entry; 0 for the founding members. */
+  readonly index: LogIndex;
+  readonly members: readonly NamedMember[];
+}
+
+/** Returns whether parsed JSON is a description. */
+export function isClusterDescription(value: unknown): value is ClusterDescription {
+  const [engine, members] = [fieldOf(value, 'engine'), fieldOf(value, 'members')];
+  return (
+    typeof fieldOf(value, 'cluster') === 'string' &&
+    (engine === 'raft' || engine === 'paxos') &&
+    Number.isSafeInteger(fieldOf(value, 'index')) &&
+    Array.isArray(members) &&
+    members.every(isNamedMember)
+  );
+}
+
+function isNamedMember(value: unknown): boolean {
+  const urls = fieldOf(value, 'peerURLs');
+  const hasUrls = Array.isArray(urls) && urls.every((url) => typeof url === 'string');
+  return hasUrls && isNodeId(fieldOf(value, 'id')) && typeof fieldOf(value, 'name') === 'string';
 }

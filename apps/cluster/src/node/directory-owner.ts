@@ -3,7 +3,6 @@
  * its owner when the node is first admitted, so swapped volumes, copied directories and mistyped lists are detected
  * before any message is sent.
  */
-
 import {
   type EngineKind,
   InvalidArgumentError,
@@ -11,6 +10,7 @@ import {
   type Membership,
   type NodeId,
   type NodeIdentity,
+  parseNodeId,
   SynodError,
 } from '@synod/core';
 import { openWalDirectory } from '@synod/storage-wal';
@@ -146,4 +146,30 @@ export function withDataOption(error: unknown, data: string): unknown {
 
 function listOf(ids: readonly NodeId[]): string {
   return [...ids].sort().join(', ');
+}
+
+/**
+ * Returns the identity that is stored in a data directory.
+ *
+ * @param recorded - The identity as read from the directory.
+ * @param directory - Path of the directory, for error messages.
+ * @throws InvalidArgumentError when the directory was created before identities were stored.
+ */
+export function ownerOf(recorded: NodeIdentity | undefined, directory: string): NodeIdentity {
+  if (recorded !== undefined) return recorded;
+  throw new InvalidArgumentError(
+    `--data: ${directory} has no stored identity, because it was only used by an older release: start "synod node" on it ` +
+      'once with this release, stop it, and try again',
+  );
+}
+
+/**
+ * Parses a list of node ids.
+ *
+ * @param list - Ids separated by commas.
+ * @param option - Name of the option, for error messages.
+ * @throws InvalidArgumentError when an id is malformed.
+ */
+export function parseIds(list: string, option: string): readonly NodeId[] {
+  return list.split(',').map((text) => parseNodeId(text.trim(), option));
 }

@@ -5,12 +5,11 @@ import type { KvStateMachine, SessionSequence } from '@synod/kv';
 import type { MetricValues } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
-import type { EventFeed } from '../http/event-feed.js';
+import { type EventFeed, streamEvents } from '../http/event-feed.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
 import { metricsAnswer } from '../http/metrics-text.js';
-import { streamEvents } from '../http/server-sent-events.js';
-import { type LogThreshold, logLevelRoutes } from '../log/log-level.js';
+import { type LogThreshold, logLevelRoutes } from '../log/log-lines.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
 import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
 import { isServing } from '../rest/operator-notices.js';
@@ -23,9 +22,8 @@ import type {
 } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError, restErrorOf } from '../rest/rest-errors.js';
 import { credentialsOf } from './etcd-member.js';
-import type { LiveBackups } from './live-backup.js';
 import type { LogTail } from './log-tail.js';
-import { type RecordingSource, recordingRoute } from './recording-route.js';
+import { type LiveBackups, type RecordingSource, recordingRoute } from './node-downloads.js';
 import {
   type Consistency,
   type Expectation,

@@ -3,8 +3,16 @@
  * interfaces. These components do not depend on each other; only this module knows them all.
  */
 
-import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, Membership, NodeId } from '@synod/core';
-import { invariant, Random } from '@synod/core';
+import {
+  type ConsensusEngine,
+  type EngineMessage,
+  type EngineStart,
+  invariant,
+  type LogIndex,
+  type Membership,
+  type NodeId,
+  Random,
+} from '@synod/core';
 import { type ProposalListener, sizeLimits } from '@synod/etcd-server';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
@@ -18,13 +26,12 @@ import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type TransportTls, type WebSocketTransport } from '@synod/transport-ws';
 import { isWildcard, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
-import { answerStatusCalls, observeCluster } from '../explain/status-exchange.js';
+import { answerStatusCalls, observeCluster } from '../explain/explain-route.js';
 import { EventFeed } from '../http/event-feed.js';
-import { type NodeConnections, nodeConnections } from '../http/file-descriptors.js';
-import { withListenOption } from '../http/listen-error.js';
-import type { LogThreshold } from '../log/log-level.js';
-import { logLineOf } from '../log/log-lines.js';
-import { RepeatedEvents } from '../log/repeated-events.js';
+import { type NodeConnections, nodeConnections } from '../http/http-limits.js';
+import { withListenOption } from '../http/listeners.js';
+import { isNoteworthy, RepeatedEvents } from '../log/frequent-events.js';
+import { type LogThreshold, logLineOf } from '../log/log-lines.js';
 import { MemberService } from '../members/member-service.js';
 import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
 import { snapshotFailedProblem, stateDivergedProblem, storageFullProblem } from '../rest/operator-notices.js';
@@ -37,17 +44,15 @@ import { NodeSignals } from '../signals/node-signals.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
-import { campaignIfLeaderLost, leadIfAlone } from './early-elections.js';
 import { type EngineChoice, withEngine } from './engine-choice.js';
 import { credentialsOf, EtcdMember } from './etcd-member.js';
-import { transferLeadership } from './leadership-transfer.js';
-import { LiveBackups } from './live-backup.js';
+import { campaignIfLeaderLost, leadIfAlone, transferLeadership } from './leadership.js';
 import { LogTail } from './log-tail.js';
 import { nodeRoutes } from './node-api.js';
+import { LiveBackups } from './node-downloads.js';
 import { NodeMetrics } from './node-metrics.js';
 import type { NodeOptions } from './node-options.js';
 import { NodeRecording } from './node-recording.js';
-import { isNoteworthy } from './noteworthy-events.js';
 import { ReplicatedStore } from './replicated-store.js';
 import { StoreFile } from './store-choice.js';
 import { describeWaiting, PeerProblems, WaitingReport } from './waiting-report.js';

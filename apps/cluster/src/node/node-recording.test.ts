@@ -11,10 +11,10 @@ import type { ReplicaStatus } from '@synod/replica';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../http/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
+import { recordingRoute } from './node-downloads.js';
 import { timingDefaults } from './node-options.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles } from './recording-files.js';
-import { recordingRoute } from './recording-route.js';
 
 const start: EngineStart = {
   id: 'n1',

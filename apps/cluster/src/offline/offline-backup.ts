@@ -18,12 +18,11 @@ import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { decodeHardState } from '@synod/raft';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { writeBackupFile } from '../backup/backup-file.js';
-import { backupBytes } from '../backup/backup-format.js';
-import type { BackupSummary } from '../backup/backup-reader.js';
+import { type BackupSummary, backupBytes } from '../backup/backup-format.js';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../node/cluster-directory.js';
+import { ownerOf } from '../node/directory-owner.js';
 import { parseEngineKind, withEngine } from '../node/engine-choice.js';
-import { ownerOf } from './founders.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
 /** Options of an offline backup. */

@@ -139,7 +139,7 @@ export class FileRenewal<Content> {
 
 function stateOf(file: string): string {
   try {
-    // The file may be a pipe: see `goesToFile` in console-output.ts for why this needs `bigint`.
+    // The file may be a pipe: see `goesToFile` in terminal.ts for why this needs `bigint`.
     const { mtimeNs, size, ino } = fs.statSync(file, { bigint: true });
     return `${mtimeNs}/${size}/${ino}`;
   } catch {

@@ -1,15 +1,24 @@
 /** Collects the signals of a node, and publishes an event when a signal crosses its threshold. */
+
+import { statfs } from 'node:fs/promises';
 import type { NodeId, PeerAddress } from '@synod/core';
 import type { ReplicaStatus } from '@synod/replica';
 import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
 import type { RecentTraffic } from '../http/recent-traffic.js';
-import type { Condition, SignalsDocument } from '../rest/explain-documents.js';
+import type { Condition, DiskSignals, SignalsDocument } from '../rest/explain-documents.js';
 import type { EventDocument } from '../rest/rest-documents.js';
-import { DiskMonitor } from './disk-monitor.js';
-import { isFilling, isSlow, limits, overloadOf } from './limits.js';
-import { answerPings, LinkMonitor } from './link-monitor.js';
-import { readHalfOpenPorts } from './port-probe.js';
-import { describeSpace, describeStep, describeSync, formatDuration } from './quantities.js';
+import { answerPings, LinkMonitor, readHalfOpenPorts } from './link-monitor.js';
+import {
+  describeSpace,
+  describeStep,
+  describeSync,
+  formatDuration,
+  isFilling,
+  isSlow,
+  limits,
+  median,
+  overloadOf,
+} from './quantities.js';
 
 /** The components that are measured. */
 export interface SignalSources {
@@ -192,5 +201,54 @@ export class NodeSignals {
 
   #publish(type: string, message: string, fields: object = {}): void {
     this.#sources.publish({ type, message, ...fields });
+  }
+}
+
+const savesKept = 15;
+const savesMin = 3;
+const saveAgeMsMax = 30_000;
+
+/** Measures the speed and the free space of the disk of a node. */
+class DiskMonitor {
+  readonly #directory: string;
+  readonly #recent: { readonly durationMs: number; readonly atMs: number }[] = [];
+  #saves = 0;
+  #blockedAtMs: number | undefined;
+  #space: Pick<DiskSignals, 'freeBytes' | 'totalBytes'> = {};
+  #isReadingSpace = false;
+
+  /** @param directory - A directory on the disk. */
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Records that a write became durable. */
+  saved(durationMs: number): void {
+    this.#recent[this.#saves++ % savesKept] = { durationMs, atMs: performance.now() };
+    this.#blockedAtMs = undefined;
+  }
+
+  /** Records whether writes are in flight, and reads the free space. */
+  async sample(isSaving: boolean): Promise<void> {
+    this.#blockedAtMs = isSaving ? (this.#blockedAtMs ?? performance.now()) : undefined;
+    // Allow only one call at a time. On a blocked disk, further calls would occupy all threads of Node's thread pool.
+    if (this.#isReadingSpace) return;
+    this.#isReadingSpace = true;
+    this.#space = await statfs(this.#directory).then(
+      ({ bavail, blocks, bsize }) => ({ freeBytes: bavail * bsize, totalBytes: blocks * bsize }),
+      () => ({}),
+    );
+    this.#isReadingSpace = false;
+  }
+
+  /** Returns the measurements. */
+  document(): DiskSignals {
+    const nowMs = performance.now();
+    const recent = this.#recent.filter(({ atMs }) => nowMs - atMs < saveAgeMsMax);
+    return {
+      syncMs: recent.length < savesMin ? undefined : median(recent.map(({ durationMs }) => durationMs)),
+      blockedMs: Math.round(nowMs - (this.#blockedAtMs ?? nowMs)),
+      ...this.#space,
+    };
   }
 }

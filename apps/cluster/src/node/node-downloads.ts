@@ -1,13 +1,67 @@
-/** `GET /v1/recording` of a node: streams the newest files of its recording. */
+/** Downloads from a running node: backups and recordings. */
+import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type EngineMessage, parseInteger } from '@synod/core';
+import { type EngineKind, type EngineMessage, parseInteger } from '@synod/core';
 import type { ReplicaStatus } from '@synod/replica';
+import { backupBytes } from '../backup/backup-format.js';
 import { type DownloadLimits, Downloads } from '../http/downloads.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
-import type { HttpRoute } from '../http/http-server.js';
+import type { HttpReply, HttpRoute } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeRecording } from './node-recording.js';
 import { readFiles } from './recording-files.js';
+import type { ReplicatedStore } from './replicated-store.js';
+
+/** Each backup uses memory for the old values of the keys that change while it runs. */
+const liveBackupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
+
+/** Identity of the node that makes the backups. */
+export interface LiveBackupSource {
+  /** The node. */
+  readonly node: string;
+  /** Name of the cluster. */
+  readonly cluster: string;
+  /** The node's engine. */
+  readonly engine: EngineKind;
+}
+
+/**
+ * Streams backups from one node. The store takes a consistent snapshot without copying keys, and the snapshot is
+ * streamed while writes continue.
+ */
+export class LiveBackups {
+  readonly #source: LiveBackupSource;
+  readonly #downloads: Downloads;
+
+  /**
+   * @param source - Identity of the node.
+   * @param limits - Limits.
+   */
+  constructor(source: LiveBackupSource, limits = liveBackupLimits) {
+    this.#source = source;
+    this.#downloads = new Downloads('backups', limits);
+  }
+
+  /**
+   * Responds to a request with a backup. The backup is linearizable: it contains every write that was acknowledged
+   * before the request.
+   *
+   * @param store - The store.
+   * @param request - The request.
+   * @param outgoing - The response to write to.
+   * @throws RestError `TOO_MANY_STREAMS` when too many backups are in progress.
+   */
+  stream(store: ReplicatedStore, request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
+    return this.#downloads.send(outgoing, async () => {
+      const { content, state } = await store.backup({ timeoutMs: readTimeoutMs(request) });
+      const { node, cluster, engine } = this.#source;
+      return {
+        headers: { 'synod-node': node, 'synod-revision': String(state.revision) },
+        body: backupBytes({ node, cluster, engine, ...state, createdMs: Date.now() }, content),
+      };
+    });
+  }
+}
 
 /** The components that the route uses. */
 export interface RecordingSource {
@@ -23,11 +77,11 @@ export interface RecordingSource {
  * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
  * write-ahead log uses too. The timeout is long because a gateway reads from one node after the other.
  */
-const limits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
+const recordingLimits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
 
-/** Returns the route. */
+/** Returns the route `GET /v1/recording`, which streams the newest files of the node's recording. */
 export function recordingRoute(source: RecordingSource): HttpRoute {
-  const downloads = new Downloads('downloads of the recording', limits);
+  const downloads = new Downloads('downloads of the recording', recordingLimits);
   return {
     method: 'GET',
     path: '/v1/recording',

@@ -1,8 +1,36 @@
 /**
- * Coalesces events that repeat while a fault lasts. Otherwise the repeats would flood the event history and the log,
- * and hide the event that shows the cause.
+ * Keeps frequent events out of the bounded history, where they would displace the rare ones. Events that occur for
+ * every batch or heartbeat are left out, and repeats of other events are coalesced.
  */
 import type { EventDocument } from '../rest/rest-documents.js';
+
+const routine: ReadonlySet<string> = new Set([
+  // Engine events.
+  'entriesAppended',
+  'commitAdvanced',
+  'readConfirmed',
+  // Runtime events.
+  'saved',
+  'applied',
+  // Storage events.
+  'synced',
+  // Transport events, which the runtime also reports.
+  'connecting',
+  'retrying',
+  'up',
+  'down',
+  'refused',
+  'handshakeFailed',
+]);
+
+/**
+ * Returns whether an event is rare enough to be shown individually.
+ *
+ * @param type - Type of the event.
+ */
+export function isNoteworthy(type: string): boolean {
+  return !routine.has(type);
+}
 
 type Event = EventDocument['event'];
 
@@ -39,7 +67,8 @@ const periodMs = 60_000;
 const runsMax = 256;
 
 /**
- * Publishes a repeating event immediately the first time, and then at most once a minute, with a count in `repeats`.
+ * Coalesces events that repeat while a fault lasts, so that they do not hide the event that shows the cause. Publishes
+ * a repeating event immediately the first time, and then at most once a minute, with a count in `repeats`.
  */
 export class RepeatedEvents {
   readonly #publish: (event: Event) => void;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { gatewayConnections, nodeConnections } from './file-descriptors.js';
+import { gatewayConnections, nodeConnections } from './http-limits.js';
 
 describe('connections', () => {
   it('have their default limits if there are enough descriptors', () => {

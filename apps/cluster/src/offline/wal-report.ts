@@ -1,9 +1,18 @@
-/** Formats the records of a log as text or JSON. */
+/**
+ * Formats the output of `synod wal`: the result of an inspection as text, and the records of a log as text or JSON.
+ */
+
 import type { Entry } from '@synod/core';
 import { decodeHardState as decodePaxosState, formatBallot } from '@synod/paxos';
 import { decodeHardState as decodeRaftState } from '@synod/raft';
-import type { InspectedRecord, InspectedSection } from '@synod/storage-wal';
-import { summaryOf } from '../node/entry-summary.js';
+import type {
+  InspectedGroup,
+  InspectedRecord,
+  InspectedSection,
+  WalFinding,
+  WalInspection,
+} from '@synod/storage-wal';
+import { summaryOf } from '../node/log-tail.js';
 import { base64Of } from '../rest/key-encoding.js';
 
 /** Selects the records to show. */
@@ -12,6 +21,60 @@ export interface DumpFilter {
   readonly group: number | undefined;
   /** Index of the first entry to show. Default: all entries. */
   readonly from: number | undefined;
+}
+
+/** Descriptions of the verdicts. */
+const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
+  whole: 'intact: no acknowledged data is missing',
+  torn: 'torn: the last write was interrupted by a crash; no acknowledged data is missing',
+  corrupt: 'corrupt: acknowledged data is damaged, missing or discarded, and no node can use the directory',
+};
+
+/**
+ * Formats an inspection as lines of text.
+ *
+ * @param inspection - The result of the inspection.
+ */
+export function inspectionLines(inspection: WalInspection): readonly string[] {
+  const { identity, segments, snapshots, groups, findings, closedMark, verdict } = inspection;
+  return [
+    ...(identity === undefined
+      ? []
+      : [
+          `storage ${identity.own}, ${identity.admitted ? 'admitted to vote' : 'not admitted yet'}, knows ${identity.peers.size} peers`,
+        ]),
+    ...segments.map(
+      ({ file, bytes, batches, batchNumbers, entries, brokenBytes }) =>
+        `${file}  ${bytes} bytes, ${batches} batches${batchNumbers === undefined ? '' : ` (${batchNumbers.first} to ${batchNumbers.last})`}, ` +
+        `${entries} entries${brokenBytes === 0 ? '' : `, ${brokenBytes} bytes damaged`}`,
+    ),
+    ...snapshots.map(
+      ({ file, bytes, position, checksumGood, newest }) =>
+        `${file}  ${bytes} bytes, through index ${position.index}, checksum ${checksumGood ? 'valid' : 'INVALID'}${newest ? '' : ', superseded'}`,
+    ),
+    ...groups.map(groupLine),
+    closedMark ? 'closed cleanly' : 'not closed cleanly: the process was killed or crashed',
+    ...findings.flatMap(findingLines),
+    verdicts[verdict],
+  ];
+}
+
+/** Formats a finding as lines of text. */
+export function findingLines({ kind, file, offset, expected, found, meaning, advice }: WalFinding): string[] {
+  const what = expected === undefined ? found : `expected ${expected}, found ${found}`;
+  const name = { tornTail: 'torn tail', corruption: 'corruption', leftover: 'leftover', retired: 'retired' }[
+    kind
+  ];
+  return [`${name}: ${file} at offset ${offset}: ${what}`, `  meaning: ${meaning}`, `  to do: ${advice}`];
+}
+
+function groupLine({ group, discarded, entries, hardState }: InspectedGroup): string {
+  const stored =
+    entries === undefined
+      ? 'no entries'
+      : `${entries.count} entries, ${entries.first.index} (term ${entries.first.term}) to ${entries.last.index} (term ${entries.last.term})`;
+  const begin = discarded.index === 0 ? '' : `, discarded through ${discarded.index}`;
+  return `group ${group}: ${stored}${begin}${hardState === undefined ? '' : `; ${formatHardState(hardState)}`}`;
 }
 
 /**
@@ -104,7 +167,7 @@ function shownEntries(entries: readonly Entry[], { from = 0 }: DumpFilter): read
  *
  * @param bytes - The encoded hard state. The records of the two engines begin with different bytes.
  */
-export function formatHardState(bytes: Uint8Array): string {
+function formatHardState(bytes: Uint8Array): string {
   try {
     const { term, votedFor, commitIndex, startNumber } = decodeRaftState(bytes);
     return `raft: term ${term}, vote ${votedFor === undefined ? 'none' : `for ${votedFor}`}, committed through ${commitIndex}, start number ${startNumber}`;

@@ -1,6 +1,6 @@
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CertificateExpiry, type ExpiryEvent } from './certificate-expiry.js';
+import { CertificateExpiry, type ExpiryEvent } from './certificates-in-use.js';
 
 const dayMs = 86_400_000;
 const authority = createAuthority({ name: 'test', days: 3650 });
