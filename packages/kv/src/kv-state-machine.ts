@@ -15,7 +15,7 @@ import {
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
-import { writeTransactionCommand } from './commands/command.js';
+import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readCommand } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
@@ -267,7 +267,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when it contains a write, or {@link encodeTransaction} would throw.
    */
   query(transaction: Transaction): TransactionResult {
-    const { read } = this.#read(writeTransactionCommand(transaction, undefined), this.#limits);
+    const { read } = this.#read(encodeTransaction(transaction), this.#limits);
     if (read.type === 'refused') throw this.#error(read.code);
     invariant(read.type === 'transaction', 'an encoded transaction must be decoded as a transaction');
     if (hasOperation(read.transaction, 'put') || hasOperation(read.transaction, 'deleteRange')) {

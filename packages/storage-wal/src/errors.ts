@@ -2,7 +2,7 @@
  * Errors of the storage. Corruption, an unknown format, a failed disk, a locked directory and a closed storage need
  * different reactions, so each has its own class and code.
  */
-import { SynodError } from '@synod/core';
+import { describeThrown, SynodError } from '@synod/core';
 
 const corruptAdvice =
   'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data: ' +
@@ -84,13 +84,12 @@ export class StorageFailedError extends SynodError {
    * @param cause - The platform's error.
    */
   constructor(what: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
     const advice = lacksDescriptors(cause)
       ? 'all file descriptors are in use: raise the limit of the process (ulimit -n) or of the system and restart the node; the disk has not failed'
       : 'the storage stops, because the content of the disk is unknown; restart the node once the disk works again';
     super({
       code: 'STORAGE_FAILED',
-      message: `${what} failed (${reason}): ${advice}`,
+      message: `${what} failed (${describeThrown(cause)}): ${advice}`,
       effect: 'unknown',
       cause,
     });
@@ -150,10 +149,9 @@ export class SnapshotFailedError extends SynodError {
    * @param cause - The platform's error.
    */
   constructor(what: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
     super({
       code: 'SNAPSHOT_FAILED',
-      message: `${what} failed (${reason}): the snapshot was not stored; the previous one is still valid`,
+      message: `${what} failed (${describeThrown(cause)}): the snapshot was not stored; the previous one is still valid`,
       retryable: true,
       cause,
     });

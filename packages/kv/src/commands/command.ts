@@ -1,4 +1,9 @@
-/** Encodes commands, to be passed to a replica's `propose`. */
+/**
+ * Encodes commands, to be passed to a replica's `propose`. Format: the format version, the kind of the command, session
+ * and sequence number (if any), then the body of a transaction. Integers are varints, and byte strings are preceded by
+ * their length. The lengths of a transaction's three lists come first, then the lists. Unused flag bits must be 0; the
+ * decoder checks this.
+ */
 import { ByteWriter, InvalidArgumentError, parseInteger } from '@synod/core';
 import { checkKey, checkSource } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
@@ -45,6 +50,10 @@ export interface CompareAndSetRequest {
   readonly expectedValue?: ByteSource;
 }
 
+// Shared buffer for all commands. Each command is copied out at its exact length, because it stays in memory as a log
+// entry.
+const shared = new ByteWriter(1024);
+
 /**
  * Encodes a command that sets a key.
  *
@@ -59,7 +68,7 @@ export interface CompareAndSetRequest {
  * ```
  */
 export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [operationOf('put', request)] }, sequence);
+  return encodeTransaction({ success: [operationOf('put', request)] }, sequence);
 }
 
 /**
@@ -71,7 +80,7 @@ export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint
  * @throws InvalidArgumentError when the key is empty.
  */
 export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand({ success: [operationOf('deleteRange', request)] }, sequence);
+  return encodeTransaction({ success: [operationOf('deleteRange', request)] }, sequence);
 }
 
 /**
@@ -92,7 +101,17 @@ export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: Sessio
  * ```
  */
 export function encodeTransaction(transaction: Transaction, sequence?: SessionSequence): Uint8Array {
-  return writeTransactionCommand(transaction, sequence);
+  shared.clear();
+  shared.u8(commandFormat);
+  if (sequence === undefined) {
+    shared.u8(commandKinds.transaction);
+  } else {
+    shared.u8(commandKinds.sessionTransaction);
+    shared.varint(parseInteger(sequence.session, 'session', 1));
+    shared.varint(parseInteger(sequence.sequence, 'sequence', 1));
+  }
+  writeTransaction(shared, transaction, 1);
+  return shared.copy();
 }
 
 /**
@@ -106,7 +125,7 @@ export function encodeTransaction(transaction: Transaction, sequence?: SessionSe
  */
 export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Uint8Array {
   const { key, value, lease = 0n } = request;
-  return writeTransactionCommand(
+  return encodeTransaction(
     {
       compares: [expectationOf(request)],
       success: [{ type: 'put', key, value, lease }],
@@ -123,7 +142,7 @@ export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: Se
  * @returns The command. {@link readSession} returns the session id from its result.
  */
 export function encodeOpenSession(): Uint8Array {
-  return writeOpenSession();
+  return Uint8Array.of(commandFormat, commandKinds.openSession);
 }
 
 /**
@@ -134,7 +153,11 @@ export function encodeOpenSession(): Uint8Array {
  * @throws InvalidArgumentError when it is not an integer of 1 or more.
  */
 export function encodeCloseSession(session: number): Uint8Array {
-  return writeCloseSession(session);
+  shared.clear();
+  shared.u8(commandFormat);
+  shared.u8(commandKinds.closeSession);
+  shared.varint(parseInteger(session, 'session', 1));
+  return shared.copy();
 }
 
 /**
@@ -165,46 +188,6 @@ function expectationOf(request: CompareAndSetRequest): Compare {
 // on Node.js 20.
 function operationOf<Type extends string, Request extends object>(type: Type, request: Request) {
   return Object.assign({ type }, request, { type });
-}
-
-// Format: the format version, the kind of the command, session and sequence number (if any), then the body of a
-// transaction. Integers are varints, and byte strings are preceded by their length. The lengths of a transaction's
-// three lists come first, then the lists. Unused flag bits must be 0; the decoder checks this.
-
-// Shared buffer for all commands. Each command is copied out at its exact length, because it stays in memory as a log
-// entry.
-const shared = new ByteWriter(1024);
-
-/** Encodes a command that opens a session. */
-function writeOpenSession(): Uint8Array {
-  return Uint8Array.of(commandFormat, commandKinds.openSession);
-}
-
-/** Encodes a command that closes a session. */
-function writeCloseSession(session: number): Uint8Array {
-  shared.clear();
-  shared.u8(commandFormat);
-  shared.u8(commandKinds.closeSession);
-  shared.varint(parseInteger(session, 'session', 1));
-  return shared.copy();
-}
-
-/** Encodes a command that runs a transaction, with or without a session. */
-export function writeTransactionCommand(
-  transaction: Transaction,
-  sequence: SessionSequence | undefined,
-): Uint8Array {
-  shared.clear();
-  shared.u8(commandFormat);
-  if (sequence === undefined) {
-    shared.u8(commandKinds.transaction);
-  } else {
-    shared.u8(commandKinds.sessionTransaction);
-    shared.varint(parseInteger(sequence.session, 'session', 1));
-    shared.varint(parseInteger(sequence.sequence, 'sequence', 1));
-  }
-  writeTransaction(shared, transaction, 1);
-  return shared.copy();
 }
 
 function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: number): void {

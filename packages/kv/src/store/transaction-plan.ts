@@ -10,7 +10,6 @@ import type {
   CompareResult,
   DeleteRangeOperation,
   KeyRange,
-  NumberCompare,
   Operation,
   PutOperation,
   RangeOperation,
@@ -131,12 +130,8 @@ function isTrue(keys: KeyView, compare: Compare<Uint8Array>): boolean {
 function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
   if (compare.target === 'lease') return isResult(Number((kv?.lease ?? 0n) - compare.value), compare.result);
   if (compare.target !== 'value')
-    return isResult(numberOf(kv, compare.target) - compare.value, compare.result);
+    return isResult((kv?.[compare.target] ?? 0) - compare.value, compare.result);
   return kv !== undefined && isResult(compareBytes(kv.value, compare.value), compare.result);
-}
-
-function numberOf(kv: KeyValue | undefined, target: NumberCompare['target']): number {
-  return kv === undefined ? 0 : kv[target];
 }
 
 function isResult(difference: number, result: CompareResult): boolean {

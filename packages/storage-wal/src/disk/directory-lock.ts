@@ -132,7 +132,7 @@ async function create(path: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (hasCode(error, 'EEXIST')) return false;
-    if (!linkUnsupportedCodes.some((code) => hasCode(error, code))) throw error;
+    if (!hasCode(error, ...linkUnsupportedCodes)) throw error;
     return await createDirectly(path, holder);
   } finally {
     await rm(temporaryPath, { force: true });

@@ -156,7 +156,8 @@ export async function createDirectory(directory: string): Promise<void> {
   }
 }
 
-async function isDirectory(path: string): Promise<boolean> {
+/** Returns whether a path is an existing directory. */
+export async function isDirectory(path: string): Promise<boolean> {
   return await stat(path).then(
     (stats) => stats.isDirectory(),
     () => false,

@@ -1,6 +1,6 @@
 /** Storage in a directory of the real disk, locked against other processes, with a random incarnation. */
 import { randomBytes } from 'node:crypto';
-import { rm, stat } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FileSystem, InvalidArgumentError } from '@synod/core';
 import { isOutOfSpace } from '../errors.js';
@@ -9,7 +9,7 @@ import { openWal } from '../open-wal.js';
 import type { WalSettings } from '../wal-options.js';
 import type { WalStorage } from '../wal-storage.js';
 import { lockDirectory } from './directory-lock.js';
-import { createDirectory, nodeFileSystem } from './node-file-system.js';
+import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
 
 /**
  * Opens the storage in a directory, creating both if they do not exist.
@@ -105,11 +105,7 @@ export async function useWalDirectory<Value>(
   directory: string,
   use: (fileSystem: FileSystem) => Promise<Value>,
 ): Promise<Value> {
-  const isFolder = await stat(directory).then(
-    (found) => found.isDirectory(),
-    () => false,
-  );
-  if (!isFolder)
+  if (!(await isDirectory(directory)))
     throw new InvalidArgumentError(`${directory} is not a directory: pass the directory of a node`);
   const unlock = await lockDirectory(directory);
   try {

@@ -432,12 +432,12 @@ function corruptionFinding({ file, offset, expected, found }: Corruption, bytes?
  * @param file - Path of the file.
  * @param found - Description of the file.
  */
-function leftoverFinding(file: string, found = 'an incomplete or replaced file'): WalFinding {
+function leftoverFinding(file: string): WalFinding {
   return {
     kind: 'leftover',
     file,
     offset: 0,
-    found,
+    found: 'an incomplete or replaced file',
     meaning: 'it is not used: a crash interrupted the replacement of a file',
     advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
   };
