@@ -1,7 +1,7 @@
 /**
  * State of the cluster as the gateway reports it (the documents of `apps/cluster/src/rest/rest-documents.ts`), parsed
  * from untrusted JSON. Field names match the engine status in `@synod/core`. A missing field is `undefined` and is
- * shown as unknown.
+ * shown as unknown. Each type is what its parser returns.
  */
 import type { EntryKind, PeerProgress, Role } from '@synod/core';
 import { formatLatency } from '../formatting.js';
@@ -11,6 +11,7 @@ import {
   flag,
   type JsonRecord,
   milliseconds,
+  type Parsed,
   parseJson,
   quantity,
   record,
@@ -20,96 +21,22 @@ import {
 } from './untrusted.js';
 
 /** State of the whole cluster at one time. */
-export interface ClusterView {
-  readonly name: string | undefined;
-  readonly engine: string | undefined;
-  readonly faultsEnabled: boolean;
-  readonly faults: readonly FaultView[];
-  /** Load balancing strategy that the gateway uses for reads. */
-  readonly strategy: string | undefined;
-  /** Strategies that the gateway offers. */
-  readonly strategies: readonly string[];
-  readonly nodes: readonly NodeView[];
-}
+export type ClusterView = Parsed<typeof parseCluster>;
 
 /** An injected fault that has not been healed. */
-export interface FaultView {
-  readonly id: string;
-  readonly nodes: readonly string[];
-  readonly description: string;
-}
+export type FaultView = ReturnType<typeof parseFaults>[number];
 
 /** State of one node, as reported by the gateway and by the node itself. */
-export interface NodeView {
-  readonly id: string;
-  readonly url: string | undefined;
-  /** Whether the node answered the gateway's last request. */
-  readonly reachable: boolean;
-  /** Lifecycle state; `undefined` when the node has not reported it. */
-  readonly state: NodeState | undefined;
-  /** Reason why the node is unreachable or not running. */
-  readonly problem: string | undefined;
-  readonly pid: number | undefined;
-  /** Start time of its process. */
-  readonly startedAtMs: number | undefined;
-  /** Health state in the gateway's load balancer; `undefined` when it is not reported. */
-  readonly balance: BalanceState | undefined;
-  /** Present only if the gateway started the nodes itself. */
-  readonly process: ProcessView | undefined;
-  /**
-   * Last reported status of its engine. When `reachable` is false, it dates from before the node became unreachable.
-   */
-  readonly status: StatusView | undefined;
-  readonly links: readonly LinkView[];
-  /** Free space on the disk of its data directory. */
-  readonly freeBytes: number | undefined;
-}
-
-/** What a node measures on its link to a peer. */
-interface LinkView {
-  readonly peer: string | undefined;
-  readonly connected: boolean;
-  /** Time since the peer last answered. */
-  readonly silentMs: number;
-  readonly roundTripMs: number | undefined;
-  /** Share of the recent pings that were lost or late, from 0 to 1. */
-  readonly loss: number;
-}
-
-/** Lifecycle state of a node. */
-export type NodeState = 'starting' | 'running' | 'stopping' | 'failed';
+export type NodeView = Parsed<typeof parseNode>;
 
 /** Health state of a node in the gateway's load balancer. It determines the node's share of the reads. */
-export type BalanceState = 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
-
-/** Operating system process of a node. */
-export interface ProcessView {
-  readonly state: 'starting' | 'running' | 'stopped';
-  /** How the process last exited. */
-  readonly exit: string | undefined;
-}
+export type BalanceState = (typeof balanceStates)[number];
 
 /** Status of an engine. */
-export interface StatusView {
-  readonly role: Role | undefined;
-  readonly term: number;
-  readonly leader: string | undefined;
-  readonly commitIndex: number;
-  readonly appliedIndex: number;
-  readonly firstIndex: number;
-  readonly lastIndex: number;
-  readonly snapshotIndex: number;
-  readonly peers: readonly PeerView[];
-  readonly explanation: string | undefined;
-}
+export type StatusView = Parsed<typeof parseStatus>;
 
 /** Replication progress of one peer, as known by the leader. */
-export interface PeerView {
-  readonly id: string;
-  readonly matchIndex: number;
-  readonly nextIndex: number;
-  readonly state: PeerProgress['state'] | undefined;
-}
+export type PeerView = StatusView['peers'][number];
 
 /** The newest committed entries, newest first. */
 export interface LogTail {
@@ -119,23 +46,10 @@ export interface LogTail {
 }
 
 /** One committed entry. */
-export interface LogEntry {
-  readonly index: number;
-  readonly term: number | undefined;
-  readonly kind: EntryKind | 'snapshot' | undefined;
-  readonly summary: string | undefined;
-  readonly timeMs: number | undefined;
-}
+export type LogEntry = Parsed<typeof parseEntry>;
 
 /** An event of the stream. */
-export interface FeedEvent {
-  /** Increases with each event, even across restarts of the gateway. */
-  readonly id: number | undefined;
-  readonly node: string | undefined;
-  readonly timeMs: number | undefined;
-  readonly type: string;
-  readonly details: JsonRecord;
-}
+export type FeedEvent = Parsed<typeof parseFeedEvent>;
 
 /** State of a link, and its text. */
 export interface LinkState {
@@ -151,9 +65,9 @@ const faultsMax = 256;
 const strategiesMax = 32;
 const roles: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
 const kinds: readonly (EntryKind | 'snapshot')[] = ['command', 'noop', 'membership', 'snapshot'];
-const nodeStates: readonly NodeState[] = ['starting', 'running', 'stopping', 'failed'];
-const balanceStates: readonly BalanceState[] = ['fit', 'starting', 'trial', 'ejected', 'unhealthy'];
-const processStates: readonly ProcessView['state'][] = ['starting', 'running', 'stopped'];
+const nodeStates = ['starting', 'running', 'stopping', 'failed'] as const;
+const balanceStates = ['fit', 'starting', 'trial', 'ejected', 'unhealthy'] as const;
+const processStates = ['starting', 'running', 'stopped'] as const;
 const progressStates: readonly PeerProgress['state'][] = ['probe', 'replicate', 'snapshot'];
 
 // The same limits as in `synod explain`.
@@ -165,7 +79,7 @@ const roundTripMsMax = 150;
  *
  * @param atMs - Current time, from which start times are computed.
  */
-export function parseCluster(json: unknown, atMs: number): ClusterView | undefined {
+export function parseCluster(json: unknown, atMs: number) {
   const body = record(json);
   if (body === undefined || !Array.isArray(body.nodes)) return undefined;
   const gateway = record(body.gateway) ?? {};
@@ -175,14 +89,16 @@ export function parseCluster(json: unknown, atMs: number): ClusterView | undefin
     engine: nodes.map(engineKind).find((kind) => kind !== undefined),
     faultsEnabled: flag(gateway, 'faultsEnabled') === true,
     faults: parseFaults(gateway),
+    /** Load balancing strategy that the gateway uses for reads. */
     strategy: text(gateway, 'strategy', 40),
+    /** Strategies that the gateway offers. */
     strategies: texts(gateway, 'strategies', strategiesMax, 40),
-    nodes: nodes.flatMap((node) => parseNode(node, atMs)),
+    nodes: nodes.flatMap((node) => parseNode(node, atMs) ?? []),
   };
 }
 
 /** Parses the field `faults` of a document. */
-export function parseFaults(document: JsonRecord): readonly FaultView[] {
+export function parseFaults(document: JsonRecord) {
   return records(document, 'faults', faultsMax).map((fault) => ({
     id: text(fault, 'id') ?? '',
     nodes: texts(fault, 'nodes', nodesMax, 60),
@@ -194,18 +110,19 @@ export function parseFaults(document: JsonRecord): readonly FaultView[] {
 export function parseLogTail(json: unknown): LogTail | undefined {
   const body = record(json);
   if (body === undefined || !Array.isArray(body.entries)) return undefined;
-  const entries = records(body, 'entries', entriesMax).flatMap(parseEntry);
+  const entries = records(body, 'entries', entriesMax).flatMap((entry) => parseEntry(entry) ?? []);
   return { node: text(body, 'node', 60), entries: entries.sort((a, b) => b.index - a.index) };
 }
 
 /** Parses one message of the event stream. */
-export function parseFeedEvent(message: string): FeedEvent | undefined {
+export function parseFeedEvent(message: string) {
   const body = record(parseJson(message));
   if (body === undefined) return undefined;
   const details = record(body.event);
   const type = details && text(details, 'type', 60);
   if (details === undefined || type === undefined) return undefined;
   return {
+    /** Increases with each event, even across restarts of the gateway. */
     id: count(body, 'id'),
     node: text(body, 'node', 60),
     timeMs: milliseconds(body, 'gatewayTimeMs') ?? milliseconds(body, 'timeMs'),
@@ -240,51 +157,64 @@ function engineKind(node: JsonRecord): string | undefined {
   return engine && text(engine, 'kind', 30);
 }
 
-function parseNode(node: JsonRecord, atMs: number): readonly NodeView[] {
+function parseNode(node: JsonRecord, atMs: number) {
   const id = text(node, 'id', 60);
-  if (id === undefined) return [];
+  if (id === undefined) return undefined;
   const status = record(node.status) ?? {};
   const engine = record(status.engine);
   const process = record(node.process);
   const signals = record(status.signals) ?? {};
   const uptimeMs = milliseconds(status, 'uptimeMs');
-  return [
-    {
-      id,
-      url: text(node, 'url', 200),
-      reachable: flag(node, 'reachable') === true,
-      state: nodeStates.find((state) => state === status.state),
-      problem: text(node, 'reason') ?? text(status, 'reason'),
-      pid: (process && count(process, 'pid')) ?? count(status, 'pid'),
-      startedAtMs: uptimeMs === undefined ? process && milliseconds(process, 'startedAtMs') : atMs - uptimeMs,
-      balance: balanceStates.find((state) => state === record(node.balance)?.state),
-      process: process && parseProcess(process),
-      status: engine && parseStatus(engine, record(status.replica) ?? {}),
-      links: records(signals, 'peers', nodesMax).map(parseLink),
-      freeBytes: count(record(signals.disk) ?? {}, 'freeBytes'),
-    },
-  ];
+  return {
+    id,
+    url: text(node, 'url', 200),
+    /** Whether the node answered the gateway's last request. */
+    reachable: flag(node, 'reachable') === true,
+    /** Lifecycle state; `undefined` when the node has not reported it. */
+    state: nodeStates.find((state) => state === status.state),
+    /** Reason why the node is unreachable or not running. */
+    problem: text(node, 'reason') ?? text(status, 'reason'),
+    pid: (process && count(process, 'pid')) ?? count(status, 'pid'),
+    /** Start time of its process. */
+    startedAtMs: uptimeMs === undefined ? process && milliseconds(process, 'startedAtMs') : atMs - uptimeMs,
+    /** Health state in the gateway's load balancer; `undefined` when it is not reported. */
+    balance: balanceStates.find((state) => state === record(node.balance)?.state),
+    /** Present only if the gateway started the nodes itself. */
+    process: process && parseProcess(process),
+    /**
+     * Last reported status of its engine. When `reachable` is false, it dates from before the node became unreachable.
+     */
+    status: engine && parseStatus(engine, record(status.replica) ?? {}),
+    links: records(signals, 'peers', nodesMax).map(parseLink),
+    /** Free space on the disk of its data directory. */
+    freeBytes: count(record(signals.disk) ?? {}, 'freeBytes'),
+  };
 }
 
-function parseLink(link: JsonRecord): LinkView {
+function parseLink(link: JsonRecord) {
   return {
     peer: text(link, 'peer', 60),
     connected: flag(link, 'connected') === true,
+    /** Time since the peer last answered. */
     silentMs: milliseconds(link, 'silentMs') ?? 0,
     roundTripMs: milliseconds(link, 'roundTripMs'),
+    /** Share of the recent pings that were lost or late, from 0 to 1. */
     loss: quantity(link, 'loss') ?? 0,
   };
 }
 
-function parseProcess(process: JsonRecord): ProcessView | undefined {
+function parseProcess(process: JsonRecord) {
   const state = processStates.find((known) => known === process.state);
   if (state === undefined) return undefined;
   const exit = record(process.exit);
-  // The first line has the error and the advice. Causes or a stack trace follow it.
-  return { state, exit: exit && (text(exit, 'message', 4000)?.split('\n')[0] ?? text(exit, 'signal')) };
+  return {
+    state,
+    /** How the process last exited. The first line has the error and the advice; causes or a stack trace follow it. */
+    exit: exit && (text(exit, 'message', 4000)?.split('\n')[0] ?? text(exit, 'signal')),
+  };
 }
 
-function parseStatus(status: JsonRecord, replica: JsonRecord): StatusView {
+function parseStatus(status: JsonRecord, replica: JsonRecord) {
   const snapshot = record(status.snapshot);
   const commitIndex = count(status, 'commitIndex') ?? 0;
   return {
@@ -302,7 +232,7 @@ function parseStatus(status: JsonRecord, replica: JsonRecord): StatusView {
   };
 }
 
-function parsePeer(peer: JsonRecord): readonly PeerView[] {
+function parsePeer(peer: JsonRecord) {
   const id = text(peer, 'id', 60);
   const matchIndex = count(peer, 'matchIndex');
   if (id === undefined || matchIndex === undefined) return [];
@@ -310,18 +240,16 @@ function parsePeer(peer: JsonRecord): readonly PeerView[] {
   return [{ id, matchIndex, nextIndex: count(peer, 'nextIndex') ?? matchIndex + 1, state }];
 }
 
-function parseEntry(entry: JsonRecord): readonly LogEntry[] {
+function parseEntry(entry: JsonRecord) {
   const index = count(entry, 'index');
-  if (index === undefined) return [];
-  return [
-    {
-      index,
-      term: count(entry, 'term'),
-      kind: kinds.find((kind) => kind === entry.kind),
-      summary: text(entry, 'summary', 200),
-      timeMs: milliseconds(entry, 'timeMs'),
-    },
-  ];
+  if (index === undefined) return undefined;
+  return {
+    index,
+    term: count(entry, 'term'),
+    kind: kinds.find((kind) => kind === entry.kind),
+    summary: text(entry, 'summary', 200),
+    timeMs: milliseconds(entry, 'timeMs'),
+  };
 }
 
 /**

@@ -1,26 +1,11 @@
 /** Verdict and findings of `GET v1/explain` (`apps/cluster/src/rest/explain-documents.ts`), parsed from untrusted JSON. */
-import { type JsonRecord, milliseconds, record, records, text, texts } from './untrusted.js';
+import { type JsonRecord, milliseconds, type Parsed, record, records, text, texts } from './untrusted.js';
 
 /** What the gateway concludes from the state of all nodes. */
-export interface Diagnosis {
-  readonly verdict: 'healthy' | 'degraded' | 'unavailable';
-  readonly summary: string;
-  /** Causes first, then their consequences. */
-  readonly findings: readonly Finding[];
-  readonly answers: readonly { readonly question: string; readonly sentences: readonly string[] }[];
-}
+export type Diagnosis = Parsed<typeof parseDiagnosis>;
 
 /** One thing that is wrong. */
-export interface Finding {
-  readonly code: string;
-  readonly isCritical: boolean;
-  readonly nodes: readonly string[];
-  readonly ageMs: number | undefined;
-  readonly cause: string;
-  readonly effect: string;
-  readonly evidence: readonly string[];
-  readonly next: string;
-}
+export type Finding = Parsed<typeof parseFinding>;
 
 const verdicts = ['healthy', 'degraded', 'unavailable'] as const;
 const questions = {
@@ -32,13 +17,14 @@ const questions = {
 const itemsMax = 64;
 
 /** Parses the response. Returns `undefined` when it has no verdict. */
-export function parseDiagnosis(json: unknown): Diagnosis | undefined {
+export function parseDiagnosis(json: unknown) {
   const body = record(json) ?? {};
   const verdict = verdicts.find((known) => known === body.verdict);
   if (verdict === undefined) return undefined;
   return {
     verdict,
     summary: text(body, 'summary') ?? '',
+    /** Causes first, then their consequences. */
     findings: records(body, 'findings', itemsMax).map((finding) =>
       parseFinding(finding, milliseconds(body, 'timeMs')),
     ),
@@ -49,7 +35,7 @@ export function parseDiagnosis(json: unknown): Diagnosis | undefined {
   };
 }
 
-function parseFinding(finding: JsonRecord, timeMs: number | undefined): Finding {
+function parseFinding(finding: JsonRecord, timeMs: number | undefined) {
   const sinceMs = milliseconds(finding, 'sinceMs');
   return {
     code: text(finding, 'code', 60) ?? 'UNKNOWN',

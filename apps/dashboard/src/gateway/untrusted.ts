@@ -7,6 +7,11 @@
 /** A JSON object of unknown content. */
 export type JsonRecord = Readonly<Record<string, unknown>>;
 
+/** What a parser returns for a valid document, with read-only fields and lists. */
+export type Parsed<Parser extends (...input: never[]) => unknown> = Frozen<NonNullable<ReturnType<Parser>>>;
+
+type Frozen<Value> = Value extends object ? { readonly [Name in keyof Value]: Frozen<Value[Name]> } : Value;
+
 /** Returns the value if it is an object, otherwise `undefined`. */
 export function record(value: unknown): JsonRecord | undefined {
   return isRecord(value) ? value : undefined;
