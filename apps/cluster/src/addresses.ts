@@ -118,3 +118,14 @@ export function parseUrl(text: string, option: string, ...schemes: readonly Sche
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
+
+/**
+ * Parses a list of node ids.
+ *
+ * @param list - Ids separated by commas.
+ * @param option - Name of the option, for error messages.
+ * @throws InvalidArgumentError when an id is malformed.
+ */
+export function parseIds(list: string, option: string): readonly NodeId[] {
+  return list.split(',').map((text) => parseNodeId(text.trim(), option));
+}

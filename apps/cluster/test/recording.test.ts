@@ -5,7 +5,7 @@ import { EngineRecorder, readRecording } from '@synod/core/recording';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { forwardRecordings } from '../src/gateway/forward-recordings.js';
+import { forwardRecordings } from '../src/gateway/forward-downloads.js';
 import { NodeDirectory } from '../src/gateway/node-directory.js';
 import { type HttpRoute, HttpServer } from '../src/http/http-server.js';
 import { ClusterProcess, runSynod } from './cluster-process.js';

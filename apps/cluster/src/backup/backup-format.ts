@@ -271,7 +271,7 @@ export class BackupReader {
   write(bytes: Uint8Array): void {
     if (this.#failure !== undefined) throw this.#failure;
     try {
-      this.#pending = this.#pending.length === 0 ? bytes : joined(this.#pending, bytes);
+      this.#pending = this.#pending.length === 0 ? bytes : Buffer.concat([this.#pending, bytes]);
       while (this.#takeFrame());
       // The remaining bytes are the beginning of a frame. They are copied because the caller may reuse its buffer.
       // `slice` is not used, because on a Node.js buffer it returns a view.
@@ -356,11 +356,4 @@ export class BackupReader {
       );
     this.#trailer = trailer;
   }
-}
-
-function joined(before: Uint8Array, after: Uint8Array): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(before.length + after.length);
-  bytes.set(before);
-  bytes.set(after, before.length);
-  return bytes;
 }

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { SynodError } from '@synod/core';
+import { describeThrown, SynodError } from '@synod/core';
 import { httpLimits } from '../http/http-limits.js';
 import { RestError, readErrorDocument } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
@@ -272,8 +272,12 @@ export async function* download(
     try {
       yield* bodyOf(incoming);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      throw new NodeUnreachableError(endpoint, false, `the download was interrupted (${reason})`, error);
+      throw new NodeUnreachableError(
+        endpoint,
+        false,
+        `the download was interrupted (${describeThrown(error)})`,
+        error,
+      );
     }
     onEnd?.(incoming);
   } finally {
@@ -312,8 +316,7 @@ export async function openDownload(
     return incoming;
   } catch (error) {
     if (error instanceof RestError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new NodeUnreachableError(client.url, false, reason, error);
+    throw new NodeUnreachableError(client.url, false, describeThrown(error), error);
   } finally {
     clearTimeout(timer);
   }

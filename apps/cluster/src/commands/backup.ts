@@ -1,12 +1,13 @@
 /**
  * `synod backup` and `synod restore`: write the state of a cluster to a file, and create a new cluster from that file.
  */
+
 import { InvalidArgumentError, parseInteger, parseNodeId } from '@synod/core';
 import type { Command } from 'commander';
+import { parseIds } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
 import type { BackupSummary } from '../backup/backup-format.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
-import { parseIds } from '../node/directory-owner.js';
 import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';

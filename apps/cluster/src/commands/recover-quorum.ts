@@ -1,11 +1,12 @@
 /** `synod recover-quorum`: lets a node continue after a majority of the cluster was lost permanently. */
-import * as fs from 'node:fs/promises';
+
 import * as path from 'node:path';
 import { createMembership, InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
 import { type QuorumRecovery, recoverQuorum } from '@synod/raft';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import type { Command } from 'commander';
-import { ownerOf, parseIds } from '../node/directory-owner.js';
+import { parseIds } from '../addresses.js';
+import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RecoverFlags {
@@ -55,7 +56,11 @@ Example, if only n1 remains:
 async function run(flags: RecoverFlags): Promise<void> {
   const survivors = parseIds(flags.members, '--members');
   const directory = path.resolve(flags.data);
-  await checkDirectory(directory);
+  // Detects a mistyped path. Without this check, opening the storage would silently create a new data directory.
+  if (!(await isNodeDirectory(directory)))
+    throw new InvalidArgumentError(
+      `--data: ${directory} is not the data directory of a node, because it has no subdirectory wal: use one such as ./synod-data/n1`,
+    );
   const storage = await openWalDirectory(directory);
   try {
     if (!storage.incarnations.admitted)
@@ -112,13 +117,4 @@ function uncertain(entries: number): string {
   const subject =
     entries === 1 ? 'the entry that follows becomes' : `the ${entries} entries that follow become`;
   return `${subject} committed, even if not acknowledged`;
-}
-
-/** Detects a mistyped path. Without this check, opening the storage would silently create a new data directory. */
-async function checkDirectory(directory: string): Promise<void> {
-  const names = await fs.readdir(directory).catch((): string[] => []);
-  if (names.includes('wal')) return;
-  throw new InvalidArgumentError(
-    `--data: ${directory} is not the data directory of a node, because it has no subdirectory wal: use one such as ./synod-data/n1`,
-  );
 }

@@ -39,8 +39,6 @@ export interface KnownNode {
 export interface DirectoryOptions {
   /** Time between polls of a node, in milliseconds. Default 250. */
   readonly pollMs?: number;
-  /** Timeout of a poll, in milliseconds. Default 1000. */
-  readonly pollTimeoutMs?: number;
   /** Maximum number of connections to each node. Default 256. */
   readonly connectionsMax?: number;
   /** TLS and token settings for connections to the nodes. */
@@ -58,6 +56,7 @@ export interface DirectoryOptions {
 }
 
 const pollMsDefault = 250;
+const pollTimeoutMs = 1_000;
 /** Time between checks for silent nodes, in milliseconds. */
 const detectorMs = 50;
 
@@ -189,7 +188,6 @@ export class NodeDirectory {
 
   async #poll(node: KnownNode): Promise<void> {
     try {
-      const { pollTimeoutMs = 1_000 } = this.#options;
       const response = await node.client.send({
         method: 'GET',
         target: '/v1/status',

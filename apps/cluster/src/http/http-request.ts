@@ -37,19 +37,13 @@ export class HttpRequest {
    * Milliseconds for which the request waited before its handler ran. This time counts towards the request's timeout.
    */
   waitedMs = 0;
-  readonly #incoming: IncomingMessage;
-  readonly #outgoing: ServerResponse;
-  readonly #budget: BodyBudget;
-  readonly #bodyBytesMax: number;
+  readonly #init: HttpRequestInit;
   #bodyBytes = 0;
   #query: URLSearchParams | undefined;
 
   /** @param init - The request's parts. */
   constructor(init: HttpRequestInit) {
-    this.#incoming = init.incoming;
-    this.#outgoing = init.outgoing;
-    this.#budget = init.budget;
-    this.#bodyBytesMax = init.bodyBytesMax;
+    this.#init = init;
     this.method = init.incoming.method ?? 'GET';
     this.target = init.target;
     this.path = init.path;
@@ -79,20 +73,18 @@ export class HttpRequest {
    * @throws {@link RestError} `BODY_TOO_LARGE`, `OVERLOADED`, or `MALFORMED_REQUEST` when the body is incomplete.
    */
   async body(): Promise<Buffer> {
-    if (
-      this.headers.expect !== undefined &&
-      Number(this.headers['content-length'] ?? 0) <= this.#bodyBytesMax
-    ) {
-      this.#outgoing.writeContinue();
+    const { incoming, outgoing, budget, bodyBytesMax } = this.#init;
+    if (this.headers.expect !== undefined && contentLengthOf(incoming) <= bodyBytesMax) {
+      outgoing.writeContinue();
     }
-    const body = await readBody(this.#incoming, this.#bodyBytesMax, this.#budget);
+    const body = await readBody(incoming, bodyBytesMax, budget);
     this.#bodyBytes = body.length;
     return body;
   }
 
   /** Returns the body's memory to the shared budget. */
   release(): void {
-    this.#budget.release(this.#bodyBytes);
+    this.#init.budget.release(this.#bodyBytes);
     this.#bodyBytes = 0;
   }
 }

@@ -20,7 +20,7 @@ import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { BodyBudget, HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
-import { ClientRefusals, RecentTraffic } from './recent-traffic.js';
+import { RecentTraffic } from './recent-traffic.js';
 
 /**
  * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads
@@ -78,7 +78,6 @@ export class HttpServer {
   readonly #connections: HttpConnections;
   /** Recent requests by client, and recent refusals. */
   readonly traffic = new RecentTraffic();
-  readonly #refusals = new ClientRefusals(this.traffic);
   readonly #security: HttpSecurity;
   /** The listening sockets. They pass each connection to `#plain` or `#secure`, which do not listen themselves. */
   readonly #listeners: Server[] = [];
@@ -101,7 +100,7 @@ export class HttpServer {
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security.tokens);
     this.#connections = new HttpConnections(this.#limits.connectionsMax, (reason) =>
-      this.#refusals.count(reason),
+      this.traffic.refusal(reason),
     );
     this.#budget = new BodyBudget(this.#limits.bodiesBytesMax);
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
@@ -120,7 +119,7 @@ export class HttpServer {
       server.on('request', handle).on('checkContinue', handle).on('checkExpectation', handle);
       server.on('clientError', (cause, socket) => {
         const refused = respondToMalformed(cause, socket);
-        if (refused !== undefined) this.#refusals.count(refused);
+        if (refused !== undefined) this.traffic.refusal(refused);
       });
     }
   }
@@ -148,12 +147,7 @@ export class HttpServer {
 
   /** Returns the number of refused connections and requests by reason. */
   get refusals(): Readonly<Record<string, number>> {
-    return this.#refusals.snapshot();
-  }
-
-  /** Counts a request that another protocol on this port has refused. */
-  countRefusal(reason: string): void {
-    this.#refusals.count(reason);
+    return Object.fromEntries(this.traffic.totals);
   }
 
   /** Returns `https` when the server has a certificate, otherwise `http`. */
@@ -268,14 +262,14 @@ export class HttpServer {
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       // A connection reset usually means that the client disconnected. A reset also occurs when the client's
       // certificate was refused, and only this case is counted.
-      if (error.code !== 'ECONNRESET' || socket.authorizationError) this.#refusals.count('TLS_FAILED');
+      if (error.code !== 'ECONNRESET' || socket.authorizationError) this.traffic.refusal('TLS_FAILED');
       socket.destroy();
     });
     server.prependListener('secureConnection', (socket: TLSSocket) => {
       if (policy === undefined || ca === undefined) return;
       const certificate = socket.getPeerX509Certificate();
       if (certificate !== undefined && policy.refusalOf(certificate) === undefined) return;
-      this.#refusals.count('TLS_FAILED');
+      this.traffic.refusal('TLS_FAILED');
       socket.destroy();
     });
     return server;
@@ -288,25 +282,23 @@ export class HttpServer {
     closeWithConnection(outgoing);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
-      const found = this.#find(incoming);
+      const { route, ...location } = this.#find(incoming);
       request = new HttpRequest({
-        target: found.target,
-        path: found.path,
-        rest: found.rest,
         incoming,
         outgoing,
         budget: this.#budget,
         bodyBytesMax: this.#limits.bodyBytesMax,
+        ...location,
       });
       this.#access.check(request);
       const { hosts } = this.#security;
       if (hosts !== undefined && !('encrypted' in incoming.socket)) checkListedHost(request, hosts);
-      reply = await found.route.handler(request, outgoing);
+      reply = await route.handler(request, outgoing);
       if (reply === 'streamed') this.#trackStream(outgoing);
       else if (reply !== 'delegated') send(outgoing, reply, !this.#isDraining);
     } catch (error) {
       const refused = restErrorOf(error);
-      this.#refusals.count(refused.code);
+      this.traffic.refusal(refused.code);
       sendError(outgoing, refused, !this.#isDraining);
     } finally {
       request?.release();
@@ -430,31 +422,24 @@ function respondToMalformed(cause: NodeJS.ErrnoException, socket: Duplex): strin
     socket.destroy();
     return undefined;
   }
-  const { error, reason } = malformed(cause.code);
+  const error = malformed(cause.code);
   const body = JSON.stringify(errorDocument(error));
   socket.end(
-    `HTTP/1.1 ${error.status} ${reason}\r\ncontent-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
+    `HTTP/1.1 ${error.status} ${http.STATUS_CODES[error.status]}\r\ncontent-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   );
   return error.code;
 }
 
-function malformed(code: string | undefined): { error: RestError; reason: string } {
-  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
-    const error = new RestError({
+function malformed(code: string | undefined): RestError {
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT')
+    return new RestError({
       code: 'REQUEST_TIMEOUT',
       message: 'the request did not arrive in time',
       retryable: true,
     });
-    return { error, reason: 'Request Timeout' };
-  }
-  if (code === 'HPE_HEADER_OVERFLOW') {
-    const error = new RestError({ code: 'HEADERS_TOO_LARGE', message: 'the headers are longer than 16 KiB' });
-    return { error, reason: 'Request Header Fields Too Large' };
-  }
-  return {
-    error: new RestError({ code: 'MALFORMED_REQUEST', message: 'the request is not valid HTTP/1.1' }),
-    reason: 'Bad Request',
-  };
+  if (code === 'HPE_HEADER_OVERFLOW')
+    return new RestError({ code: 'HEADERS_TOO_LARGE', message: 'the headers are longer than 16 KiB' });
+  return new RestError({ code: 'MALFORMED_REQUEST', message: 'the request is not valid HTTP/1.1' });
 }
 
 /** Resolves when a condition is true or the timeout has passed. */

@@ -8,7 +8,7 @@ const periodMs = 5_000;
 const clientsMax = 1_024;
 const refusalAgeMsMax = 300_000;
 
-/** The refusal reasons that are counted. Errors with other codes are normal responses to valid requests. */
+/** The refusal reasons for which totals are kept. Errors with other codes are normal responses to valid requests. */
 const reasons = [
   // Connections.
   'CONNECTION_CROWDED_OUT',
@@ -28,6 +28,8 @@ const reasons = [
 
 /** The recent traffic of a port. Times come from `performance.now()`. */
 export class RecentTraffic {
+  /** Number of refusals since the start for each of the reasons above, including zeros. */
+  readonly totals = new Map<string, number>(reasons.map((reason) => [reason, 0]));
   #period = 0;
   /**
    * Requests by address. Once {@link clientsMax} addresses are tracked, requests from further addresses are counted
@@ -44,8 +46,11 @@ export class RecentTraffic {
     this.#current.set(key, (this.#current.get(key) ?? 0) + 1);
   }
 
-  /** Counts a refusal. The code must be one of a fixed set. */
+  /** Counts a refusal, unless it is for a missing key or path. The code must be one of a fixed set. */
   refusal(code: string, nowMs = performance.now()): void {
+    if (code.endsWith('_NOT_FOUND')) return;
+    const total = this.totals.get(code);
+    if (total !== undefined) this.totals.set(code, total + 1);
     this.#advance(nowMs);
     this.#refusals.set(code, { count: (this.#refusals.get(code)?.count ?? 0) + 1, atMs: nowMs });
   }
@@ -77,32 +82,5 @@ export class RecentTraffic {
     this.#period = period;
     for (const [code, { atMs }] of this.#refusals)
       if (nowMs - atMs > refusalAgeMsMax) this.#refusals.delete(code);
-  }
-}
-
-/** Counts refusals by reason. */
-export class ClientRefusals {
-  readonly #counts = new Map<string, number>(reasons.map((reason) => [reason, 0]));
-  readonly #traffic: RecentTraffic;
-
-  /** @param traffic - Receives all errors except those for a missing key or path. */
-  constructor(traffic: RecentTraffic) {
-    this.#traffic = traffic;
-  }
-
-  /**
-   * Counts a refusal. Totals are kept only for the reasons in the list above.
-   *
-   * @param reason - A reason from the list above, or the code of any error.
-   */
-  count(reason: string): void {
-    if (!reason.endsWith('_NOT_FOUND')) this.#traffic.refusal(reason);
-    const before = this.#counts.get(reason);
-    if (before !== undefined) this.#counts.set(reason, before + 1);
-  }
-
-  /** Returns the count of every reason, including zeros. */
-  snapshot(): Readonly<Record<string, number>> {
-    return Object.fromEntries(this.#counts);
   }
 }

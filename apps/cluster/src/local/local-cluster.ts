@@ -141,12 +141,6 @@ function securityOf(id: string, flags: ClusterSecurityFlags): ClusterSecurityFla
   return Object.fromEntries(entries);
 }
 
-function definedFlags(flags: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    Object.entries(flags).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
-}
-
 function nodeProcess(
   id: NodeId,
   options: LocalClusterOptions,
@@ -158,7 +152,7 @@ function nodeProcess(
   const security = securityOf(id, options.security);
   const peerScheme = security.peerCert === undefined ? 'ws' : 'wss';
   const at = identity.nodes.indexOf(id);
-  const flags: Readonly<Record<string, string | number>> = {
+  const flags: Readonly<Record<string, string | number | undefined>> = {
     id,
     cluster: identity.cluster,
     peers: identity.nodes
@@ -174,22 +168,17 @@ function nodeProcess(
     'heartbeat-ticks': timing.heartbeatTicks,
     'snapshot-entries': snapshots.snapshotEntries,
     'retained-entries': snapshots.retainedEntries,
-    ...(skipCommands.length === 0
-      ? {}
-      : { 'skip-command': skipCommands.map(({ index, term }) => `${index}@${term}`).join(',') }),
-    ...(recording === undefined
-      ? {}
-      : { record: recording.directory, 'record-bytes-max': recording.bytesMax }),
-    ...definedFlags({
-      'peer-cert': security.peerCert,
-      'peer-key': security.peerKey,
-      'peer-ca': security.peerCa,
-      'peer-token-file': security.peerTokenFile,
-      cert: security.cert,
-      key: security.key,
-      'client-ca': security.clientCa,
-      'token-file': security.tokenFile,
-    }),
+    'skip-command': skipCommands.map(({ index, term }) => `${index}@${term}`).join(',') || undefined,
+    record: recording?.directory,
+    'record-bytes-max': recording?.bytesMax,
+    'peer-cert': security.peerCert,
+    'peer-key': security.peerKey,
+    'peer-ca': security.peerCa,
+    'peer-token-file': security.peerTokenFile,
+    cert: security.cert,
+    key: security.key,
+    'client-ca': security.clientCa,
+    'token-file': security.tokenFile,
   };
   return new NodeProcess({
     id,
@@ -198,7 +187,9 @@ function nodeProcess(
       // The build combines all source files into dist/main.js, so this is the path of the running program.
       fileURLToPath(new URL('./main.js', import.meta.url)),
       'node',
-      ...Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]),
+      ...Object.entries(flags).flatMap(([name, value]) =>
+        value === undefined ? [] : [`--${name}`, String(value)],
+      ),
       ...(options.verbose ? ['--verbose', '--log-format', 'text'] : []),
     ],
     onLine: options.onLine,

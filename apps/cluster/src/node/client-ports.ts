@@ -69,7 +69,7 @@ export class ClientPorts {
         try {
           access.checkToken(authorization);
         } catch (error) {
-          this.server.countRefusal('UNAUTHORIZED');
+          this.server.traffic.refusal('UNAUTHORIZED');
           throw new RpcError(status.unauthenticated, describeError(error));
         }
       },
@@ -77,7 +77,7 @@ export class ClientPorts {
       onCall: (method, code, message) => {
         etcd.metrics.countCall(method, code);
         const refusal = message === undefined ? undefined : refusalOf(code, message);
-        if (refusal !== undefined) this.server.countRefusal(refusal);
+        if (refusal !== undefined) this.server.traffic.refusal(refusal);
       },
     });
     for (const server of this.server.servers) this.#protocols.attach(server);

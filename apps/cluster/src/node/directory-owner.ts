@@ -3,6 +3,7 @@
  * its owner when the node is first admitted, so swapped volumes, copied directories and mistyped lists are detected
  * before any message is sent.
  */
+import * as fs from 'node:fs/promises';
 import {
   type EngineKind,
   InvalidArgumentError,
@@ -10,7 +11,6 @@ import {
   type Membership,
   type NodeId,
   type NodeIdentity,
-  parseNodeId,
   SynodError,
 } from '@synod/core';
 import { openWalDirectory } from '@synod/storage-wal';
@@ -163,13 +163,8 @@ export function ownerOf(recorded: NodeIdentity | undefined, directory: string): 
   );
 }
 
-/**
- * Parses a list of node ids.
- *
- * @param list - Ids separated by commas.
- * @param option - Name of the option, for error messages.
- * @throws InvalidArgumentError when an id is malformed.
- */
-export function parseIds(list: string, option: string): readonly NodeId[] {
-  return list.split(',').map((text) => parseNodeId(text.trim(), option));
+/** Returns whether a directory contains the log of a node. */
+export async function isNodeDirectory(directory: string): Promise<boolean> {
+  const names = await fs.readdir(directory).catch((): string[] => []);
+  return names.includes('wal');
 }

@@ -1,8 +1,3 @@
-/**
- * Backups from the disks of stopped nodes. The disks are not changed. With the disks of a majority, the backup contains
- * every write that was ever acknowledged; with fewer disks, it contains what these nodes know to be committed.
- */
-import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import {
   createMembership,
@@ -21,7 +16,7 @@ import { writeBackupFile } from '../backup/backup-file.js';
 import { type BackupSummary, backupBytes } from '../backup/backup-format.js';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../node/cluster-directory.js';
-import { ownerOf } from '../node/directory-owner.js';
+import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
 import { parseEngineKind, withEngine } from '../node/engine-choice.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
@@ -77,7 +72,7 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
   const unreadable = new Map<NodeId, string>();
   const present = [];
   for (const node of nodes) {
-    if (await isNode(node.directory)) present.push(node);
+    if (await isNodeDirectory(node.directory)) present.push(node);
     else unreadable.set(node.id, `${node.directory} has no subdirectory wal`);
   }
   const [first] = present;
@@ -244,9 +239,4 @@ async function stateOf({ contents }: Disk, { snapshot, entries }: CommittedLog):
   }
   for (const { kind, index, data } of entries) if (kind === 'command') machine.apply(index, data);
   return machine;
-}
-
-async function isNode(directory: string): Promise<boolean> {
-  const names = await fs.readdir(directory).catch((): string[] => []);
-  return names.includes('wal');
 }

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { CertificateDocument, ProblemDocument } from '../rest/rest-documents.js';
-import { FileRenewal, readTlsFiles, type TlsFiles, type TlsMaterial } from './security-files.js';
+import { followFiles, readTlsFiles, type TlsFiles, type TlsMaterial } from './security-files.js';
 import type { ClientSecurity } from './security-options.js';
 
 /** Receives renewal and expiry events. */
@@ -16,7 +16,7 @@ export type CertificateListener = (event: {
 export class CertificatesInUse {
   readonly #onEvent: CertificateListener;
   readonly #expiry: CertificateExpiry;
-  readonly #renewals: { close(): void }[] = [];
+  readonly #stopRenewals: (() => void)[] = [];
 
   /**
    * @param onEvent - Called with `certificateRenewed`, `certificateRefused`, `certificateExpires` and
@@ -71,7 +71,7 @@ export class CertificatesInUse {
   /** Stops monitoring. */
   close(): void {
     this.#expiry.close();
-    for (const renewal of this.#renewals) renewal.close();
+    for (const stop of this.#stopRenewals) stop();
   }
 
   #follow<Content extends { readonly cert?: Buffer; readonly ca?: Buffer }>(
@@ -82,22 +82,15 @@ export class CertificatesInUse {
     take: (content: Content) => void,
   ): void {
     this.#expiry.follow(use, content);
-    const renewed = (next: Content): void => {
+    const renew = (): void => {
+      const next = read();
       take(next);
       this.#expiry.follow(use, next);
       this.#onEvent({ type: 'certificateRenewed', use });
     };
     const failed = (reason: string): void => this.#onEvent({ type: 'certificateRefused', use, reason });
-    this.#renewals.push(new FileRenewal(files, read, renewed, failed));
+    this.#stopRenewals.push(followFiles(files, renew, failed));
   }
-}
-
-/** Certificates in PEM, as used by a connection. */
-export interface ExpiringCertificates {
-  /** This process' own certificate, followed by intermediate certificates. */
-  readonly cert?: Uint8Array;
-  /** Certificate authorities that this process trusts. */
-  readonly ca?: Uint8Array;
 }
 
 /** An event about an expiring or expired certificate. */
@@ -140,9 +133,9 @@ export class CertificateExpiry {
    * Monitors certificates, replacing earlier ones with the same purpose.
    *
    * @param use - Purpose of the certificates, such as `port for clients`.
-   * @param certificates - The certificates.
+   * @param certificates - In PEM: this process' own chain, and the authorities that it trusts.
    */
-  follow(use: string, { cert, ca }: ExpiringCertificates): void {
+  follow(use: string, { cert, ca }: { readonly cert?: Uint8Array; readonly ca?: Uint8Array }): void {
     const own = certificatesIn(cert);
     // All certificates in this process's own chain must be valid, so the earliest expiry counts. A file of authorities
     // may still contain expired authorities, so for that file the latest expiry counts.

@@ -3,7 +3,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { FileRenewal, readTlsFiles, renewalMs } from './security-files.js';
+import { followFiles, readTlsFiles, renewalMs } from './security-files.js';
 
 let folder: string;
 beforeEach(() => {
@@ -33,7 +33,11 @@ describe('files of a certificate', () => {
       taken.push(cert.toString());
     };
     const read = () => readTlsFiles(files, '--');
-    const renewal = new FileRenewal([files.cert, files.key], read, take, (reason) => refused.push(reason));
+    const stop = followFiles(
+      [files.cert, files.key],
+      () => take(read()),
+      (reason) => refused.push(reason),
+    );
     vi.advanceTimersByTime(3 * renewalMs);
     expect([taken, refused]).toEqual([[], []]);
     const next = issue();
@@ -47,7 +51,7 @@ describe('files of a certificate', () => {
     fs.rmSync(files.key);
     vi.advanceTimersByTime(renewalMs);
     expect(refused.at(-1)).toContain('--key cannot be read');
-    renewal.close();
+    stop();
     vi.advanceTimersByTime(5 * renewalMs);
     expect(refused).toHaveLength(3);
   });

@@ -3,7 +3,7 @@
  * immediately, and then checked for changes, so that certificates can be renewed without a restart.
  */
 import * as fs from 'node:fs';
-import { InvalidArgumentError } from '@synod/core';
+import { describeThrown, InvalidArgumentError } from '@synod/core';
 
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {
@@ -34,8 +34,7 @@ export function readSecurityFile(file: string, option: string): Buffer {
   try {
     bytes = fs.readFileSync(file);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new InvalidArgumentError(`${option} cannot be read: ${reason}`);
+    throw new InvalidArgumentError(`${option} cannot be read: ${describeThrown(error)}`);
   }
   if (bytes.length > 0) return bytes;
   throw new InvalidArgumentError(`${option} names ${file}, which is empty`);
@@ -83,58 +82,32 @@ export function readTokens(file: string, option: string): readonly string[] {
 /** Time between checks for changed files, in milliseconds. */
 export const renewalMs = 5_000;
 
-/** Reloads files when they change. */
-export class FileRenewal<Content> {
-  readonly #files: readonly string[];
-  readonly #read: () => Content;
-  readonly #onRenewed: (content: Content) => void;
-  readonly #onFailed: (reason: string) => void;
-  readonly #timer: NodeJS.Timeout;
-  #state: string;
-
-  /**
-   * @param files - The paths.
-   * @param read - Reads the files.
-   * @param onRenewed - Called with the new contents; throws when they cannot be used.
-   * @param onFailed - Called when the new contents cannot be used. The previous contents stay in use.
-   */
-  constructor(
-    files: readonly string[],
-    read: () => Content,
-    onRenewed: (content: Content) => void,
-    onFailed: (reason: string) => void,
-  ) {
-    this.#files = files;
-    this.#read = read;
-    this.#onRenewed = onRenewed;
-    this.#onFailed = onFailed;
-    this.#state = this.#statFiles();
-    this.#timer = setInterval(() => this.#check(), renewalMs);
-    this.#timer.unref();
-  }
-
-  /** Stops checking. */
-  close(): void {
-    clearInterval(this.#timer);
-  }
-
-  #check(): void {
-    const state = this.#statFiles();
-    if (state === this.#state) return;
-    this.#state = state;
+/**
+ * Reloads files when they change. Returns a function that stops checking.
+ *
+ * @param renew - Reads the files and installs their contents; throws when they cannot be used.
+ * @param onFailed - Called when the new contents cannot be used. The previous contents stay in use.
+ */
+export function followFiles(
+  files: readonly string[],
+  renew: () => void,
+  onFailed: (reason: string) => void,
+): () => void {
+  let known = files.map(stateOf).join(' ');
+  const timer = setInterval(() => {
+    const state = files.map(stateOf).join(' ');
+    if (state === known) return;
+    known = state;
     try {
-      this.#onRenewed(this.#read());
+      renew();
     } catch (error) {
       // Tries again at the next check: the files are written one after the other, so a new certificate may not have its
       // new key yet.
-      this.#state = '';
-      this.#onFailed(error instanceof Error ? error.message : String(error));
+      known = '';
+      onFailed(describeThrown(error));
     }
-  }
-
-  #statFiles(): string {
-    return this.#files.map(stateOf).join(' ');
-  }
+  }, renewalMs).unref();
+  return () => clearInterval(timer);
 }
 
 function stateOf(file: string): string {
