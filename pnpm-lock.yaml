@@ -219,6 +219,9 @@ importers:
       '@synod/storage-wal':
         specifier: workspace:*
         version: link:../../packages/storage-wal
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
       '@synod/transport-ws':
         specifier: workspace:*
         version: link:../../packages/transport-ws

@@ -1,8 +1,8 @@
 import * as net from 'node:net';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp, residentBytes } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, readJson } from './cluster-process.js';
-import { memoryBytes, pseudorandomBytes, sendRaw } from './raw-bytes.js';
+import { pseudorandomBytes, sendRaw } from './raw-bytes.js';
 
 let cluster: ClusterProcess;
 /** A node and the gateway. Both must pass the same tests. */
@@ -105,9 +105,9 @@ describe('the client port', () => {
 
   it('refuses a body of 100 MB without keeping it in memory', async () => {
     for (const { url, pid } of servers) {
-      const before = memoryBytes(pid);
+      const before = residentBytes(pid);
       let highest = before;
-      const watch = setInterval(() => (highest = Math.max(highest, memoryBytes(pid))), 50);
+      const watch = setInterval(() => (highest = Math.max(highest, residentBytes(pid))), 50);
       const chunk = new Uint8Array(1024 * 1024);
       const streams = Array.from({ length: 4 }, async () => {
         let left = 100;

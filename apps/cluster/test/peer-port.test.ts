@@ -1,10 +1,10 @@
 import * as net from 'node:net';
 import { Random, type TransportHandler } from '@synod/core';
-import { cleanUp, waitFor } from '@synod/testing/processes';
+import { cleanUp, residentBytes, waitFor } from '@synod/testing/processes';
 import { createWebSocketTransport } from '@synod/transport-ws';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';
-import { memoryBytes, pseudorandomBytes, sendRaw } from './raw-bytes.js';
+import { pseudorandomBytes, sendRaw } from './raw-bytes.js';
 
 let cluster: ClusterProcess;
 /** The follower whose peer port is attacked. */
@@ -27,14 +27,14 @@ async function expectHealthy(before: number, growthMax: number): Promise<void> {
     return (status.keyValue?.revision ?? 0) >= revision;
   });
   expect((await cluster.node(victim.id)).process?.pid).toBe(victim.pid);
-  expect(memoryBytes(victim.pid) - before).toBeLessThan(growthMax);
+  expect(residentBytes(victim.pid) - before).toBeLessThan(growthMax);
 }
 
 const mebibyte = 1024 * 1024;
 
 describe('the peer port of a running node', () => {
   it('tolerates random bytes before and after the WebSocket handshake', async () => {
-    const before = memoryBytes(victim.pid);
+    const before = residentBytes(victim.pid);
     const upgrade =
       'GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
       'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n';
@@ -49,14 +49,14 @@ describe('the peer port of a running node', () => {
   });
 
   it('refuses frames above the size limit without buffering them', async () => {
-    const before = memoryBytes(victim.pid);
+    const before = residentBytes(victim.pid);
     const header = Buffer.from([0x82, 0xff, 0, 0, 0, 0, 0x10, 0, 0, 0, 1, 2, 3, 4]); // length of 256 MiB
     await sendRaw(victim.peerUrl, Buffer.concat([header, Buffer.alloc(32 * mebibyte)]));
     await expectHealthy(before, 64 * mebibyte);
   });
 
   it('stays connected to its peers while hundreds of idle connections are open', async () => {
-    const before = memoryBytes(victim.pid);
+    const before = residentBytes(victim.pid);
     const { port } = new URL(victim.peerUrl);
     const idle = Array.from({ length: 300 }, () =>
       net.connect(Number(port), '127.0.0.1').on('error', () => {}),

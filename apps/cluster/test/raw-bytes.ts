@@ -1,7 +1,5 @@
-/** Sends invalid data to a server, and measures the memory of its process. */
-import { execFileSync } from 'node:child_process';
+/** Sends invalid data to a server. */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import * as net from 'node:net';
 
 /** Sends raw bytes and returns the response. Waits until the connection is closed or idle for 200 ms. */
@@ -15,13 +13,6 @@ export async function sendRaw(url: string, bytes: Uint8Array): Promise<string> {
     socket.on('error', () => {});
     socket.on('close', () => resolve(response));
   });
-}
-
-/** Returns the resident memory of a process in bytes. */
-export function memoryBytes(pid: number): number {
-  const statm = `/proc/${pid}/statm`;
-  if (existsSync(statm)) return Number(readFileSync(statm, 'utf8').split(' ')[1]) * 4096;
-  return Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' })) * 1024;
 }
 
 /** Returns pseudorandom bytes, which depend only on the seed. */

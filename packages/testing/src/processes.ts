@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
@@ -193,6 +194,19 @@ export function runCommand(...command: readonly string[]): Promise<string> {
 /** Returns whether a process exists, or for a negative number a process group. */
 export function isAlive(pid: number): boolean {
   return sendSignal(pid, 0);
+}
+
+/**
+ * Returns the resident memory of a process in bytes.
+ *
+ * @param field - On Linux, `RssAnon` leaves out the part that is backed by files.
+ */
+export function residentBytes(pid: number, field: 'VmRSS' | 'RssAnon' = 'VmRSS'): number {
+  const kibibytes =
+    process.platform === 'linux'
+      ? new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]
+      : spawnSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }).stdout;
+  return Number(kibibytes) * 1024;
 }
 
 /** Creates a directory whose name contains `name`, and returns its path. {@link cleanUp} removes it. */

@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
+import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/guarded-sources.js';
 import { sealHello } from '../src/handshake-frames.js';
@@ -140,10 +141,9 @@ describe('close', () => {
 
 describe('start', () => {
   it('reports what to do when the port is in use, and can be called again', async () => {
-    const taken = createServer().listen(0, '127.0.0.1');
+    const port = await reservePorts();
+    const taken = createServer().listen(port, '127.0.0.1');
     await new Promise((resolve) => taken.once('listening', resolve));
-    const address = taken.address();
-    const port = typeof address === 'object' && address !== null ? address.port : 0;
     const transport = createWebSocketTransport({
       clusterId: 'test',
       id: 'a',

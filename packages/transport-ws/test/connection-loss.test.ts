@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Clock } from '@synod/core';
+import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/guarded-sources.js';
 import { sealHello, sealWelcome } from '../src/handshake-frames.js';
@@ -38,8 +39,8 @@ async function startPairOverProxy(
 
 describe('a listener that restarts on the same port', () => {
   it('is reconnected, and both sides report one disconnect for each connect', async () => {
-    const { a, b } = await startPair();
-    const port = portOf(b);
+    const port = await reservePorts();
+    const { a, b } = await startPair({}, { listen: { port } });
     for (let restart = 1; restart <= 3; restart++) {
       const before = restart === 1 ? b : undefined;
       await before?.transport.close();

@@ -3,6 +3,7 @@
  * so a new callback is a compile error here until it has a case.
  */
 import { type Clock, Random, type TransportHandler } from '@synod/core';
+import { eventually } from '@synod/testing/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { WebSocketTransportOptions } from '../src/index.js';
 import { bytesOf, CallRecorder, closeNodes, failureOf, startNode, startPair, urlOf } from './test-node.js';
@@ -258,7 +259,7 @@ describe('a handler of calls', () => {
       code: 'DEADLINE_EXCEEDED',
     });
     await b.recorder.until(() => b.recorder.events('callbackFailed').length > 0);
-    await vi.waitFor(() => expect(b.transport.stats().callbackFailures).toBe(3));
+    await eventually(() => expect(b.transport.stats().callbackFailures).toBe(3));
     expect(called).toEqual(['onabort', 'function', 'object', 'last']);
     expect(a.transport.connected()).toEqual(['b']);
   });

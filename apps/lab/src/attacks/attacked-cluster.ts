@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { reservePorts, Subprocess } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import { Subprocess } from '../subprocess.js';
 import { programFile } from '../synod-program.js';
 
 /** The fields of a node's status that are read here. */
@@ -42,7 +42,8 @@ export class AttackedCluster {
    */
   static async start(usesTls: boolean): Promise<AttackedCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-attacks-'));
-    const args = ['up', '--nodes', '3', '--port', '0', '--data', path.join(folder, 'data')];
+    const port = String(await reservePorts(60));
+    const args = ['up', '--nodes', '3', '--port', port, '--data', path.join(folder, 'data')];
     const tokens = [
       '--token-file',
       write(folder, 'clients', clientToken),
@@ -53,7 +54,7 @@ export class AttackedCluster {
     const up = new Subprocess([process.execPath, programFile(), ...args, ...tokens, ...tls], {
       echoesErrors: true,
     });
-    await up.untilPrinted('Ctrl-C stops').catch(async (error: unknown) => {
+    await up.printed('Ctrl-C stops').catch(async (error: unknown) => {
       await up.stop('SIGTERM');
       throw error;
     });

@@ -1,6 +1,6 @@
 /** Runs one attack on a cluster that is in use, and measures memory, refusals and the effect on a legitimate client. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+
+import { residentBytes } from '@synod/testing/processes';
 import type { AttackedCluster, AttackedNodeStatus } from './attacked-cluster.js';
 import type { Attack } from './attacks.js';
 import type { Target } from './hostile-socket.js';
@@ -127,12 +127,6 @@ class MemoryWatch {
   #sample(): void {
     this.#highest = Math.max(this.#highest, residentBytes(this.#pid));
   }
-}
-
-function residentBytes(pid: number): number {
-  const statm = `/proc/${pid}/statm`;
-  if (existsSync(statm)) return Number(readFileSync(statm, 'utf8').split(' ')[1]) * 4096;
-  return Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' })) * 1024;
 }
 
 async function settled(cluster: AttackedCluster): Promise<readonly AttackedNodeStatus[]> {

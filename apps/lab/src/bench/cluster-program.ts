@@ -2,9 +2,9 @@
  * Runs a cluster as users do: `synod up`, with one process per node, a log on the real disk, and requests over
  * persistent HTTP connections. Uses only public interfaces of the program.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import { reservePorts, Subprocess, waitFor } from '@synod/testing/processes';
 import { HttpClient, programFile } from '../synod-program.js';
-import { waitFor } from '../wait-for.js';
 
 /** The fields of a node's status that are read here. */
 export interface NodeStatus {
@@ -31,31 +31,29 @@ export interface NodeView {
 export class RunningCluster {
   /** URL of the gateway. */
   readonly gatewayUrl: string;
-  readonly #up: ChildProcess;
-  readonly #ended: Promise<void>;
+  readonly #up: Subprocess;
   readonly #http = new HttpClient(16);
 
-  private constructor(up: ChildProcess, ended: Promise<void>, gatewayUrl: string) {
+  private constructor(up: Subprocess, gatewayUrl: string) {
     this.#up = up;
-    this.#ended = ended;
     this.gatewayUrl = gatewayUrl;
   }
 
   /** Starts a cluster in a directory, on free ports, and waits until it has a leader. */
   static async start(directory: string, flags: readonly string[] = []): Promise<RunningCluster> {
-    const args = ['up', '--nodes', '3', '--port', '0', '--data', directory, ...flags];
-    const up = spawn(process.execPath, [programFile(), ...args], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, NO_COLOR: '1' },
-    });
-    const ended = new Promise<void>((resolve) => up.once('close', () => resolve()));
-    try {
-      return new RunningCluster(up, ended, await gatewayOf(up));
-    } catch (error) {
-      up.kill('SIGTERM');
-      await ended;
-      throw error;
-    }
+    const args = [
+      'up',
+      '--nodes',
+      '3',
+      '--port',
+      String(await reservePorts(60)),
+      '--data',
+      directory,
+      ...flags,
+    ];
+    const up = new Subprocess([process.execPath, programFile(), ...args]);
+    const [, gatewayUrl = ''] = await up.printed(/gateway\s+(http:\/\/\S+)/);
+    return new RunningCluster(up, gatewayUrl);
   }
 
   /** Returns the nodes as reported by the gateway. */
@@ -97,15 +95,14 @@ export class RunningCluster {
     await waitFor(`${node.id} to start`, async () => {
       const url = `${this.gatewayUrl}/v1/faults/${node.id}/restart`;
       const { status } = await this.#http.send('POST', url);
-      return status === 200 ? true : undefined;
+      return status === 200;
     });
   }
 
   /** Stops all processes. */
   async stop(): Promise<void> {
     this.#http.close();
-    this.#up.kill('SIGTERM');
-    await this.#ended;
+    await this.#up.stop('SIGTERM');
   }
 
   async #getJson<Document>(url: string): Promise<Document> {
@@ -113,17 +110,4 @@ export class RunningCluster {
     if (status !== 200) throw new Error(`GET ${url} returned ${status}: ${body}`);
     return JSON.parse(body);
   }
-}
-
-async function gatewayOf(up: ChildProcess): Promise<string> {
-  let printed = '';
-  const read = (text: string): void => {
-    printed += text;
-  };
-  up.stdout?.setEncoding('utf8').on('data', read);
-  up.stderr?.setEncoding('utf8').on('data', read);
-  return await waitFor('the gateway', async () => {
-    if (up.exitCode !== null) throw new Error(`the cluster did not start: ${printed}`);
-    return /gateway\s+(http:\/\/\S+)/.exec(printed)?.[1];
-  });
 }

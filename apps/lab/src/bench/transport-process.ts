@@ -72,8 +72,8 @@ const wireKinds: Readonly<Record<WireName, WireKind>> = {
 
 const task: { readonly wire: WireName; readonly flood?: Flood } = JSON.parse(process.argv[2] ?? '');
 const kind = wireKinds[task.wire];
-process.on('disconnect', () => process.exit());
-process.send?.(task.flood === undefined ? await kind.listen(answerQuestion) : await measure(task.flood));
+const answer = task.flood === undefined ? await kind.listen(answerQuestion) : await measure(task.flood);
+console.log(`answer ${JSON.stringify(answer)}`);
 
 function answerQuestion(message: Uint8Array, wire: Wire): void {
   if (message.length === question.length) wire.send(Buffer.from(String(cpuSeconds())));

@@ -2,7 +2,8 @@
  * Measures messages in one direction between two processes. The peer is raw `ws` with batching, but without checksums,
  * queues, limits or heartbeats. It is much faster than `ws` without batching, socket.io and gRPC.
  */
-import { fork } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { Subprocess } from '@synod/testing/processes';
 import { type Row, times } from '../measuring.js';
 import { type BenchOptions, takeTurns } from './harness.js';
 import type { Flood, FloodFigures, WireName } from './transport-process.js';
@@ -47,14 +48,12 @@ async function inProcess<Answer, Result>(
   flood: Flood | undefined,
   use: (answer: Answer) => Promise<Result> | Result,
 ): Promise<Result> {
-  const child = fork(new URL('./transport-process.js', import.meta.url), [JSON.stringify({ wire, flood })]);
+  const program = fileURLToPath(new URL('./transport-process.js', import.meta.url));
+  const child = new Subprocess([process.execPath, program, JSON.stringify({ wire, flood })]);
   try {
-    const answer = await new Promise<Answer>((resolve, reject) => {
-      child.once('message', resolve).once('error', reject);
-      child.once('exit', (code) => reject(new Error(`a benchmark process exited with code ${code}`)));
-    });
-    return await use(answer);
+    const [, answer = ''] = await child.printed(/^answer (.*)\n/m);
+    return await use(JSON.parse(answer));
   } finally {
-    child.kill('SIGKILL');
+    await child.stop();
   }
 }

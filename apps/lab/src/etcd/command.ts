@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { describeThrown } from '@synod/core';
+import { runCommand } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
-import { runCommand } from '../subprocess.js';
 import { Comparison } from './comparison.js';
 import { serverKinds } from './etcd-cluster.js';
 import { buildLoadProgram } from './load-program.js';

@@ -2,11 +2,9 @@
 import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
+import { reserveAddress, Subprocess, waitFor } from '@synod/testing/processes';
 import { nodeIds } from '../networks/network.js';
-import { freePort } from '../networks/proxied-network.js';
-import { Subprocess } from '../subprocess.js';
 import { HttpClient, programFile } from '../synod-program.js';
-import { waitFor } from '../wait-for.js';
 
 /** The program `etcd` from the PATH, and `synod etcd` with each engine. */
 export const serverKinds = ['etcd', 'raft', 'paxos'] as const;
@@ -42,11 +40,6 @@ interface ClusterOptions {
 interface Status {
   readonly header: { readonly member_id: string };
   readonly leader?: string;
-}
-
-/** Returns a loopback address with a free port, as HOST:PORT. */
-export async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
 }
 
 /** A running cluster. */
@@ -89,8 +82,8 @@ export class EtcdCluster {
   async newPlace(name: string): Promise<MemberPlace> {
     return {
       name,
-      clientUrl: `http://${await freeAddress()}`,
-      peerUrl: `http://${await freeAddress()}`,
+      clientUrl: `http://${await reserveAddress()}`,
+      peerUrl: `http://${await reserveAddress()}`,
       directory: path.join(this.directory, name),
     };
   }
@@ -138,7 +131,7 @@ export class EtcdCluster {
 
 /** Waits until a member reports that it serves clients. */
 export async function untilReady(member: Member): Promise<void> {
-  await member.process.untilPrinted('ready to serve client requests');
+  await member.process.printed('ready to serve client requests');
 }
 
 /** Kills a member if it is running, starts it again, and waits until it serves clients. */

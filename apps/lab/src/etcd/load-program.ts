@@ -1,7 +1,7 @@
 /** Builds and runs the load generator in `apps/lab/etcd-load`, which uses etcd's Go client. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { runCommand, Subprocess } from '../subprocess.js';
+import { runCommand, Subprocess } from '@synod/testing/processes';
 
 /** The flags of the load generator, which are described in its `main.go`. */
 export interface Load {

@@ -1,4 +1,6 @@
 /** Measures a node with millions of keys, and a cluster with many watches and leases. */
+
+import { residentBytes } from '@synod/testing/processes';
 import type { Comparison } from './comparison.js';
 import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
 import { runLoad } from './load-program.js';
@@ -12,8 +14,8 @@ export async function measureKeys(kind: ServerKind, keys: number, results: Compa
     const add = (name: string, value: number) =>
       results.add(`${keys.toLocaleString('en-US')} keys on one node: ${name}`, kind, value);
     const addBytesPerKey = (when: string): void => {
-      add(`resident bytes per key ${when}`, member.process.memoryBytes() / keys);
-      add(`the same without mapped files, ${when}`, member.process.memoryBytes('RssAnon') / keys);
+      add(`resident bytes per key ${when}`, residentBytes(member.process.pid) / keys);
+      add(`the same without mapped files, ${when}`, residentBytes(member.process.pid, 'RssAnon') / keys);
     };
     add('load, s', (await runLoad(cluster.urls, { workload: 'fill', keys, inFlight: 16 })).seconds);
     addBytesPerKey('after the load');

@@ -4,10 +4,11 @@
  * is comparable.
  */
 
-import { Subprocess } from '../subprocess.js';
+import { readFileSync } from 'node:fs';
+import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/processes';
 import { programFile } from '../synod-program.js';
 import type { Comparison } from './comparison.js';
-import { EtcdCluster, freeAddress, restart, type ServerKind } from './etcd-cluster.js';
+import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
 import { type Load, runLoad } from './load-program.js';
 
 /** Names of the measurements. */
@@ -87,7 +88,7 @@ function targetOf({ kind, members }: EtcdCluster, urls: readonly string[]): Targ
 
 /** Adds the highest resident memory of any member to the results. */
 export function addMemory(when: string, { kind, members }: EtcdCluster, results: Comparison): void {
-  const bytes = Math.max(...members.map((member) => member.process.memoryBytes()));
+  const bytes = Math.max(...members.map((member) => residentBytes(member.process.pid)));
   results.add(`resident memory of the largest node ${when}, MiB`, kind, bytes / 2 ** 20);
 }
 
@@ -108,12 +109,20 @@ async function measureThroughput(
   { title, ...load }: Throughput,
   results?: Comparison,
 ): Promise<void> {
-  const cpuSeconds = () => processes.reduce((sum, each) => sum + each.cpuSeconds(), 0);
+  const cpuSeconds = () => processes.reduce((sum, each) => sum + cpuSecondsOf(each), 0);
   const before = cpuSeconds();
   const { seconds } = await runLoad(urls, load);
   const name = `${title}${label}, ${load.inFlight} in flight`;
   results?.add(`${name}: per second`, kind, load.count / seconds);
   results?.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
+}
+
+/** Returns the CPU time of all threads of a process. Linux only; proc(5) gives it in ticks of 10 ms. */
+function cpuSecondsOf({ pid }: Subprocess): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    .replace(/^.*\) /, '')
+    .split(' ');
+  return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
 async function measureRest(cluster: EtcdCluster, rounds: number, results: Comparison): Promise<void> {
@@ -123,7 +132,7 @@ async function measureRest(cluster: EtcdCluster, rounds: number, results: Compar
       return `${id}=${url}`;
     }),
   );
-  const address = await freeAddress();
+  const address = await reserveAddress();
   const gateway = new Subprocess([
     process.execPath,
     programFile(),
@@ -132,7 +141,7 @@ async function measureRest(cluster: EtcdCluster, rounds: number, results: Compar
     `--listen=${address}`,
   ]);
   try {
-    await gateway.untilPrinted('gateway at');
+    await gateway.printed('gateway at');
     const all = targetOf(cluster, cluster.urls);
     const targets = [
       { ...all, label: ' to the leader', urls: [(await cluster.leader()).clientUrl] },

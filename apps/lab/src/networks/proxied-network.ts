@@ -6,6 +6,7 @@
 
 import { once } from 'node:events';
 import * as net from 'node:net';
+import { reservePorts } from '@synod/testing/processes';
 import type { Network, Place } from './network.js';
 
 /** Maximum number of bytes that a proxy buffers for one direction before it stops reading. */
@@ -43,7 +44,8 @@ export class ProxiedNetwork implements Network {
    */
   static async open(ids: readonly string[], delayMs = 0): Promise<ProxiedNetwork> {
     const network = new ProxiedNetwork(ids, delayMs);
-    for (const id of ids) network.#ownPorts.set(id, { peer: await freePort(), client: await freePort() });
+    for (const id of ids)
+      network.#ownPorts.set(id, { peer: await reservePorts(), client: await reservePorts() });
     for (const from of ids) {
       for (const to of ids) {
         network.#directions.set(keyOf(from, to), { from, to, flows: new Set(), isCut: false });
@@ -176,35 +178,4 @@ class Flow {
 
 function keyOf(from: string, to: string): string {
   return `${from}>${to}`;
-}
-
-/**
- * Ports that `freePort` has already returned. They may still look free, because their nodes may not be listening yet.
- */
-const taken = new Set<number>();
-
-/**
- * Returns a free port below the range of ephemeral ports. An ephemeral port could be taken by an outgoing connection
- * before the node listens on it.
- */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = 20_000 + Math.floor(Math.random() * 10_000);
-    if (taken.has(port) || !(await isFree(port))) continue;
-    taken.add(port);
-    return port;
-  }
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = net.createServer();
-  try {
-    server.listen(port, '127.0.0.1');
-    await once(server, 'listening');
-    server.close();
-    await once(server, 'close');
-    return true;
-  } catch {
-    return false;
-  }
 }

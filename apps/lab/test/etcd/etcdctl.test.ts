@@ -1,9 +1,8 @@
 /** Runs one script of etcdctl commands on both engines, and on etcd itself to show that its expectations are etcd's. */
 import * as path from 'node:path';
-import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EtcdCluster, freeAddress, serverKinds, untilReady } from '../../src/etcd/etcd-cluster.js';
-import { Subprocess } from '../../src/subprocess.js';
-import { requireProgram } from './installed.js';
+import { eventually, requireProgram, reserveAddress, Subprocess } from '@synod/testing/processes';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { EtcdCluster, serverKinds, untilReady } from '../../src/etcd/etcd-cluster.js';
 
 let cluster: EtcdCluster;
 let endpoints: readonly string[];
@@ -45,20 +44,18 @@ describe.each(serverKinds)('etcdctl on %s', (kind) => {
 function start(line: string, input = ''): Subprocess {
   const flags = ['--dial-timeout=30s', '--command-timeout=30s', `--endpoints=${endpoints}`];
   const child = new Subprocess(['etcdctl', ...flags, ...line.split(' ')], { input });
-  onTestFinished(() => child.stop());
+  onTestFinished(async () => void (await child.stop()));
   return child;
 }
 
-function run(line: string, input?: string): Promise<string> {
-  return start(line, input).result();
+async function run(line: string, input?: string): Promise<string> {
+  const etcdctl = start(line, input);
+  await etcdctl.result();
+  return etcdctl.output.trim();
 }
 
 async function revisionOf(line: string): Promise<number> {
   return JSON.parse(await run(`${line} -w json`)).header.revision;
-}
-
-function eventually<Value>(check: () => Promise<Value>): Promise<Value> {
-  return vi.waitFor(check, { timeout: 60_000, interval: 250 });
 }
 
 async function untilKeys(prefix: string, count: number): Promise<void> {
@@ -89,10 +86,10 @@ async function txn(): Promise<void> {
 async function watch(): Promise<void> {
   const first = await revisionOf('put w/a 1');
   const watcher = start(`watch w/ --prefix --prev-kv --rev ${first}`);
-  await watcher.untilPrinted('PUT');
+  await watcher.printed('PUT');
   await run('del w/a');
   const last = await revisionOf('put w/b last');
-  await watcher.untilPrinted('last\n');
+  await watcher.printed('last\n');
   expect(watcher.output).toBe('PUT\nw/a\n1\nDELETE\nw/a\n1\nw/a\n\nPUT\nw/b\nlast\n');
   // Another member may apply the compaction later.
   endpoints = endpoints.slice(0, 1);
@@ -119,24 +116,24 @@ async function lease(): Promise<void> {
 
 async function lock(): Promise<void> {
   const holder = start('lock mutex --ttl 3');
-  await holder.untilPrinted('mutex/');
+  await holder.printed('mutex/');
   const waiter = start('lock mutex echo acquired');
   await untilKeys('mutex/', 2);
   expect(waiter.output).toBe('');
   // The holder is killed, so only the expiry of its lease releases the lock.
   await holder.stop();
-  expect(await waiter.result()).toBe('acquired');
+  expect(await waiter.result()).toBe('acquired\n');
 }
 
 async function elect(): Promise<void> {
   const first = start('elect primary alice');
   const observer = start('elect --listen primary');
-  await observer.untilPrinted('alice');
+  await observer.printed('alice');
   const second = start('elect primary bob');
   await untilKeys('primary/', 2);
   expect(second.output).toBe('');
   await first.stop('SIGINT');
-  for (const each of [second, observer]) await each.untilPrinted('bob');
+  for (const each of [second, observer]) await each.printed('bob');
   await second.stop('SIGINT');
 }
 
@@ -200,7 +197,9 @@ async function member(): Promise<void> {
   endpoints = [(await cluster.leader()).clientUrl];
   await run('put joined yes');
   const place = await cluster.newPlace('n4');
-  const [, id] = (await run(`member add n4 --learner --peer-urls http://${await freeAddress()}`)).split(/ +/);
+  const [, id] = (await run(`member add n4 --learner --peer-urls http://${await reserveAddress()}`)).split(
+    / +/,
+  );
   expect(await run(`member update ${id} --peer-urls ${place.peerUrl}`)).toContain('updated in cluster');
   expect(await run('member list')).toContain(`${id}, unstarted, , ${place.peerUrl}`);
   expect(await run(`member remove ${id}`)).toContain('removed from cluster');

@@ -4,9 +4,9 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '@synod/testing/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Member } from '../../src/etcd/etcd-cluster.js';
-import { waitFor } from '../../src/wait-for.js';
 import { grpcClient, jsonClient } from './clients.js';
 import { type Fault, type FaultyCluster, startFaultyCluster } from './faulty-cluster.js';
 import {
@@ -37,7 +37,7 @@ it.each(['raft', 'paxos'] as const)(
       locks.map((name) => changes.filter(({ key }) => key === counterPrefix + name).length);
 
     const faults = await injectFaults(faulty, workload);
-    await waitFor('the use of both locks', async () => !increments().includes(0) || undefined);
+    await waitFor('the use of both locks', async () => !increments().includes(0));
     await workload.finish();
 
     const operations = history.operations();
@@ -75,7 +75,7 @@ async function injectFaults(
     await sleep(ms);
     await end();
     const goal = acknowledged.length + ms / 100;
-    await waitFor(`writes after ${name}`, async () => acknowledged.length >= goal || undefined);
+    await waitFor(`writes after ${name}`, async () => acknowledged.length >= goal);
     for (const member of cluster.members) expect(member.process.isRunning, member.process.output).toBe(true);
     counts[name] = (counts[name] ?? 0) + 1;
   };

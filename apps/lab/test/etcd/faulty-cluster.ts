@@ -1,6 +1,7 @@
 /** A cluster of `synod etcd` whose processes, links, disks and clocks can be made to fail. */
 import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs/promises';
+import { runCommand, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished } from 'vitest';
 import {
   EtcdCluster,
@@ -11,8 +12,6 @@ import {
 } from '../../src/etcd/etcd-cluster.js';
 import { nodeIds } from '../../src/networks/network.js';
 import { ProxiedNetwork } from '../../src/networks/proxied-network.js';
-import { runCommand } from '../../src/subprocess.js';
-import { waitFor } from '../../src/wait-for.js';
 import { postJson } from './clients.js';
 
 /** Starts a fault of some members, and returns the function that ends it. */

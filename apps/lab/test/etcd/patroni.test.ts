@@ -2,10 +2,9 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireProgram, reserveAddress, runCommand, Subprocess } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
-import { EtcdCluster, freeAddress } from '../../src/etcd/etcd-cluster.js';
-import { runCommand, Subprocess } from '../../src/subprocess.js';
-import { requireProgram } from './installed.js';
+import { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
 
 interface Database {
   readonly patroni: Subprocess;
@@ -29,7 +28,7 @@ it.runIf(process.env.SYNOD_LONG).for(['raft', 'paxos'] as const)(
     onTestFinished(() => cluster.stop());
     const first = await startDatabase('first', cluster);
     await untilResult(first, 'select pg_is_in_recovery()', 'f');
-    await first.patroni.untilPrinted('the leader with the lock');
+    await first.patroni.printed('the leader with the lock');
     const second = await startDatabase('second', cluster);
     await first.query('create table items as select 1 as id');
     await untilResult(second, 'select count(*) from items', '1');
@@ -64,7 +63,7 @@ async function startDatabase(name: string, cluster: EtcdCluster): Promise<Databa
   await fs.mkdir(directory);
   if (account.uid !== undefined) await fs.chown(directory, account.uid, account.gid);
   const programs = (await runCommand('pg_config', '--bindir')).trim();
-  const [api, address, data] = [await freeAddress(), await freeAddress(), path.join(directory, 'data')];
+  const [api, address, data] = [await reserveAddress(), await reserveAddress(), path.join(directory, 'data')];
   const configuration = {
     scope: 'pair',
     name,
@@ -91,8 +90,8 @@ async function startDatabase(name: string, cluster: EtcdCluster): Promise<Databa
     cwd: directory,
     env: { HOME: directory, PATRONI_CONFIGURATION: JSON.stringify(configuration) },
   };
-  const run = (program: string, ...args: string[]) =>
-    new Subprocess([path.join(programs, program), ...args], options).result();
+  const run = async (program: string, ...args: string[]) =>
+    (await new Subprocess([path.join(programs, program), ...args], options).result()).trim();
   const patroni = new Subprocess(['patroni'], options);
   const crash = async (): Promise<void> => {
     patroni.signal('SIGKILL');
