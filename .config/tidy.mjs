@@ -38,7 +38,7 @@ const allowedInPure = {
   // A separate entry point that starts processes and opens ports for tests.
   'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
   // The transport interface returns promises.
-  'packages/testing/src/conformance/transport/': ['async', 'await', 'Promise'],
+  'packages/testing/src/conformance/transport-': ['async', 'await', 'Promise'],
   'packages/core/src/transport-callbacks.ts': ['async', 'await'],
   // Test cases for the storage interface, which returns promises.
   'packages/testing/src/conformance/storage-': ['async', 'await', 'Promise'],

@@ -1,13 +1,6 @@
 /** Runs three engines in one thread and records their messages in a table. */
-import {
-  type ConsensusEngine,
-  decodeUtf8,
-  type EngineMessage,
-  type EngineStart,
-  type MessageCodec,
-  type NodeId,
-} from '@synod/core';
-import { EngineCluster } from '@synod/testing/conformance';
+import type { ConsensusEngine, EngineMessage, EngineStart, MessageCodec, NodeId } from '@synod/core';
+import { SteppedCluster } from '@synod/testing';
 
 /** An engine, with a function that describes its messages. */
 export interface TracedEngine<Message extends EngineMessage> {
@@ -25,7 +18,7 @@ interface Line {
 
 /** A cluster whose messages are recorded. */
 export class TracedCluster<Message extends EngineMessage> {
-  readonly cluster: EngineCluster<Message>;
+  readonly cluster: SteppedCluster<Message>;
   readonly #words: (message: Message) => string;
   readonly #rows: string[] = [];
   readonly #applied = new Map<NodeId, number>();
@@ -37,7 +30,7 @@ export class TracedCluster<Message extends EngineMessage> {
     this.#words = words;
     // The election timeout of n3 is shorter than that of n2.
     const priority = (id: NodeId) => (id === 'n2' ? 8 : 10);
-    this.cluster = new EngineCluster({
+    this.cluster = new SteppedCluster({
       create: (start) => create({ priority: priority(start.id), ...start }),
       codec,
     });
@@ -47,7 +40,7 @@ export class TracedCluster<Message extends EngineMessage> {
 
   /** Starts to record applied commands. */
   begin(): void {
-    for (const [id, node] of this.cluster.nodes) this.#applied.set(id, node.applied.length);
+    for (const [id, node] of this.cluster.nodes) this.#applied.set(id, node.commands.length);
   }
 
   /** Adds a remark to the table. */
@@ -62,7 +55,7 @@ export class TracedCluster<Message extends EngineMessage> {
       this.#trips++;
       const messages = cluster.network;
       cluster.network = [];
-      this.#writeDown(messages.filter(({ from, to }) => !cluster.isCut(from, to)));
+      this.#writeDown(messages.filter((message) => cluster.canDeliver(message)));
       for (const message of messages) cluster.deliver(message);
       this.#writeApplied();
     }
@@ -81,11 +74,7 @@ export class TracedCluster<Message extends EngineMessage> {
 
   /** Whether nodes have applied a command. */
   hasApplied(command: string, ...ids: NodeId[]): boolean {
-    return ids.every((id) =>
-      this.cluster
-        .node(id)
-        .applied.some(({ kind, data }) => kind === 'command' && decodeUtf8(data) === command),
-    );
+    return ids.every((id) => this.cluster.node(id).commands.includes(command));
   }
 
   /** Returns the table. */
@@ -118,12 +107,10 @@ export class TracedCluster<Message extends EngineMessage> {
   }
 
   #writeApplied(): void {
-    for (const [id, { applied }] of this.cluster.nodes) {
-      const before = this.#applied.get(id) ?? 0;
-      this.#applied.set(id, applied.length);
-      const commands = applied.slice(before).filter(({ kind }) => kind === 'command');
-      if (commands.length === 0) continue;
-      this.note(`${id} applies ${commands.map(({ data }) => decodeUtf8(data)).join(', ')}`);
+    for (const [id, { commands }] of this.cluster.nodes) {
+      const added = commands.slice(this.#applied.get(id) ?? 0);
+      this.#applied.set(id, commands.length);
+      if (added.length > 0) this.note(`${id} applies ${added.join(', ')}`);
     }
   }
 

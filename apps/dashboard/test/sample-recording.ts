@@ -1,9 +1,9 @@
 // Records three real engines that elect n1 and commit writes, optionally with a planted defect.
-import { createMembership, EffectExecutor, type EngineInput, type EngineKind, encodeUtf8 } from '@synod/core';
+import { type ConsensusEngine, type EngineInput, type EngineKind, encodeUtf8 } from '@synod/core';
 import { EngineRecorder } from '@synod/core/recording';
-import { DiskModel } from '@synod/testing';
+import { SteppedCluster } from '@synod/testing';
 import type { RecordingFile } from '../src/recordings/load-recording.js';
-import { type Message, protocols, throughCodec } from '../src/viewer/protocols.js';
+import { type Message, protocols } from '../src/viewer/protocols.js';
 
 /** What the sample contains. Defects affect n2. */
 export interface Sample {
@@ -16,81 +16,52 @@ export interface Sample {
   readonly otherBuildAtWrite?: number;
 }
 
-const ids = ['n1', 'n2', 'n3'];
-const ignore = () => undefined;
-
 /** Returns one file per node. */
 export function sampleRecording(kind: EngineKind, sample: Sample = {}): RecordingFile[] {
-  const queue: [string, EngineInput<Message>][] = [];
-  const clock = { nowUs: 1_700_000_000_000_000 };
-  const nodes = ids.map((id) => recordedNode(kind, id, id === 'n2' ? sample : {}, queue, clock));
+  const { codec, createEngine } = protocols[kind];
+  const recorded: {
+    unrecorded: ConsensusEngine<Message>;
+    recorder: EngineRecorder<Message>;
+    blocks: Uint8Array[];
+  }[] = [];
+  const applied = new Map<string, number>();
+  let nowUs = 1_700_000_000_000_000;
+  const cluster = new SteppedCluster<Message>({
+    codec,
+    create: (start) => {
+      const { clockBehindUs = 0, wrongHashFromIndex = Infinity } = start.id === 'n2' ? sample : {};
+      const unrecorded = createEngine({ ...start, seed: start.id });
+      const blocks: Uint8Array[] = [];
+      const index = () => applied.get(start.id) ?? 0;
+      const recorder = new EngineRecorder(unrecorded, {
+        codec,
+        checkEveryUs: 60_000_000,
+        nowUs: () => nowUs - clockBehindUs,
+        write: (block) => blocks.push(block),
+        stateHash: () => (index() >= wrongHashFromIndex ? 'wrong' : `${index()}`),
+      });
+      recorded.push({ unrecorded, recorder, blocks });
+      return recorder.engine;
+    },
+    observe: ({ id, machineIndex }) => applied.set(id, machineIndex),
+  });
   const run = (input: EngineInput<Message>) => {
-    queue.push(['n1', input]);
-    for (const [id, next] of queue) {
-      clock.nowUs += 1000;
-      nodes[ids.indexOf(id)]?.step(next);
+    nowUs += 1000;
+    cluster.step('n1', input);
+    for (let message = cluster.network.shift(); message !== undefined; message = cluster.network.shift()) {
+      nowUs += 1000;
+      cluster.deliver(message);
     }
-    queue.length = 0;
   };
   run({ type: 'campaign' });
   for (let proposal = 1; proposal <= (sample.writes ?? 10); proposal++) {
-    if (proposal === sample.otherBuildAtWrite) nodes[1]?.unrecorded.step({ type: 'campaign' });
+    if (proposal === sample.otherBuildAtWrite) recorded[1]?.unrecorded.step({ type: 'campaign' });
     run({ type: 'propose', commands: [{ proposal, data: encodeUtf8(`${sample.value ?? 'v'}${proposal}`) }] });
     run({ type: 'tick' });
   }
-  return nodes.map((node) => node.finish());
-}
-
-function recordedNode(
-  kind: EngineKind,
-  id: string,
-  defects: Sample,
-  queue: [string, EngineInput<Message>][],
-  clock: { nowUs: number },
-) {
-  const unrecorded = protocols[kind].createEngine({
-    id,
-    group: 0,
-    seed: id,
-    membership: createMembership(ids),
-    recovered: new DiskModel().recover(),
+  return recorded.map(({ unrecorded, recorder, blocks }) => {
+    recorder.note('the disk is full');
+    recorder.end('stopped');
+    return { name: `${unrecorded.id}.synodrec`, bytes: Buffer.concat(blocks) };
   });
-  const blocks: Uint8Array[] = [];
-  let applied = 0;
-  const recorder = new EngineRecorder(unrecorded, {
-    codec: protocols[kind].codec,
-    checkEveryUs: 60_000_000,
-    nowUs: () => clock.nowUs - (defects.clockBehindUs ?? 0),
-    write: (block) => blocks.push(block),
-    stateHash: () => (applied >= (defects.wrongHashFromIndex ?? Infinity) ? 'wrong' : `${applied}`),
-  });
-  const { engine } = recorder;
-  const executor: EffectExecutor<Message> = new EffectExecutor({
-    step: (input) => engine.step(input),
-    send: (messages) => {
-      for (const message of messages)
-        queue.push([message.to, { type: 'receive', message: throughCodec(kind, message) }]);
-    },
-    save: (save) => executor.saved(save),
-    apply: (entries) => {
-      applied += entries.length;
-      engine.step({ type: 'applied', through: applied });
-    },
-    sendSnapshot: ignore,
-    install: ignore,
-    answer: ignore,
-  });
-  return {
-    unrecorded,
-    step(input: EngineInput<Message>): void {
-      engine.step(input);
-      for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects())
-        executor.execute(effects);
-    },
-    finish(): RecordingFile {
-      recorder.note('the disk is full');
-      recorder.end('stopped');
-      return { name: `${id}.synodrec`, bytes: Buffer.concat(blocks) };
-    },
-  };
 }

@@ -1,6 +1,6 @@
 /** A cluster of Multi-Paxos engines that tests control step by step. */
 import type { NodeId } from '@synod/core';
-import { EngineCluster } from '@synod/testing/conformance';
+import { SteppedCluster } from '@synod/testing';
 import {
   createMultiPaxosEngine,
   type MultiPaxosLimits,
@@ -17,15 +17,15 @@ export interface TestClusterOptions extends MultiPaxosLimits {
 }
 
 /** All nodes, and the messages between them. */
-export class TestCluster extends EngineCluster<MultiPaxosMessage> {
+export class TestCluster extends SteppedCluster<MultiPaxosMessage> {
   constructor(options: TestClusterOptions = {}) {
     const { ids, spare, seed, ...limits } = options;
     super({
       create: (start) => createMultiPaxosEngine({ ...limits, ...start }),
       codec: multiPaxosMessageCodec,
-      ...(ids === undefined ? {} : { ids }),
-      ...(spare === undefined ? {} : { spare }),
-      ...(seed === undefined ? {} : { seed }),
+      ids,
+      spare,
+      seed,
     });
   }
 }

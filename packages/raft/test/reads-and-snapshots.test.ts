@@ -79,7 +79,7 @@ describe('§8 and dissertation §6.4: linearizable reads', () => {
     cluster.elect('n1');
     const { engine } = cluster.node('n1');
     for (let context = 1; context <= 500; context++) engine.step({ type: 'read', context, mode: 'index' });
-    cluster.executeEffects('n1');
+    cluster.node('n1').executeEffects();
     expect(cluster.network.filter((message) => message.type === 'heartbeat')).toHaveLength(2);
     cluster.deliverAll();
     expect(cluster.node('n1').reads.size).toBe(500);

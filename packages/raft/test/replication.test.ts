@@ -392,9 +392,9 @@ describe('receipts (asynchronous storage)', () => {
       ({ index: 2, term, kind: 'command', data: encodeUtf8(`of ${term}`) }) as const;
     cluster.step('n3', { type: 'receive', message: { ...append, term: 2, entries: [entry(2)] } });
     cluster.step('n3', { type: 'receive', message: { ...append, from: 'n2', term: 3, entries: [entry(3)] } });
-    cluster.save('n3', false); // the save of the entry of term 2 completes late
+    cluster.node('n3').saveOldest(); // the save of the entry of term 2 completes late
     expect(cluster.node('n3').engine.status().durableIndex).toBe(1);
-    cluster.save('n3', false);
+    cluster.node('n3').saveOldest();
     expect(cluster.node('n3').engine.status().durableIndex).toBe(2);
     expect(cluster.node('n3').log).toEqual(['1:1.1', '3:of 3']);
   });

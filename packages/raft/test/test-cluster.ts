@@ -1,6 +1,6 @@
 /** A cluster of Raft engines that tests control step by step. */
 import { encodeUtf8, type NodeId } from '@synod/core';
-import { DiskModel, EngineCluster } from '@synod/testing/conformance';
+import { DiskModel, SteppedCluster } from '@synod/testing';
 import {
   createRaftEngine,
   encodeHardState,
@@ -9,7 +9,7 @@ import {
   raftMessageCodec,
 } from '../src/index.js';
 
-export { membersOf } from '@synod/testing/conformance';
+export { membersOf } from '@synod/testing';
 
 /** Options of a test cluster. Limits apply to all nodes. */
 export interface TestClusterOptions extends RaftLimits {
@@ -24,16 +24,16 @@ export interface TestClusterOptions extends RaftLimits {
 }
 
 /** All nodes, and the messages between them. */
-export class TestCluster extends EngineCluster<RaftMessage> {
+export class TestCluster extends SteppedCluster<RaftMessage> {
   constructor(options: TestClusterOptions = {}) {
     const { ids, spare, limitsOf = {}, seed, disks, ...limits } = options;
     super({
       create: (start) => createRaftEngine({ ...limits, ...limitsOf[start.id], ...start }),
       codec: raftMessageCodec,
-      ...(ids === undefined ? {} : { ids }),
-      ...(spare === undefined ? {} : { spare }),
-      ...(seed === undefined ? {} : { seed }),
-      ...(disks === undefined ? {} : { disks }),
+      ids,
+      spare,
+      seed,
+      disks,
     });
   }
 }

@@ -150,7 +150,7 @@ const etcdSmallSuites: Suite = {
     ['RawNodeBoundedLogGrowthWithPartition', 'replication-backpressure'],
     [
       'RawNodeConsumeReady',
-      'testing/src/conformance/effect-cases.ts: the engine returns each effect only once',
+      'testing/src/conformance/engine-suite.ts: the engine returns each effect only once',
     ],
     ['confchange/joint_autoleave', 'membership-joint'],
     ['confchange/joint_idempotency', 'membership-invalid'],

@@ -4,6 +4,8 @@
  * simulate a full disk, I/O errors and flipped bits. All random choices come from a seed, so a failing test can be
  * repeated.
  *
+ * {@link SteppedCluster} runs consensus engines in one thread, with a network and disks that the caller controls.
+ *
  * @example Unsynced data may be lost in a power failure.
  * ```ts
  * import { Random } from '@synod/core';
@@ -19,6 +21,8 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
-export { DiskModel } from './conformance/disk-model.js';
 export { type DriveOptions, SimulatedDrive } from './drive/simulated-drive.js';
 export type { DriveOperation } from './drive/simulated-file-system.js';
+export { DiskModel } from './stepped/disk-model.js';
+export { membersOf, SteppedCluster, type SteppedClusterOptions } from './stepped/stepped-cluster.js';
+export type { NodeActivity, SteppedNode } from './stepped/stepped-node.js';

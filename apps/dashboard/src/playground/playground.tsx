@@ -1,11 +1,43 @@
 /** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
-import { type Editor, flightsAt, indexAt, stateAt, stepsAround } from '../viewer/trace.js';
+
+import { parseInteger } from '@synod/core';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { messageOf } from '../formatting.js';
+import { protocols } from '../viewer/protocols.js';
+import { type Editor, flightsAt, indexAt, type Step, stateAt, stepsAround } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
-import { addAction, pastActions, removeAction } from './scene.js';
-import { type Action, formatAction, isCutAfter } from './script.js';
-import { SetupBar } from './setup-bar.js';
+import { lessons } from './lessons.js';
+import {
+  addAction,
+  formatLink,
+  openLesson,
+  openLink,
+  openScript,
+  pastActions,
+  removeAction,
+  type Scene,
+} from './scene.js';
+import { type Action, formatAction, isCutAfter, type Script, scriptLimits } from './script.js';
 import { isPossible } from './simulation.js';
-import { type SceneControl, useScene } from './use-scene.js';
+
+interface State {
+  readonly scene: Scene;
+  /** Links to the scenes before each change, oldest first. */
+  readonly earlier: readonly string[];
+  /** Why the last change was refused. */
+  readonly problem?: string;
+}
+
+/** The scene and the functions that change it. */
+interface SceneControl extends State {
+  readonly go: (step: Step | undefined) => void;
+  /** Replaces the scene. If `next` throws, the scene stays and `problem` is set. */
+  readonly change: (next: () => Scene) => void;
+  readonly undo: () => void;
+}
+
+// Delay before the URL is updated, because browsers limit how often a page may change its URL.
+const addressDelayMs = 300;
 
 /** The playground. */
 export function Playground() {
@@ -25,6 +57,47 @@ export function Playground() {
       <ScriptPanel {...control} />
     </div>
   );
+}
+
+/** Holds the current scene, and keeps it in sync with the page's URL. */
+function useScene(): SceneControl {
+  const [state, setState] = useState(stateOfAddress);
+  useLayoutEffect(() => {
+    // A fragment without parameters, such as the anchor of a heading, must not discard the user's script.
+    const open = () =>
+      setState((current) => (location.hash.includes('?') ? stateOfAddress() : { ...current }));
+    addEventListener('hashchange', open);
+    return () => removeEventListener('hashchange', open);
+  }, []);
+  useLayoutEffect(() => {
+    const { href } = location;
+    const timer = setTimeout(() => {
+      if (location.href === href && state.problem === undefined)
+        history.replaceState(history.state, '', formatLink(state.scene));
+    }, addressDelayMs);
+    return () => clearTimeout(timer);
+  }, [state]);
+  const { scene, earlier } = state;
+  return {
+    go: (step) => step && setState({ earlier, scene: { ...scene, position: step.position } }),
+    change: (next) => {
+      try {
+        setState({ scene: next(), earlier: [...earlier, formatLink(scene)] });
+      } catch (error) {
+        setState({ scene, earlier, problem: `This change is not possible: ${messageOf(error)}` });
+      }
+    },
+    undo: () => setState({ scene: openLink(earlier.at(-1) ?? ''), earlier: earlier.slice(0, -1) }),
+    ...state,
+  };
+}
+
+function stateOfAddress(): State {
+  try {
+    return { scene: openLink(location.hash), earlier: [] };
+  } catch (error) {
+    return { scene: openLink(''), earlier: [], problem: `The link is not valid: ${messageOf(error)}` };
+  }
 }
 
 function Guide({ scene: { captions, position }, go }: SceneControl) {
@@ -131,5 +204,113 @@ function ScriptPanel({ scene, go, change }: SceneControl) {
         })}
       </ol>
     </section>
+  );
+}
+
+/** The bar above the playground: a lesson or the cluster's settings, and the undo and share buttons. */
+function SetupBar(control: SceneControl) {
+  const { scene, earlier, change, undo } = control;
+  const { engine } = scene.script;
+  return (
+    <div class="toolbar is-setup">
+      <nav class="toolbar lessons" aria-label="Lessons">
+        <button
+          type="button"
+          aria-current={scene.lesson === undefined}
+          onClick={() => change(() => openLink(`?engine=${engine}`))}
+        >
+          Free play
+        </button>
+        {lessons.map((lesson) => (
+          <button
+            key={lesson.id}
+            type="button"
+            aria-current={lesson === scene.lesson}
+            onClick={() => change(() => openLesson(lesson, engine))}
+          >
+            {lesson.title}
+          </button>
+        ))}
+      </nav>
+      <div class="toolbar">
+        <Settings {...control} />
+        <button type="button" disabled={earlier.length === 0} onClick={undo}>
+          Undo
+        </button>
+        <CopyButton link={formatLink(scene)} />
+      </div>
+    </div>
+  );
+}
+
+function Settings({ scene: { script, lesson }, change }: SceneControl) {
+  const set = (changes: Partial<Script>) =>
+    change(() => {
+      const next = { ...script, ...changes };
+      parseInteger(next.seed, 'seed', 0, scriptLimits.seed);
+      return lesson === undefined ? openScript(next) : openLesson(lesson, next.engine);
+    });
+  return (
+    <>
+      <select
+        aria-label="Engine"
+        value={script.engine}
+        onChange={(event) => set({ engine: event.currentTarget.value === 'paxos' ? 'paxos' : 'raft' })}
+      >
+        {(lesson?.engines ?? (['raft', 'paxos'] as const)).map((engine) => (
+          <option key={engine} value={engine}>
+            {protocols[engine].name}
+          </option>
+        ))}
+      </select>
+      {lesson === undefined && (
+        <>
+          <select
+            aria-label="Cluster size"
+            value={script.nodeCount}
+            onChange={(event) => set({ nodeCount: Number(event.currentTarget.value), actions: [] })}
+          >
+            <option value={3}>3 nodes</option>
+            <option value={5}>5 nodes</option>
+          </select>
+          <label>
+            seed
+            <input
+              type="number"
+              min={0}
+              max={scriptLimits.seed}
+              value={script.seed}
+              onChange={(event) => set({ seed: Number(event.currentTarget.value) })}
+            />
+          </label>
+          <label>
+            <input
+              type="checkbox"
+              checked={script.hasTimeouts}
+              onChange={() => set({ hasTimeouts: !script.hasTimeouts })}
+            />
+            election timeouts
+          </label>
+        </>
+      )}
+    </>
+  );
+}
+
+function CopyButton({ link }: { readonly link: string }) {
+  const [result, setResult] = useState({ link: '', text: '' });
+  async function copy(): Promise<void> {
+    try {
+      await navigator.clipboard.writeText(new URL(link, location.href).href);
+      setResult({ link, text: 'Copied' });
+    } catch {
+      // The clipboard needs HTTPS and the user's permission.
+      setResult({ link, text: 'Copy it from the address bar' });
+    }
+  }
+  return (
+    <button type="button" aria-live="polite" onClick={() => void copy()}>
+      {result.link === link ? result.text : 'Copy link'}
+    </button>
   );
 }

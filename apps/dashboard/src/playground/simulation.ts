@@ -2,8 +2,20 @@
  * Runs a cluster in simulated time. At most one tick or delivery happens per millisecond, so a timestamp identifies a
  * point between two steps. An action that is inserted at that point leaves all earlier steps unchanged.
  */
-import { type EngineStatus, encodeUtf8, invariant, type NodeId, Random } from '@synod/core';
-import { type Message, messageName } from '../viewer/protocols.js';
+import {
+  type ConsensusEngine,
+  decodeUtf8,
+  type EngineInput,
+  type EngineStart,
+  type EngineStatus,
+  encodeUtf8,
+  invariant,
+  type NodeId,
+  Random,
+} from '@synod/core';
+import { type NodeActivity, SteppedCluster, type SteppedNode } from '@synod/testing';
+import { type Message, messageName, protocols, throughCodec } from '../viewer/protocols.js';
+import { StepBuilder } from '../viewer/step-builder.js';
 import { createTrace, type Flight, type Step, type Trace } from '../viewer/trace.js';
 import {
   type Action,
@@ -15,7 +27,6 @@ import {
   type Setup,
   type TimedAction,
 } from './script.js';
-import { SimulatedNode } from './simulated-node.js';
 
 /** A script and its result. */
 export interface Run {
@@ -23,6 +34,14 @@ export interface Run {
   readonly trace: Trace;
   /** The step of each action of the script. */
   readonly actionSteps: readonly Step[];
+}
+
+/** A node, whose state machine holds the last command as its value. It reports what it does to its `builder`. */
+interface SimulatedNode {
+  readonly id: NodeId;
+  readonly builder: StepBuilder;
+  /** Why the node is stopped; `undefined` while it is running. */
+  stopped: 'down' | 'paused' | undefined;
 }
 
 const tickMs = 100;
@@ -45,6 +64,7 @@ export class Simulation {
   nowMs = 0;
   readonly steps: Step[] = [];
   readonly #setup: Setup;
+  readonly #cluster: SteppedCluster<Message>;
   readonly #nodes = new Map<NodeId, SimulatedNode>();
   readonly #actions: TimedAction[] = [];
   readonly #actionSteps: Step[] = [];
@@ -55,9 +75,16 @@ export class Simulation {
 
   constructor(setup: Setup) {
     this.#setup = setup;
-    for (const id of nodesOf(setup)) {
-      const node = new SimulatedNode(id, setup, (message) => this.#send(message));
-      this.#nodes.set(id, node);
+    const ids = nodesOf(setup);
+    for (const id of ids) this.#nodes.set(id, { id, builder: new StepBuilder(), stopped: undefined });
+    this.#cluster = new SteppedCluster({
+      create: (start) => createEngine(setup, start),
+      codec: protocols[setup.engine].codec,
+      ids,
+      seed: setup.seed,
+      observe: (node, activity) => this.#observe(node, activity),
+    });
+    for (const node of this.#nodes.values()) {
       node.builder.note('starts with an empty log');
       this.#finishStep(node);
     }
@@ -65,7 +92,7 @@ export class Simulation {
 
   /** Returns the current status of a node's engine. */
   status(id: NodeId): EngineStatus {
-    return this.#node(id).engine.status();
+    return this.#cluster.node(id).engine.status();
   }
 
   /** Advances the time by one millisecond. */
@@ -74,7 +101,9 @@ export class Simulation {
     const ticking = this.#nodes.get(`n${this.nowMs % tickMs}`);
     if (ticking === undefined) return this.#deliverNext();
     if (ticking.stopped !== undefined) return;
-    ticking.tick();
+    // With election timeouts disabled, a tick that would start an election is skipped.
+    if (this.#setup.hasTimeouts || !campaignsAtNextTick(this.#cluster.node(ticking.id).engine))
+      this.#step(ticking, { type: 'tick' });
     this.#finishStep(ticking);
   }
 
@@ -116,7 +145,7 @@ export class Simulation {
       if (node.stopped !== undefined) continue;
       this.#flights.delete(flight);
       node.builder.received.push(flight);
-      node.step({ type: 'receive', message: flight.message });
+      this.#step(node, { type: 'receive', message: flight.message });
       return this.#finishStep(node);
     }
   }
@@ -147,20 +176,24 @@ export class Simulation {
       case 'write': {
         const value = `v${++this.#writes}`;
         builder.note(`is asked to write ${value}`, 'note');
-        return node.step({ type: 'propose', commands: [{ proposal: request, data: encodeUtf8(value) }] });
+        return this.#step(node, {
+          type: 'propose',
+          commands: [{ proposal: request, data: encodeUtf8(value) }],
+        });
       }
       case 'read':
         builder.note('is asked to read the value', 'note');
-        return node.step({ type: 'read', context: request, mode: 'index' });
+        return this.#step(node, { type: 'read', context: request, mode: 'index' });
       case 'campaign':
         builder.note('is asked to start an election', 'election');
-        return node.step({ type: 'campaign' });
+        return this.#step(node, { type: 'campaign' });
       case 'crash':
         node.stopped = 'down';
         return builder.note('crashes, and keeps only what is on its disk', 'fault');
       case 'restart':
         builder.note('restarts from its disk', 'note');
-        return node.restart();
+        node.stopped = undefined;
+        return this.#cluster.restart(node.id);
       case 'pause':
         node.stopped = 'paused';
         return builder.note('is paused: its timers stop, and messages to it wait', 'fault');
@@ -168,6 +201,22 @@ export class Simulation {
         node.stopped = undefined;
         return builder.note('resumes', 'note');
     }
+  }
+
+  #step({ id, builder }: SimulatedNode, input: EngineInput<Message>): void {
+    builder.input(input);
+    this.#cluster.step(id, input);
+  }
+
+  #observe(node: SteppedNode<Message>, activity: NodeActivity<Message>): void {
+    const { builder } = this.#node(node.id);
+    if (activity.type === 'effects') builder.effects(activity.effects);
+    if (activity.type === 'answered')
+      builder.note(`answers a read with ${node.commands.at(-1) ?? 'no value'}`, 'note');
+    if (activity.type !== 'applied') return;
+    for (const { data, proposal } of activity.entries)
+      if (proposal !== undefined)
+        builder.note(`confirms the write of ${decodeUtf8(data)} to its client`, 'note');
   }
 
   #send(message: Message): void {
@@ -183,9 +232,11 @@ export class Simulation {
     this.#flights.delete(flight);
   }
 
-  #finishStep({ builder, engine, stopped }: SimulatedNode): void {
+  #finishStep({ id, builder, stopped }: SimulatedNode): void {
+    for (const message of this.#cluster.network.splice(0))
+      this.#send(throughCodec(this.#setup.engine, message));
     this.#idleUntilUs = 0;
-    const step = builder.finish(engine.status(), { atUs: this.nowMs * 1000, role: stopped });
+    const step = builder.finish(this.status(id), { atUs: this.nowMs * 1000, role: stopped });
     if (step !== undefined) this.steps.push(step);
   }
 
@@ -194,6 +245,26 @@ export class Simulation {
     invariant(node !== undefined, 'actions and messages name nodes of the cluster');
     return node;
   }
+}
+
+function createEngine({ engine, hasTimeouts }: Setup, start: EngineStart): ConsensusEngine<Message> {
+  return protocols[engine].createEngine({
+    ...start,
+    heartbeatTicks: 3,
+    // With timeouts disabled, ticks stop just before an election. The lower priority delays that point, so that by
+    // then the node no longer considers its leader active and can vote for another node.
+    priority: hasTimeouts ? 10 : 9,
+    // One entry per message, so that each can be dropped separately.
+    ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),
+  });
+}
+
+function campaignsAtNextTick(engine: ConsensusEngine<Message>): boolean {
+  const trial = engine.clone();
+  trial.step({ type: 'tick' });
+  return (
+    trial.takeEffects()?.events.some((event) => event.type === 'campaignStarted' && event.preVote) === true
+  );
 }
 
 /**

@@ -6,7 +6,6 @@
  */
 import {
   type EngineMessage,
-  type Entry,
   encodeUtf8,
   type LogIndex,
   type Member,
@@ -15,13 +14,13 @@ import {
   type ReadMode,
   type Term,
 } from '@synod/core';
-import { assert } from './contract-check.js';
-import type { EngineCluster } from './engine-cluster.js';
+import { assert } from '../stepped/contract-check.js';
+import type { SteppedCluster } from '../stepped/stepped-cluster.js';
 
 /** Options of a fault injection run. */
 export interface FaultInjection<Message extends EngineMessage> {
-  /** Creates the cluster. May draw its limits from `random`. */
-  readonly create: (nodes: FaultedNodes) => EngineCluster<Message>;
+  /** Creates the cluster, with its checks on. May draw its limits from `random`. */
+  readonly create: (nodes: FaultedNodes) => SteppedCluster<Message>;
   /** Number of random steps before the recovery phase. Default 3000. */
   readonly steps?: number;
   /** Whether a majority may be down at the same time. Default `false`: at most a minority is down. */
@@ -79,7 +78,7 @@ class FaultRun<Message extends EngineMessage> {
   readonly #random: Random;
   readonly #voters: readonly NodeId[];
   readonly #nodes: readonly NodeId[];
-  readonly #cluster: EngineCluster<Message>;
+  readonly #cluster: SteppedCluster<Message>;
   readonly #safety = new SafetyCheck();
   readonly #loss: number;
   readonly #repetition: number;
@@ -121,7 +120,7 @@ class FaultRun<Message extends EngineMessage> {
     const dice = random.float();
     if (dice < 0.35) cluster.step(this.#options.leases === true ? this.#nextDue() : id, { type: 'tick' });
     else if (dice < 0.75) this.#deliverOne();
-    else if (dice < 0.88) cluster.save(id, random.chance(0.5));
+    else if (dice < 0.88) random.chance(0.5) ? cluster.save(id) : cluster.node(id).saveOldest();
     else if (dice < 0.94) {
       const proposal = ++this.#proposals;
       cluster.step(id, { type: 'propose', commands: [{ proposal, data: encodeUtf8(`${proposal}`) }] });
@@ -172,15 +171,16 @@ class FaultRun<Message extends EngineMessage> {
 
   #crashOrRestart(id: NodeId): void {
     const cluster = this.#cluster;
-    if (cluster.down.has(id)) return cluster.restart(id);
-    const isMinority = cluster.down.size + 1 <= Math.floor((this.#voters.length - 1) / 2);
+    const node = cluster.node(id);
+    if (!node.up) return node.restart();
+    const down = [...cluster.nodes.values()].filter(({ up }) => !up);
+    const isMinority = down.length + 1 <= Math.floor((this.#voters.length - 1) / 2);
     if (this.#options.majorityCrashes === true) {
       // Nodes restart three times as often as they crash. Otherwise a majority would be down most of the time.
       if (!this.#random.chance(1 / 3)) return;
     } else if (!isMinority) return;
     // The disk completes some of the pending writes, in order; the others are lost.
-    const node = cluster.node(id);
-    while (node.unsaved.length > 0 && this.#random.chance(0.5)) cluster.save(id, false);
+    while (node.unsaved.length > 0 && this.#random.chance(0.5)) node.saveOldest();
     const messages = cluster.network;
     cluster.crash(id);
     cluster.network = messages; // Messages that the node had sent may still arrive.
@@ -220,12 +220,9 @@ class FaultRun<Message extends EngineMessage> {
   #recover(): void {
     const cluster = this.#cluster;
     cluster.heal();
-    for (const id of [...cluster.down]) cluster.restart(id);
+    for (const node of cluster.nodes.values()) if (!node.up) node.restart();
     cluster.autoSave = true;
-    for (const id of cluster.nodes.keys()) {
-      cluster.save(id);
-      cluster.executeEffects(id);
-    }
+    for (const id of cluster.nodes.keys()) cluster.save(id);
     cluster.deliverAll();
     cluster.tick(120);
     this.#safety.check(cluster);
@@ -244,11 +241,9 @@ class FaultRun<Message extends EngineMessage> {
   }
 }
 
-/** Checks the safety properties over all nodes and restarts. */
+/** Checks reads and events, and counts what happened. The cluster checks the other safety properties itself. */
 class SafetyCheck {
-  readonly #leaders = new Map<Term, NodeId>();
-  readonly #chosen = new Map<LogIndex, Entry>();
-  readonly #commit = new Map<string, LogIndex>();
+  readonly #leaderTerms = new Set<Term>();
   readonly #requested = new Map<number, { readonly mode: ReadMode; readonly least: LogIndex }>();
   readonly #memberships = new Set<LogIndex>();
   readonly #reads = { index: 0, lease: 0, quorum: 0 };
@@ -259,25 +254,20 @@ class SafetyCheck {
     this.#requested.set(context, { mode, least: this.#highest });
   }
 
-  check<Message extends EngineMessage>(cluster: EngineCluster<Message>): void {
+  check<Message extends EngineMessage>(cluster: SteppedCluster<Message>): void {
     for (const node of cluster.nodes.values()) {
-      if (cluster.down.has(node.id)) continue;
-      const { role, term, id, commitIndex } = node.engine.status();
+      if (!node.up) continue;
       for (const event of node.events) {
         assert(event.type !== 'dataLossFound', 'no engine reports data loss without data loss');
         if (event.type === 'transferEnded' && !event.stillLeads) this.#transfers++;
+        if (event.type === 'roleChanged' && event.to === 'leader') this.#leaderTerms.add(event.term);
       }
       node.events = [];
-      if (role === 'leader') {
-        const known = this.#leaders.get(term) ?? id;
-        assert(known === id, `election safety: one leader in term ${term}, not ${known} and ${id}`);
-        this.#leaders.set(term, id);
+      if (node.reads.size > 0) this.#checkReads(node.reads);
+      for (const { index, kind } of node.applied) {
+        if (kind === 'membership') this.#memberships.add(index);
+        this.#highest = Math.max(this.#highest, index);
       }
-      const start = `${node.id}/${node.restarts}`;
-      assert(commitIndex >= (this.#commit.get(start) ?? 0), 'commit indexes never decrease');
-      this.#commit.set(start, commitIndex);
-      this.#checkReads(node.reads);
-      for (const entry of node.applied) this.#checkApplied(entry);
       node.applied = [];
     }
   }
@@ -296,20 +286,10 @@ class SafetyCheck {
     reads.clear();
   }
 
-  #checkApplied(entry: Entry): void {
-    const known = this.#chosen.get(entry.index);
-    const isSame =
-      known === undefined || (known.term === entry.term && known.data.join() === entry.data.join());
-    assert(isSame, `state machine safety: one entry at index ${entry.index}`);
-    this.#chosen.set(entry.index, entry);
-    if (entry.kind === 'membership') this.#memberships.add(entry.index);
-    this.#highest = Math.max(this.#highest, entry.index);
-  }
-
   result(): Omit<FaultInjectionResult, 'trace'> {
     return {
       commits: this.#highest,
-      leaderTerms: this.#leaders.size,
+      leaderTerms: this.#leaderTerms.size,
       memberships: this.#memberships.size,
       transfers: this.#transfers,
       reads: this.#reads,

@@ -3,12 +3,9 @@
  *
  * @packageDocumentation
  */
-export { ConformanceError } from './contract-check.js';
-export { DiskModel } from './disk-model.js';
-export { EngineCluster, type EngineClusterOptions } from './engine-cluster.js';
-export { EngineNode, membersOf, type StartEngine } from './engine-node.js';
+export { ConformanceError } from '../stepped/contract-check.js';
 export { engineCases } from './engine-suite.js';
-export type { ConformanceCase, ConformanceLimits, EngineUnderTest } from './engine-under-test.js';
+export type { ConformanceCase, ConformanceLimits, EngineUnderTest } from './engine-trial.js';
 export {
   type FaultedNodes,
   type FaultInjection,
@@ -17,9 +14,9 @@ export {
 } from './fault-injection.js';
 export { storageCases } from './storage-suite.js';
 export type { StorageCase, StorageDisk, StorageUnderTest } from './storage-trial.js';
-export { transportCases } from './transport/transport-suite.js';
+export { transportCases } from './transport-suite.js';
 export type {
   TransportCase,
   TransportClusterUnderTest,
   TransportUnderTest,
-} from './transport/transport-trial.js';
+} from './transport-trial.js';

@@ -14,7 +14,7 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
-import { assert } from './contract-check.js';
+import { assert } from '../stepped/contract-check.js';
 
 /** A disk that survives the processes that use it. */
 export interface StorageDisk {

@@ -6,7 +6,7 @@
  * @packageDocumentation
  */
 
-export { formatEntries, formatPosition } from './format.js';
+export { formatEntries, formatPosition } from '../format.js';
 export { runScenario } from './run-scenario.js';
-export type { GivenState, ScenarioEngine } from './scenario-engine.js';
+export type { GivenState, ScenarioEngine } from './scenario-run.js';
 export { type Directive, parseScenario, type Scenario, ScenarioError, type ScriptLine } from './script.js';

@@ -8,7 +8,7 @@ import {
 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { runScenario } from './run-scenario.js';
-import type { ScenarioEngine } from './scenario-engine.js';
+import type { ScenarioEngine } from './scenario-run.js';
 
 /** An engine that becomes leader as soon as it campaigns, even if there is another leader, and sends no messages. */
 class Usurper implements ConsensusEngine<EngineMessage> {

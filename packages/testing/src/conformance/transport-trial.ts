@@ -12,7 +12,7 @@ import type {
   Transport,
   TransportHandler,
 } from '@synod/core';
-import { assert } from '../contract-check.js';
+import { assert } from '../stepped/contract-check.js';
 
 /** A cluster of nodes that know each other. Each test case has its own isolated cluster. */
 export interface TransportClusterUnderTest {
@@ -270,22 +270,4 @@ export function assertBytes(found: Uint8Array, expected: Uint8Array, what: strin
   const equal =
     found.length === expected.length && found.every((byte, position) => byte === expected[position]);
   assert(equal, what);
-}
-
-/** Test functions by case name. */
-export type Trials = Readonly<Record<string, (trial: TransportTrial) => Promise<void>>>;
-
-/** Creates cases that always close their nodes, even after a failure. */
-export function casesOf(underTest: TransportUnderTest, trials: Trials): readonly TransportCase[] {
-  return Object.entries(trials).map(([name, attempt]) => ({
-    name,
-    run: async () => {
-      const trial = new TransportTrial(underTest);
-      try {
-        await attempt(trial);
-      } finally {
-        await trial.end();
-      }
-    },
-  }));
 }

@@ -38,6 +38,11 @@ export class DiskModel {
     return (this.snapshot?.index ?? 0) >= index || this.entries.get(index)?.term === term;
   }
 
+  /** Returns a copy, like one that an operator makes of a data directory. */
+  copy(): DiskModel {
+    return Object.assign(new DiskModel(), this, { entries: new Map(this.entries) });
+  }
+
   /** Returns the state that a new engine on this disk recovers. */
   recover(): RecoveredState {
     return {

@@ -1,0 +1,143 @@
+/** Types of the engine conformance suite, and functions that create its clusters and make assertions about them. */
+import {
+  type ConsensusEngine,
+  type EngineInput,
+  type EngineKind,
+  type EngineMessage,
+  type EngineStart,
+  encodeUtf8,
+  type MessageCodec,
+  type NodeId,
+  type Refusal,
+  type RefusalCode,
+} from '@synod/core';
+import { assert } from '../stepped/contract-check.js';
+import { SteppedCluster, type SteppedClusterOptions } from '../stepped/stepped-cluster.js';
+
+/** Engine limits that some test cases set to small values. Omitted limits have the engine's default. */
+export interface ConformanceLimits {
+  /** Maximum length of a command in bytes. */
+  readonly entryBytesMax?: number;
+  /** Maximum total size of uncommitted commands in bytes. */
+  readonly uncommittedBytesMax?: number;
+  /** Maximum number of reads that wait for a barrier. */
+  readonly pendingReadsMax?: number;
+  /** Number of entries that are kept in the log after a snapshot covers them. */
+  readonly retainedEntries?: number;
+}
+
+/** The engine under test. */
+export interface EngineUnderTest<Message extends EngineMessage> {
+  readonly kind: EngineKind;
+  /**
+   * Makes an engine.
+   *
+   * @param start - Id, membership and recovered state.
+   * @param limits - Limits; all others have their default.
+   */
+  createEngine(start: EngineStart, limits: ConformanceLimits): ConsensusEngine<Message>;
+  readonly codec: MessageCodec<Message>;
+  /** Features that the engine does not have and refuses as `UNSUPPORTED`. Default: none. */
+  readonly lacks?: readonly ('changeMembership' | 'transferLeadership')[];
+}
+
+/** One test case for an engine. */
+export interface ConformanceCase {
+  /** The tested requirement, as a phrase that completes the sentence "The engine ...". */
+  readonly name: string;
+  /** Runs the case; throws a {@link ConformanceError} that describes the failure. */
+  readonly run: () => void;
+}
+
+/** An engine and its cluster as the cases see them. The cases do not look into messages. */
+export type Engine = EngineUnderTest<EngineMessage>;
+/** See {@link Engine}. */
+export type Cluster = SteppedCluster<EngineMessage>;
+
+/** Test functions by case name. */
+export type EngineCases = Readonly<Record<string, (engine: Engine) => void>>;
+
+type ClusterOptions = Omit<SteppedClusterOptions<EngineMessage>, 'create' | 'codec'>;
+
+/** Creates a cluster, by default of three nodes, with given limits. */
+export function clusterOf(
+  { createEngine, codec }: Engine,
+  limits: ConformanceLimits = {},
+  options: ClusterOptions = {},
+): Cluster {
+  return new SteppedCluster({ ...options, codec, create: (start) => createEngine(start, limits) });
+}
+
+/** Creates a cluster whose leader is `n1`, and waits until the messages of the election are processed. */
+export function clusterWithLeader(
+  engine: Engine,
+  limits: ConformanceLimits = {},
+  options: ClusterOptions = {},
+): Cluster {
+  const cluster = clusterOf(engine, limits, options);
+  cluster.elect('n1');
+  cluster.tick(3);
+  return cluster;
+}
+
+/** Advances the time until there is exactly one leader, and returns that leader. */
+export function awaitLeader(cluster: Cluster): NodeId {
+  for (let ticks = 0; ticks < 500; ticks++) {
+    const [leader] = cluster.leaders();
+    if (leader !== undefined && cluster.leaders().length === 1) return leader;
+    cluster.tick();
+  }
+  assert(false, 'a connected majority elects a leader within 500 ticks');
+}
+
+/** Proposes one command under a given proposal number. */
+export function proposeAs(cluster: Cluster, id: NodeId, proposal: number, text: string): void {
+  cluster.step(id, { type: 'propose', commands: [{ proposal, data: encodeUtf8(text) }] });
+}
+
+/** The request that a refusal refers to. */
+type Subject = Refusal['subject'];
+
+/** Returns a node's refusals of one request. */
+export function refusalsOf(cluster: Cluster, id: NodeId, subject: Subject): readonly Refusal[] {
+  return cluster.node(id).refused.filter((refusal) => sameSubject(refusal.subject, subject));
+}
+
+function sameSubject(left: Subject, right: Subject): boolean {
+  if (left.type === 'proposal') return right.type === 'proposal' && left.proposal === right.proposal;
+  if (left.type === 'read') return right.type === 'read' && left.context === right.context;
+  return right.type === 'transfer';
+}
+
+/**
+ * Asserts that an input is refused with one of these codes and is guaranteed to have no effect. Returns the refusal.
+ */
+export function assertRefused(
+  cluster: Cluster,
+  id: NodeId,
+  input: EngineInput<EngineMessage>,
+  subject: Subject,
+  codes: readonly RefusalCode[],
+): Refusal {
+  cluster.step(id, input);
+  const [refusal, ...more] = refusalsOf(cluster, id, subject);
+  const what = `${input.type} at ${id}`;
+  assert(refusal !== undefined, `${what} is refused immediately`);
+  assert(more.length === 0, `${what} is refused once, not ${more.length + 1} times`);
+  assert(codes.includes(refusal.code), `${what} is refused with ${codes.join(' or ')}, not ${refusal.code}`);
+  assert(refusal.effect === 'none', `the refusal of ${what} has effect none`);
+  assert(refusal.reason.length > 0, `the refusal of ${what} has a reason`);
+  return refusal;
+}
+
+/** Asserts that all given nodes have applied exactly these commands, in this order, since their last start. */
+export function assertCommands(
+  cluster: Cluster,
+  expected: readonly string[],
+  ids: Iterable<NodeId> = cluster.nodes.keys(),
+): void {
+  for (const id of ids) {
+    const found = cluster.node(id).commands.join(' ');
+    assert(found === expected.join(' '), `${id} applies "${expected.join(' ')}", not "${found}"`);
+  }
+}

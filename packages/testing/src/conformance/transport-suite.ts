@@ -1,0 +1,408 @@
+/**
+ * Conformance suite for transports over any network, as cases for any test runner. It uses a transport only through its
+ * contract, which permits loss, duplication, reordering and delay.
+ */
+
+import { type HelloRefusal, isSynodError } from '@synod/core';
+import { assert } from '../stepped/contract-check.js';
+import {
+  assertBytes,
+  incarnationOf,
+  RecordingNode,
+  type TransportCase,
+  TransportTrial,
+  type TransportUnderTest,
+} from './transport-trial.js';
+
+/**
+ * Returns the test cases of the transport contract for one transport. Each case opens and closes its own cluster and is
+ * independent of the others.
+ *
+ * @param transport - The transport under test.
+ * @returns The cases, most fundamental first.
+ *
+ * @example In vitest.
+ * ```ts
+ * describe('the contract', () => {
+ *   const pause = () => new Promise<void>((resolve) => setTimeout(resolve, 1));
+ *   for (const { name, run } of transportCases({ openCluster, pause })) it(name, run);
+ * });
+ * ```
+ */
+export function transportCases(transport: TransportUnderTest): readonly TransportCase[] {
+  const cases = { ...admissionCases, ...payloadCases, ...connectionCases, ...misuseCases };
+  return Object.entries(cases).map(([name, attempt]) => ({
+    name,
+    run: async () => {
+      const trial = new TransportTrial(transport);
+      try {
+        await attempt(trial);
+      } finally {
+        await trial.end();
+      }
+    },
+  }));
+}
+
+/** Test functions by case name. */
+type TransportCases = Readonly<Record<string, (trial: TransportTrial) => Promise<void>>>;
+
+/** Cases about hellos. */
+const admissionCases: TransportCases = {
+  'connects two nodes after both have admitted each other': async (trial) => {
+    const pair = await trial.startPair();
+    for (const [node, other] of [pair, [pair[1], pair[0]] as const]) {
+      assert(node.transport.local === node.id, `the transport of ${node.id} has the id of the node`);
+      const hello = node.hellos.find(({ id }) => id === other.id);
+      assert(hello !== undefined, `admit() of ${node.id} was called for ${other.id}`);
+      assert(
+        hello.incarnation === incarnationOf(other.id),
+        `the hello of ${other.id} contains its incarnation`,
+      );
+    }
+    await trial.until(
+      () => pair.every(({ recorded }) => recorded.some((each) => each.startsWith('up'))),
+      'both nodes are notified',
+    );
+  },
+
+  'waits for admit() to resolve, and delivers no payloads before': async (trial) => {
+    let answer: (refusal: HelloRefusal | undefined) => void = () => {};
+    const a = await trial.start('a');
+    const b = await trial.start('b', (node) => {
+      node.decide = () =>
+        new Promise((resolve) => {
+          answer = resolve;
+        });
+    });
+    await trial.until(() => b.hellos.length > 0, 'admit() of b is called for a');
+    for (let tries = 0; tries < 5; tries++) {
+      assert(!a.send('b', 0, Uint8Array.of(1)), 'a payload before the admission is dropped');
+      await trial.quiet();
+    }
+    assert(
+      a.transport.connected().length + b.transport.connected().length === 0,
+      'neither node is connected',
+    );
+    answer(undefined);
+    b.decide = () => Promise.resolve(undefined);
+    await trial.untilConnected(a, b);
+    assert(b.payloads.length === 0, 'dropped payloads do not arrive');
+  },
+
+  'does not connect a refused node, and reports the code and reason to it': async (trial) => {
+    const refusal: HelloRefusal = {
+      code: 'INCARNATION_LOST',
+      reason: 'a is known with another incarnation',
+    };
+    const a = await trial.start('a');
+    const b = await trial.start('b', (node) => {
+      node.decide = () => Promise.resolve(refusal);
+    });
+    await trial.until(() => a.refusals.length > 0, 'a is notified that b refused it');
+    const [reported] = a.refusals;
+    assert(
+      reported?.peer === 'b' && reported.refusal.code === refusal.code,
+      'the refusal has the code that the handler returned',
+    );
+    assert(
+      reported.refusal.reason.includes(refusal.reason),
+      'the refusal has the reason that the handler returned',
+    );
+    assert(!a.send('b', 0, Uint8Array.of(1)), 'payloads for a node that refused are dropped');
+    await trial.quiet();
+    for (const node of [a, b]) {
+      assert(node.transport.connected().length === 0, `${node.id} is not connected`);
+      assert(!node.recorded.some((each) => each.startsWith('up')), `onPeerUp() of ${node.id} is not called`);
+    }
+    assert(b.payloads.length === 0, 'payloads of a refused node do not arrive');
+  },
+
+  'connects the other nodes if two nodes refuse each other': async (trial) => {
+    const [a, b, c] = [
+      await trial.start('a'),
+      await trial.start('b'),
+      await trial.start('c', (node) => {
+        node.decide = ({ id }) =>
+          Promise.resolve(
+            id === 'a' ? { code: 'UNKNOWN_NODE', reason: 'not in the list of peers' } : undefined,
+          );
+      }),
+    ];
+    await trial.untilConnected(a, b);
+    await trial.untilConnected(b, c);
+    await trial.deliver(b, c, 1, Uint8Array.of(1));
+    assert(!c.transport.connected().includes('a'), 'c is not connected to a, which it refused');
+  },
+};
+
+const groupIdMax = 2 ** 32 - 1;
+const kibibyte = 1024;
+
+/** Cases about payloads. */
+const payloadCases: TransportCases = {
+  'delivers payloads unchanged, with sender and group, in both directions and lanes': async (trial) => {
+    const [a, b] = await trial.startPair();
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      for (const group of [0, 1, 127, 128, groupIdMax]) {
+        for (const lane of ['protocol', 'snapshot'] as const) {
+          const payload = pattern(group % 1000);
+          const recorded = await trial.deliver(from, to, group, payload, lane);
+          assertBytes(recorded.bytes, payload, `the payload of ${payload.length} bytes arrives unchanged`);
+        }
+      }
+    }
+  },
+
+  'delivers an empty payload, and one of 64 KiB': async (trial) => {
+    const [a, b] = await trial.startPair();
+    for (const [group, bytes] of [0, 64 * kibibyte].entries()) {
+      const payload = pattern(bytes);
+      assertBytes(
+        (await trial.deliver(a, b, group, payload)).bytes,
+        payload,
+        `${bytes} bytes arrive unchanged`,
+      );
+    }
+  },
+
+  'copies a payload before send() returns, even if it is a part of a larger array': async (trial) => {
+    const [a, b] = await trial.startPair();
+    const whole = pattern(300);
+    const part = whole.subarray(100, 200);
+    const expected = new Uint8Array(part);
+    a.send('b', 0, part);
+    whole.fill(0xee);
+    await trial.until(() => b.payloads.length > 0 || !a.transport.connected().includes('b'), 'it arrives');
+    const [recorded] = b.payloads;
+    if (recorded !== undefined)
+      assertBytes(recorded.bytes, expected, 'later changes of the array have no effect');
+  },
+
+  'delivers only payloads that were sent': async (trial) => {
+    const [a, b] = await trial.startPair();
+    for (let sent = 0; sent < 1000; sent++) a.send('b', sent, pattern(sent % 257));
+    await trial.deliver(a, b, 5000, pattern(1));
+    await trial.quiet();
+    for (const { group, bytes } of b.payloads) {
+      assert(group < 1000 || group === 5000, `group ${group} receives a payload only if one was sent to it`);
+      assertBytes(
+        bytes,
+        pattern(group === 5000 ? 1 : group % 257),
+        `group ${group} receives the payload that was sent to it`,
+      );
+    }
+  },
+
+  'drops payloads for an empty id, its own id and unknown ids': async (trial) => {
+    const a = await trial.start('a');
+    for (const to of ['a', 'b', 'nobody'])
+      assert(!a.send(to, 0, Uint8Array.of(1)), `the payload for ${to} is dropped`);
+    await trial.quiet();
+    assert(a.payloads.length === 0, 'no payload is returned to the sender');
+  },
+
+  'limits the bytes of a lane, drops further payloads, and still delivers the other lane': hasBounds,
+
+  'allows calls of send() and close() from within callbacks': allowsCallsFromCallbacks,
+};
+
+async function hasBounds(trial: TransportTrial): Promise<void> {
+  const [a, b] = await trial.startPair();
+  const payload = new Uint8Array(256 * kibibyte);
+  let sent = 0;
+  // All sends are in one turn of the event loop, so nothing can leave the queue. A lane that accepts 4 GiB counts as
+  // unlimited.
+  while (a.send('b', 7, payload, 'snapshot')) {
+    sent++;
+    assert(sent < 16_384, 'the snapshot lane has a limit');
+  }
+  assert(
+    a.send('b', 8, Uint8Array.of(1), 'protocol'),
+    'a full snapshot lane does not block the protocol lane',
+  );
+  await trial.until(() => b.payloads.some(({ group }) => group === 8), 'the protocol payload arrives');
+  await trial.deliver(a, b, 9, Uint8Array.of(1), 'snapshot');
+  assert(sent > 0, 'the lane accepts a payload');
+}
+
+async function allowsCallsFromCallbacks(trial: TransportTrial): Promise<void> {
+  const [a, b] = await trial.startPair();
+  b.onArrival = ({ group, bytes }) => b.send('a', group + 1, bytes);
+  a.send('b', 1, Uint8Array.of(5));
+  await trial.until(() => a.payloads.length > 0, 'the answer arrives');
+  let closing: Promise<void> | undefined;
+  b.onArrival = () => {
+    closing ??= b.close();
+  };
+  a.send('b', 3, Uint8Array.of(6));
+  await trial.until(() => !a.transport.connected().includes('b'), 'a is notified that b is down');
+  await closing;
+}
+
+/** Returns bytes that depend on length and position. */
+function pattern(length: number): Uint8Array {
+  return Uint8Array.from({ length }, (_, position) => (position * 31 + length * 7) & 0xff);
+}
+
+/** Cases about connections. */
+const connectionCases: TransportCases = {
+  'reports a closed node once, and drops payloads for it': async (trial) => {
+    const [a, b] = await trial.startPair();
+    await b.close();
+    await trial.until(() => a.recorded.includes('down b'), 'a is notified that b is down');
+    assert(!a.transport.connected().includes('b'), 'a closed node is not connected');
+    assert(!a.send('b', 0, Uint8Array.of(1)), 'payloads for a closed node are dropped');
+    await trial.quiet();
+    assert(a.recorded.filter((each) => each === 'down b').length === 1, 'a is notified once');
+  },
+
+  'reconnects to a node that returns, after a new admission': async (trial) => {
+    const [a, first] = await trial.startPair();
+    await first.close();
+    await trial.until(() => a.recorded.includes('down b'), 'a is notified that b is down');
+    const asked = a.hellos.length;
+    const second = await trial.start('b');
+    await trial.untilConnected(a, second);
+    assert(a.hellos.length > asked, 'admit() of a is called for b again');
+    await trial.deliver(a, second, 1, Uint8Array.of(1));
+    await trial.deliver(second, a, 2, Uint8Array.of(2));
+  },
+
+  'connects every pair of five nodes once': async (trial) => {
+    const nodes: RecordingNode[] = [];
+    for (const id of ['e', 'a', 'd', 'b', 'c']) nodes.push(await trial.start(id));
+    for (const left of nodes)
+      for (const right of nodes) if (left.id < right.id) await trial.untilConnected(left, right);
+    for (const node of nodes) {
+      const peers = [...node.transport.connected()];
+      assert(
+        new Set(peers).size === peers.length && peers.length === 4,
+        `${node.id} is connected to four peers`,
+      );
+      assert(!peers.includes(node.id), `${node.id} is not connected to itself`);
+    }
+  },
+
+  'calls no callback after close(), which can be called twice, and sends nothing': async (trial) => {
+    const [a, b] = await trial.startPair();
+    for (let sent = 0; sent < 100; sent++) b.send('a', sent, Uint8Array.of(1));
+    const closing = [a.close(), a.transport.close()];
+    for (const each of closing) await each;
+    const recorded = a.recorded.length;
+    for (let sent = 0; sent < 100; sent++) b.send('a', sent, Uint8Array.of(1));
+    await trial.quiet();
+    assert(a.recorded.length === recorded, 'no callback is called after close()');
+    assert(!a.send('b', 0, Uint8Array.of(1)), 'a closed transport drops payloads');
+    assert(a.transport.connected().length === 0, 'a closed transport has no connected peers');
+  },
+
+  'can be started only once': async (trial) => {
+    const a = await trial.start('a');
+    const refused = async (): Promise<boolean> => {
+      try {
+        await a.transport.start(new RecordingNode('a'), incarnationOf('a'));
+        return false;
+      } catch (error) {
+        return isSynodError(error) && error.code === 'INVALID_ARGUMENT';
+      }
+    };
+    assert(await refused(), 'a second start is refused as INVALID_ARGUMENT');
+    await a.close();
+    assert(await refused(), 'a start after close is refused as INVALID_ARGUMENT');
+  },
+};
+
+/** Cases about misuse by the caller. */
+const misuseCases: TransportCases = {
+  'throws for payloads that are not bytes and for invalid lanes and groups, before it queues anything':
+    async (trial) => {
+      const [a, b] = await trial.startPair();
+      a.send('b', 1, Uint8Array.of(1));
+      for (const payload of ['text', new ArrayBuffer(2), new DataView(new ArrayBuffer(2)), [1], 7, null])
+        assertRefusal(a, 'INVALID_ARGUMENT', { payload }, 'a payload that is not a Uint8Array is rejected');
+      for (const lane of ['calls', 7, null])
+        assertRefusal(a, 'INVALID_ARGUMENT', { lane }, 'an invalid lane is rejected');
+      for (const group of [-1, 0.5, 2 ** 32, Number.NaN, '1', undefined])
+        assertRefusal(a, 'INVALID_ARGUMENT', { group }, 'an invalid group is rejected');
+      await trial.deliver(a, b, 2, Uint8Array.of(2));
+      assert(
+        b.payloads.every(({ group, bytes }) => bytes.length === 1 && bytes[0] === group),
+        'payloads sent before and after arrive unchanged',
+      );
+      assert(!b.recorded.some((each) => each.startsWith('down')), 'the connection stays up');
+    },
+
+  'delivers a payload of the maximum length, and throws TOO_LARGE for a longer one': async (trial) => {
+    const [a, b] = await trial.startPair();
+    const { payloadBytesMax } = a.transport;
+    assert(payloadBytesMax > 0, 'payloadBytesMax is above 0');
+    // Skip transports without a limit: they refuse no payload as too large.
+    if (payloadBytesMax > 2 ** 28) return;
+    assertRefusal(
+      a,
+      'TOO_LARGE',
+      { payload: new Uint8Array(payloadBytesMax + 1) },
+      'a payload above payloadBytesMax is rejected',
+    );
+    const { bytes } = await trial.deliver(a, b, 2 ** 32 - 1, new Uint8Array(payloadBytesMax));
+    assert(bytes.length === payloadBytesMax, 'the longest payload arrives completely');
+  },
+
+  'continues if functions of its handler throw': async (trial) => {
+    const fail = (node: RecordingNode): void => {
+      node.fails = true;
+    };
+    const a = await trial.start('a', fail);
+    const b = await trial.start('b', fail);
+    await trial.untilConnected(a, b);
+    await trial.deliver(a, b, 1, Uint8Array.of(1));
+    await trial.deliver(a, b, 2, Uint8Array.of(2));
+    await b.close();
+    await trial.until(
+      () => a.recorded.some((each) => each.startsWith('down')),
+      'a is notified that b is down',
+    );
+  },
+
+  'does not connect a node if admit() throws, and continues': async (trial) => {
+    const a = await trial.start('a');
+    const b = await trial.start('b', (node) => {
+      const answers = [
+        () => Promise.reject(new Error('admit failed')),
+        () => {
+          throw new Error('admit failed');
+        },
+        () => Promise.resolve(Object(true)),
+        () => Object({}),
+      ];
+      let asked = 0;
+      node.decide = () => (answers[asked++ % answers.length] ?? (() => Promise.resolve(undefined)))();
+    });
+    await trial.until(() => b.hellos.length > 0, 'admit() of b is called for a');
+    await trial.quiet();
+    assert(a.transport.connected().length === 0, 'a is not connected');
+    assert(b.transport.connected().length === 0, 'b is not connected');
+  },
+};
+
+function assertRefusal(
+  from: RecordingNode,
+  code: string,
+  given: { readonly payload?: unknown; readonly lane?: unknown; readonly group?: unknown },
+  what: string,
+): void {
+  const { payload = Uint8Array.of(9), lane = 'protocol' } = given;
+  const group: unknown = 'group' in given ? given.group : 9;
+  let thrown: unknown;
+  try {
+    // Call `send` without type checks, as a JavaScript caller would.
+    Reflect.apply(from.transport.send, from.transport, ['b', group, payload, lane]);
+  } catch (error) {
+    thrown = error;
+  }
+  assert(isSynodError(thrown) && thrown.code === code, `${what} with an error of the code ${code}`);
+}

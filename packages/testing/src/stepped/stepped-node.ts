@@ -1,0 +1,308 @@
+/** One node of a stepped cluster: an engine, a disk, and a state machine that records the applied entries. */
+import {
+  type ConsensusEngine,
+  type DurableWrite,
+  decodeUtf8,
+  EffectExecutor,
+  type Effects,
+  type EngineEvent,
+  type EngineInput,
+  type EngineMessage,
+  type Entry,
+  type LogIndex,
+  type Membership,
+  type NodeId,
+  type PendingSave,
+  type ReadReady,
+  type RecoveredState,
+  type Refusal,
+  type SnapshotMeta,
+  type Term,
+} from '@synod/core';
+import { membershipOf } from '../format.js';
+import { type ContractChecker, fail } from './contract-check.js';
+import type { DiskModel } from './disk-model.js';
+
+/** Something that a node does. */
+export type NodeActivity<Message extends EngineMessage> =
+  /** It has taken effects from its engine, and executes them next. */
+  | { readonly type: 'effects'; readonly effects: Effects<Message> }
+  /** It has added a message to the end of the network. */
+  | { readonly type: 'sent'; readonly message: Message }
+  /** It has started a save that is not durable immediately. */
+  | { readonly type: 'saving'; readonly save: PendingSave<Message> }
+  /** A write has become durable: immediately, or after it was pending. */
+  | { readonly type: 'saved'; readonly write: DurableWrite; readonly wasPending: boolean }
+  /** It has restored its state machine from a snapshot. */
+  | { readonly type: 'restored'; readonly snapshot: SnapshotMeta }
+  /** It has applied entries. */
+  | { readonly type: 'applied'; readonly entries: readonly Entry[] }
+  /** It has applied all entries that a read waited for. */
+  | { readonly type: 'answered'; readonly read: ReadReady }
+  /** It has refused a request. */
+  | { readonly type: 'refused'; readonly refusal: Refusal };
+
+/** What all nodes of a cluster share. */
+export interface NodeEnvironment<Message extends EngineMessage> {
+  /** The founding members. */
+  readonly membership: Membership;
+  readonly create: (id: NodeId, recovered: RecoveredState, restarts: number) => ConsensusEngine<Message>;
+  readonly send: (message: Message) => void;
+  readonly checker: ContractChecker | undefined;
+  readonly observe: ((node: SteppedNode<Message>, activity: NodeActivity<Message>) => void) | undefined;
+}
+
+/**
+ * A node. It does all its work immediately, unless one of the `auto` fields is turned off; that work then waits for a
+ * call. The caller may clear the lists of results.
+ */
+export class SteppedNode<Message extends EngineMessage> {
+  /** The node's id. */
+  readonly id: NodeId;
+  /** State that survives a crash. It may be replaced while the node is down. */
+  disk: DiskModel;
+  /** The current engine. */
+  engine: ConsensusEngine<Message>;
+  /** Whether the node is running. A node that is down ignores inputs, and loses its pending saves when it restarts. */
+  up = true;
+  /** Whether effects are executed after each input. If not, inputs accumulate into one turn, as on a busy node. */
+  autoExecute = true;
+  /** Whether saves are durable immediately. If not, they wait for {@link SteppedNode.saveOldest}. */
+  autoSave = true;
+  /** Whether committed entries are applied immediately. If not, they wait for {@link SteppedNode.apply}. */
+  autoApply = true;
+  /** Whether the engine learns immediately how a snapshot transfer ended; see {@link SteppedNode.releaseReports}. */
+  autoReport = true;
+  /** Entries that were applied since the last start. */
+  applied: Entry[] = [];
+  /** Index of the state machine: the last applied entry or installed snapshot. */
+  machineIndex: LogIndex = 0;
+  /** Confirmed read barriers: index by read context. */
+  readonly reads = new Map<number, LogIndex>();
+  /** All refusals. */
+  refused: Refusal[] = [];
+  /** All events. */
+  events: EngineEvent[] = [];
+  readonly #environment: NodeEnvironment<Message>;
+  readonly #reports: EngineInput<Message>[] = [];
+  #executor: EffectExecutor<Message>;
+  #restarts = 0;
+  #machineTerm: Term = 0;
+  #machineMembership: Membership;
+  /** Snapshots and entries that wait for the state machine, oldest first. */
+  #unapplied: (SnapshotMeta | readonly Entry[])[] = [];
+  /** Confirmed reads that wait for the state machine. */
+  #unanswered: ReadReady[] = [];
+
+  /** @internal */
+  constructor(id: NodeId, disk: DiskModel, environment: NodeEnvironment<Message>) {
+    this.id = id;
+    this.disk = disk;
+    this.#environment = environment;
+    this.#machineMembership = environment.membership;
+    this.engine = environment.create(id, disk.recover(), 0);
+    this.#executor = this.#newExecutor();
+  }
+
+  /** Its role. */
+  get role(): string {
+    return this.engine.status().role;
+  }
+
+  /** Its term, or the highest ballot that it promised. */
+  get term(): number {
+    return this.engine.status().term;
+  }
+
+  /** The current members as text: voter ids, with outgoing voters after a slash and learners in parentheses. */
+  get members(): string {
+    return describeMembers(this.engine.status().membership);
+  }
+
+  /** The log on disk, as `term:text` for each entry; a no-op is `term:-`, and a membership is in braces. */
+  get log(): string[] {
+    return this.disk.recover().entries.map((entry) => `${entry.term}:${describeEntry(entry)}`);
+  }
+
+  /** Commands that were applied since the last start, as strings. */
+  get commands(): string[] {
+    return this.applied.filter((entry) => entry.kind === 'command').map((entry) => decodeUtf8(entry.data));
+  }
+
+  /** Saves that are not durable yet, oldest first. */
+  get unsaved(): readonly PendingSave<Message>[] {
+    return this.#executor.pending;
+  }
+
+  /** Returns the index at which a proposal of this node was applied, or `undefined` if it has not been applied. */
+  answered(proposal: number): LogIndex | undefined {
+    return this.applied.find((entry) => entry.proposal === proposal)?.index;
+  }
+
+  /** Passes an input to the engine and executes the resulting effects. */
+  step(input: EngineInput<Message>): void {
+    if (!this.up) return;
+    this.engine.step(input);
+    this.executeEffects();
+  }
+
+  /** Executes effects until none are left. Does nothing while `autoExecute` is off. */
+  executeEffects(): void {
+    if (!this.autoExecute) return;
+    const { engine } = this;
+    const { checker, observe } = this.#environment;
+    for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
+      checker?.taken(this.id, this.disk, effects);
+      observe?.(this, { type: 'effects', effects });
+      if (effects.events.length > 0) this.events.push(...effects.events);
+      this.#executor.execute(effects);
+      if (this.autoApply) while (this.#unapplied.length > 0) this.#applyNext();
+      if (this.#unanswered.length > 0) this.#answerReads();
+      if (effects.refused.length > 0) this.#refuse(effects.refused);
+    }
+    checker?.stepped(engine.status());
+  }
+
+  /** Makes the oldest pending save durable, if there is one. */
+  saveOldest(): void {
+    const [save] = this.unsaved;
+    if (save === undefined) return;
+    this.#finishSave(save, true);
+    this.executeEffects();
+  }
+
+  /** Applies all waiting snapshots and entries. With `entriesMax`, applies only the next snapshot or a few entries. */
+  apply(entriesMax?: number): void {
+    if (entriesMax !== undefined) this.#applyNext(entriesMax);
+    else while (this.#unapplied.length > 0) this.#applyNext();
+    this.#answerReads();
+    this.executeEffects();
+  }
+
+  /** Stores a snapshot of the state machine and notifies the engine. */
+  snapshot(): void {
+    const meta = this.machine;
+    this.disk.snapshot = meta;
+    this.step({ type: 'snapshotSaved', meta });
+  }
+
+  /** Position and membership of the state machine, which a snapshot would have now. */
+  get machine(): SnapshotMeta {
+    return { index: this.machineIndex, term: this.#machineTerm, membership: this.#machineMembership };
+  }
+
+  /** Tells the engine how a snapshot transfer ended. Does not execute the resulting effects. */
+  reportSnapshot(peer: NodeId, delivered: boolean): void {
+    const report = { type: 'snapshotSent', peer, delivered } as const;
+    if (this.autoReport) this.engine.step(report);
+    else this.#reports.push(report);
+  }
+
+  /** Passes the reports that were held back to the engine, and turns `autoReport` on. */
+  releaseReports(): void {
+    this.autoReport = true;
+    for (const report of this.#reports.splice(0)) this.engine.step(report);
+    this.executeEffects();
+  }
+
+  /** Starts a new engine from the disk, with an empty state machine, and turns `autoExecute` on. */
+  restart(): void {
+    this.up = true;
+    this.autoExecute = true;
+    this.applied = [];
+    this.#unapplied = [];
+    this.#unanswered = [];
+    this.#restore({ index: 0, term: 0, membership: this.#environment.membership });
+    this.#environment.checker?.restarted(this.id);
+    this.engine = this.#environment.create(this.id, this.disk.recover(), ++this.#restarts);
+    this.#executor = this.#newExecutor();
+    this.executeEffects();
+  }
+
+  #newExecutor(): EffectExecutor<Message> {
+    return new EffectExecutor({
+      step: (input) => this.engine.step(input),
+      send: (messages) => {
+        for (const message of messages) this.#send(message);
+      },
+      save: (save) => {
+        if (this.autoSave && this.unsaved.length === 1) this.#finishSave(save, false);
+        else this.#environment.observe?.(this, { type: 'saving', save });
+      },
+      sendSnapshot: ({ message }) => this.#send(message),
+      install: (meta) => this.#unapplied.push(meta),
+      apply: (entries) => this.#unapplied.push(entries),
+      answer: (reads) => {
+        for (const { context, index } of reads) this.reads.set(context, index);
+        this.#unanswered.push(...reads);
+      },
+    });
+  }
+
+  #send(message: Message): void {
+    this.#environment.send(message);
+    this.#environment.observe?.(this, { type: 'sent', message });
+  }
+
+  #finishSave(save: PendingSave<Message>, wasPending: boolean): void {
+    if (save.write !== undefined) {
+      this.disk.apply(save.write);
+      this.#environment.observe?.(this, { type: 'saved', write: save.write, wasPending });
+    }
+    this.#executor.saved(save);
+  }
+
+  #applyNext(entriesMax = Number.POSITIVE_INFINITY): void {
+    const next = this.#unapplied.shift();
+    if (next === undefined) return;
+    if ('index' in next) {
+      this.#restore(next);
+      this.#environment.observe?.(this, { type: 'restored', snapshot: next });
+    } else {
+      if (next.length > entriesMax) this.#unapplied.unshift(next.slice(entriesMax));
+      const entries = next.length > entriesMax ? next.slice(0, entriesMax) : next;
+      for (const entry of entries) this.#applyEntry(entry);
+      this.#environment.observe?.(this, { type: 'applied', entries });
+    }
+    this.engine.step({ type: 'applied', through: this.machineIndex });
+  }
+
+  #restore({ index, term, membership }: SnapshotMeta): void {
+    this.machineIndex = index;
+    this.#machineTerm = term;
+    this.#machineMembership = membership;
+  }
+
+  #applyEntry(entry: Entry): void {
+    if (entry.index !== this.machineIndex + 1)
+      fail(`${this.id} applies entries in order, not ${entry.index} after ${this.machineIndex}`);
+    this.machineIndex = entry.index;
+    this.#machineTerm = entry.term;
+    if (entry.kind === 'membership') this.#machineMembership = membershipOf(entry);
+    this.applied.push(entry);
+  }
+
+  #answerReads(): void {
+    for (const read of this.#unanswered.splice(0)) {
+      if (read.index > this.machineIndex) this.#unanswered.push(read);
+      else this.#environment.observe?.(this, { type: 'answered', read });
+    }
+  }
+
+  #refuse(refusals: readonly Refusal[]): void {
+    this.refused.push(...refusals);
+    for (const refusal of refusals) this.#environment.observe?.(this, { type: 'refused', refusal });
+  }
+}
+
+function describeEntry(entry: Entry): string {
+  if (entry.kind === 'noop') return '-';
+  return entry.kind === 'command' ? decodeUtf8(entry.data) : `{${describeMembers(membershipOf(entry))}}`;
+}
+
+function describeMembers({ members, outgoingVoters }: Membership): string {
+  const voters = members.filter((member) => member.role === 'voter').map((member) => member.id);
+  const learners = members.filter((member) => member.role === 'learner').map((member) => `(${member.id})`);
+  const outgoing = outgoingVoters.length === 0 ? '' : ` / ${outgoingVoters.join(' ')}`;
+  return `${[...voters, ...learners].join(' ')}${outgoing}`;
+}
