@@ -439,9 +439,6 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
-      '@synod/integrity':
-        specifier: workspace:^
-        version: link:../integrity
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica
@@ -483,9 +480,6 @@ importers:
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica
-      '@synod/simulator':
-        specifier: workspace:^
-        version: link:../simulator
       '@synod/storage-wal':
         specifier: workspace:^
         version: link:../storage-wal
@@ -502,6 +496,9 @@ importers:
       '@synod/linearizability':
         specifier: workspace:^
         version: link:../linearizability
+      '@synod/simulator':
+        specifier: workspace:^
+        version: link:../simulator
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing
@@ -536,6 +533,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/integrity':
+        specifier: workspace:^
+        version: link:../integrity
 
   packages/transport-ws:
     dependencies:

@@ -4,7 +4,7 @@
 import * as path from 'node:path';
 import { root, workspaces } from './pm.mjs';
 
-const ground = ['core', 'integrity', 'balancer', 'linearizability', 'testing'];
+const ground = ['core', 'integrity', 'balancer', 'linearizability'];
 /** Libraries that may import packages of the middle layer, as programs do. */
 const composing = ['etcd-server', 'simulator', 'synod', 'telemetry'];
 const libraries = workspaces().filter(({ directory }) => directory.startsWith('packages/'));

@@ -82,12 +82,24 @@ async function checkPackage({ name, directory, manifest }) {
   if (installed && isLibrary) {
     said = (await attempt(name, 'README example', () => runExample(consumer, directory))) ?? '';
   }
-  if (installed && name === 'synod') await attempt(name, 'guides', () => runGuides(consumer, compile));
+  if (installed && name === 'synod') await attempt(name, 'guides', () => checkGuides(consumer));
   for (const command of installed ? Object.keys(manifest.bin ?? {}) : []) {
     const file = path.join(consumer, 'node_modules/.bin', command);
     await attempt(name, `${command} --help`, () => run(file, ['--help'], { cwd: consumer }));
   }
   if (failures === before) console.log(`${name}: ok${said}`);
+}
+
+/** `synod` comes without the simulator, which the tutorial installs for its tests. */
+async function checkGuides(consumer) {
+  for (const name of ['simulator', 'testing'])
+    assert.ok(
+      !fs.existsSync(path.join(consumer, 'node_modules/@synod', name)),
+      `synod installs @synod/${name}`,
+    );
+  const installSimulator = () =>
+    npm(consumer, ['install', '--save-dev', '@synod/simulator', ...installOptions()]);
+  await runGuides(consumer, compile, installSimulator);
 }
 
 async function attempt(name, what, action) {
@@ -127,9 +139,12 @@ async function install(consumer, name, directory) {
   // Packages of other projects come from the user's registry. npm chooses a registry only by scope, so a package of
   // ours without a scope is downloaded first.
   const own = name.startsWith('@') ? name : `./${await npm(consumer, ['pack', name, ...registry.options])}`;
-  const options = ['--prefer-offline', '--no-audit', '--no-fund', `--@synod:registry=${registry.url}`];
-  await npm(consumer, ['install', own, ...imported, ...options]);
+  await npm(consumer, ['install', own, ...imported, ...installOptions()]);
   return true;
+}
+
+function installOptions() {
+  return ['--prefer-offline', '--no-audit', '--no-fund', `--@synod:registry=${registry.url}`];
 }
 
 async function npm(cwd, args) {

@@ -13,9 +13,11 @@ import { root } from './pm.mjs';
 const waitMsMax = 120_000;
 const env = { ...process.env, FORCE_COLOR: '0' };
 const ids = ['n1', 'n2', 'n3'];
+const simulates = `import { simulate } from 'synod/testing'; import { locks } from './locks.js';
+await simulate(locks, { commands: { acquire: () => undefined } });`;
 
 /** Compiles the examples with `compile`, runs their tests, and kills and restarts their nodes. Throws on a failure. */
-export async function runGuides(folder, compile) {
+export async function runGuides(folder, compile, installSimulator) {
   const tutorial = filesOf('lock-service');
   const lineCount = tutorial.flatMap(([, text]) => text.match(/.+/g)).length;
   assert.ok(lineCount < 80, `the tutorial has ${lineCount} lines: it must have fewer than 80`);
@@ -26,6 +28,13 @@ export async function runGuides(folder, compile) {
     fs.writeFileSync(path.join(folder, name), text);
   }
   await compile(folder, [...files.keys()]);
+  await assert.rejects(
+    promisify(execFile)(process.execPath, ['--input-type=module', '-e', simulates], { cwd: folder }),
+    {
+      stderr: /npm install --save-dev @synod\/simulator[\s\S]*SIMULATOR_MISSING/,
+    },
+  );
+  await installSimulator();
   for (const test of ['locks.test.js', 'upgrade.test.js'])
     await promisify(execFile)(process.execPath, [test], { cwd: folder, timeout: 3 * waitMsMax });
   const tickets = await restartOneNode(folder, 'tickets.js', []);

@@ -42,13 +42,10 @@ const allowedInPure = {
   'packages/core/src/transport-callbacks.ts': ['async', 'await'],
   // Test cases for the storage interface, which returns promises.
   'packages/testing/src/conformance/storage-': ['async', 'await', 'Promise'],
-  // The storage and file system interfaces return promises. The runner uses the platform to wait for the end of a turn
-  // of the event loop.
-  'packages/simulator/src/storage/': ['async', 'await', 'Promise'],
-  'packages/simulator/src/storage/settle-promises.ts': ['globalThis'],
   // Runs the real runtime, whose interface returns promises.
-  'packages/simulator/src/runtime/': ['async', 'await', 'Promise'],
-  'packages/simulator/src/simulate.ts': ['async', 'await', 'Promise'],
+  'packages/simulator/': ['async', 'await', 'Promise'],
+  // Uses the platform to wait for the end of a turn of the event loop.
+  'packages/simulator/src/world.ts': ['globalThis'],
   // The file system interface returns promises.
   'packages/testing/': ['async', 'await', 'Promise'],
 };

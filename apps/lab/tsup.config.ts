@@ -6,6 +6,5 @@ export default library({
     // These programs run as separate processes. They are next to each other in dist, so that the benchmarks find them.
     'transport-process': 'src/bench/transport-process.ts',
     'simulate-worker': 'src/simulate/worker.ts',
-    'simulate-runtime-worker': 'src/simulate/runtime/runtime-worker.ts',
   },
 });

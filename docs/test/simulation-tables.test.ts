@@ -3,10 +3,10 @@
  * source, update them with `vitest -u`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { expectedSituations, faultKinds } from '@synod/simulator';
+import { expectedSituations, faultKinds } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
 
-const folder = new URL('../../packages/simulator/src/', import.meta.url);
+const folder = new URL('../../packages/testing/src/simulation/', import.meta.url);
 const sources = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))
   .sort()

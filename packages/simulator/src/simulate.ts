@@ -1,26 +1,32 @@
 /** Tests a user's state machine on the real runtime: each seed runs one cluster with injected faults. */
-import type {
-  ConsensusEngine,
-  EngineMessage,
-  EngineStart,
-  MessageCodec,
-  Random,
-  StateMachine,
+
+import {
+  type ConsensusEngine,
+  type EngineMessage,
+  type EngineStart,
+  type MessageCodec,
+  parseInteger,
+  type Random,
+  type StateMachine,
 } from '@synod/core';
-import { InvalidArgumentError, parseInteger } from '@synod/core';
-import { type RuntimeReport, runRuntime } from './runtime/run-runtime.js';
+import {
+  type BatchTotals,
+  type ClockGuarantee,
+  seedsIn,
+  Tally,
+  type Workload,
+} from '@synod/testing/simulation';
+import { type RuntimeReport, runRuntime } from './run-runtime.js';
 import {
   describeRuntimeScript,
   drawRuntimeScript,
   parseRuntimeScript,
+  type RuntimeFault,
   type RuntimeFaultKind,
   type RuntimeScript,
-} from './runtime/runtime-script.js';
-import type { RuntimeSubject } from './runtime/runtime-subject.js';
-import { shrinkRuntime } from './runtime/shrink-runtime.js';
-import { workloadClients } from './runtime/workload-clients.js';
-import type { OpenStorage } from './storage/open-storage.js';
-import type { ClockGuarantee, Workload } from './subject.js';
+} from './runtime-script.js';
+import type { OpenStorage, RuntimeSubject } from './runtime-subject.js';
+import { workloadClients } from './workload-clients.js';
 
 /** What to simulate. */
 export interface SimulationOptions<
@@ -53,15 +59,7 @@ export interface SimulationOptions<
 }
 
 /** Result of a simulation. */
-export interface SimulationReport {
-  /** Number of runs; a simulation ends at the first failure. */
-  readonly seeds: number;
-  /** Virtual seconds of all runs together. */
-  readonly virtualSeconds: number;
-  /** Requests that were answered in all runs. */
-  readonly answered: number;
-  /** How often each situation was reached in all runs. */
-  readonly coverage: Readonly<Record<string, number>>;
+export interface SimulationReport extends BatchTotals {
   /** The smallest run found that reproduces the first violation; `undefined` when there was no violation. */
   readonly failure: RuntimeReport | undefined;
   /** Description of the failure, with its script; empty when there is none. */
@@ -90,15 +88,16 @@ export async function simulate<
 >(options: SimulationOptions<Message, Machine, Input, Output>): Promise<SimulationReport> {
   const subject = subjectOf(options);
   const run = (script: RuntimeScript) => runRuntime(script, subject);
-  const reports: RuntimeReport[] = [];
+  const tally = new Tally();
   for (const script of scriptsOf(options)) {
     const report = await run(script);
-    reports.push(report);
+    tally.add({ ...report, virtualUs: report.virtualMs * 1000 });
     if (report.finding === undefined) continue;
     const isKept = options.shrinks === false || options.script !== undefined;
-    return summaryOf(reports, isKept ? report : await shrinkRuntime(report, run, { faults: options.faults }));
+    const failure = isKept ? report : await shrinkRuntime(report, run, { faults: options.faults });
+    return { ...tally.totals(), failure, explanation: explainRuntime(failure) };
   }
-  return summaryOf(reports, undefined);
+  return { ...tally.totals(), failure: undefined, explanation: '' };
 }
 
 function subjectOf<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output>({
@@ -118,7 +117,7 @@ function subjectOf<Message extends EngineMessage, Machine extends StateMachine<O
 
 function* scriptsOf({
   script,
-  seeds: [first, last] = [1, 20],
+  seeds,
   seconds,
   faults,
 }: Pick<
@@ -129,39 +128,87 @@ function* scriptsOf({
     yield typeof script === 'string' ? parseRuntimeScript(script) : script;
     return;
   }
-  parseInteger(first, 'first seed', 0);
-  if (parseInteger(last, 'last seed', 0) < first)
-    throw new InvalidArgumentError(`last seed ${last} is below the first, ${first}`);
   const durationMs = seconds === undefined ? undefined : 1000 * parseInteger(seconds, 'seconds', 1);
-  for (let seed = first; seed <= last; seed++) yield drawRuntimeScript(seed, { durationMs, faults });
+  for (const seed of seedsIn(seeds)) yield drawRuntimeScript(seed, { durationMs, faults });
 }
 
-function summaryOf(reports: readonly RuntimeReport[], failure: RuntimeReport | undefined): SimulationReport {
-  const coverage: Record<string, number> = {};
-  let virtualMs = 0;
-  let answered = 0;
-  for (const report of reports) {
-    virtualMs += report.virtualMs;
-    answered += report.answered;
-    for (const [name, count] of Object.entries(report.coverage))
-      coverage[name] = (coverage[name] ?? 0) + count;
-  }
-  const explanation = failure === undefined ? '' : explain(failure);
-  return {
-    seeds: reports.length,
-    virtualSeconds: virtualMs / 1000,
-    answered,
-    coverage,
-    failure,
-    explanation,
-  };
-}
-
-function explain({ script, finding, answered, nodes }: RuntimeReport): string {
-  if (finding === undefined) return '';
+/** Describes a run: the violated rule with its time, and the script with one line for each fault. */
+export function explainRuntime({ script, finding, answered, nodes }: RuntimeReport): string {
+  if (finding === undefined) return `seed ${script.seed}: no violation`;
   return [
     `seed ${script.seed} violates a rule after ${(finding.atMs / 1000).toFixed(3)} s of virtual time and ${answered} requests:`,
     `  ${finding.rule}: ${finding.message}`,
     ...describeRuntimeScript(script, nodes).map((line) => `  ${line}`),
   ].join('\n');
+}
+
+/** Options of {@link shrinkRuntime}. */
+export interface ShrinkRuntimeOptions {
+  /** Maximum number of runs. Default 100. */
+  readonly runsMax?: number;
+  /** Kinds of faults in the short runs. Default: all. */
+  readonly faults?: readonly RuntimeFaultKind[] | undefined;
+}
+
+/** Duration of the faults in the short runs, in virtual milliseconds. */
+const shortRunMs = 3000;
+
+/**
+ * Reduces a run that violates a rule: first searches for a short run of another seed that violates the same rule, then
+ * shortens the run and removes faults as long as the rule is still violated.
+ *
+ * @param failing - Report of the run.
+ * @param run - Runs a script with the same subject as the original run.
+ * @param options - Maximum number of runs, and kinds of faults.
+ * @returns The shortest run found that violates the same rule.
+ */
+export async function shrinkRuntime(
+  failing: RuntimeReport,
+  run: (script: RuntimeScript) => Promise<RuntimeReport>,
+  { runsMax = 100, faults }: ShrinkRuntimeOptions = {},
+): Promise<RuntimeReport> {
+  let smallest = failing;
+  let runs = 0;
+  const attempt = async (script: RuntimeScript): Promise<boolean> => {
+    if (runs >= runsMax) return false;
+    runs++;
+    const report = await run(script);
+    if (report.finding?.rule !== failing.finding?.rule) return false;
+    smallest = report;
+    return true;
+  };
+  for (let seed = 1; seed <= runsMax / 4 && failing.script.durationMs > shortRunMs; seed++) {
+    if (await attempt(drawRuntimeScript(seed, { durationMs: shortRunMs, faults }))) break;
+  }
+  await shorten(smallest, attempt);
+  for (let size = Math.ceil(smallest.script.faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
+    for (let from = 0; from < smallest.script.faults.length; ) {
+      const { script } = smallest;
+      const faults = without(script.faults, from, size);
+      if (!(await attempt({ ...script, faults }))) from += size;
+    }
+  }
+  await shorten(smallest, attempt);
+  return smallest;
+}
+
+/**
+ * Tries to shorten the fault injection phase: ends it at the violation, at the end of the last fault, or after half of
+ * its duration.
+ */
+async function shorten(
+  { script, finding }: RuntimeReport,
+  attempt: (script: RuntimeScript) => Promise<boolean>,
+): Promise<void> {
+  const lastMs = Math.max(0, ...script.faults.map(({ atMs, durationMs }) => atMs + durationMs));
+  const candidates = [Math.ceil(finding?.atMs ?? 0), lastMs + 1000, Math.ceil(script.durationMs / 2)];
+  for (const durationMs of candidates.sort((left, right) => left - right)) {
+    if (durationMs >= script.durationMs) return;
+    const faults = script.faults.filter(({ atMs }) => atMs < durationMs);
+    if (await attempt({ ...script, durationMs, faults })) return;
+  }
+}
+
+function without(faults: readonly RuntimeFault[], from: number, size: number): readonly RuntimeFault[] {
+  return [...faults.slice(0, from), ...faults.slice(from + size)];
 }

@@ -1,8 +1,16 @@
 /** State machines that violate their contract. Each violation is found with the first seeds. */
+
 import { ByteReader, ByteWriter, type StateMachine, type StateMachineRestore } from '@synod/core';
+import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
+import { type EngineUnderTest, simulateEngine } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
-import { simulate, simulateEngine, type Workload } from '../src/index.js';
-import { raft } from './raft-under-test.js';
+import { simulate, type Workload } from '../src/index.js';
+
+const raft: EngineUnderTest<RaftMessage> = {
+  create: (start) => createRaftEngine({ ...start, retainedEntries: 100 }),
+  codec: raftMessageCodec,
+  electsByLog: true,
+};
 
 /** Three sums. The first byte of a command selects the sum, and the second one is added to it. */
 class Sums implements StateMachine<unknown> {

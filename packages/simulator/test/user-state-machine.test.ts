@@ -1,8 +1,16 @@
 /** Example of a user's test: a correct bank, and one with a bug that only a restored snapshot reveals. */
+
 import { ByteReader, ByteWriter, type StateMachine } from '@synod/core';
+import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
+import { type EngineUnderTest, runScript, simulateEngine } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
-import { runScript, simulate, simulateEngine, type Workload } from '../src/index.js';
-import { raft } from './raft-under-test.js';
+import { simulate, type Workload } from '../src/index.js';
+
+const raft: EngineUnderTest<RaftMessage> = {
+  create: (start) => createRaftEngine({ ...start, retainedEntries: 100 }),
+  codec: raftMessageCodec,
+  electsByLog: true,
+};
 
 type Transfer = readonly [from: number, to: number, amount: number];
 

@@ -19,6 +19,7 @@ export {
   type CommandInputs,
   type SimulateOptions,
   type SimulateResult,
+  SimulatorMissingError,
   simulate,
 } from './machine/simulate.js';
 export { type ClusterOptions, openCluster, type TestCluster } from './node/test-cluster.js';

@@ -5,12 +5,11 @@ import { type ConsensusEngine, DecodeError, type EngineMessage } from '@synod/co
 import { readRecording, replayRun } from '@synod/core/recording';
 import { restoreMultiPaxosEngine } from '@synod/paxos';
 import { restoreRaftEngine } from '@synod/raft';
-import { drawScript, runScript } from '@synod/simulator';
+import { drawScript, runScript } from '@synod/testing/simulation';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { recordRun, traceHashes } from './command.js';
-import { paxosSubject } from './paxos-subject.js';
-import { raftSubject } from './raft-subject.js';
-import type { SimulationSubject } from './simulation-subject.js';
+import { traceHashes } from './command.js';
+import { recordRun } from './engine-simulation.js';
+import { paxosSubject, raftSubject, type SimulationSubject } from './engine-subjects.js';
 
 type Engine = ConsensusEngine<EngineMessage>;
 
@@ -95,6 +94,7 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
  * random draws change. Find the reason first, then update it with `vitest -u`.
  */
 it('a seed gives the same run on every machine', async () => {
-  const lines = [...traceHashes(1, 4, { ticks: 150 })];
+  const lines: string[] = [];
+  for await (const line of traceHashes(1, 4, { engine: 'raft', ticks: 150 })) lines.push(line);
   await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../trace-hashes.txt');
 }, 60_000);

@@ -1,128 +1,120 @@
-/** `npm run sim`: fault injection runs by seed on all cores, replay of a script, and the search for planted bugs. */
-
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+/** `npm run sim`: batches of seeds, replay of a script, and the search for planted bugs, for both simulations. */
 import * as fs from 'node:fs/promises';
-import {
-  drawScript,
-  explain,
-  parseScript,
-  type RunReport,
-  recordScript,
-  runScript,
-  runScriptOnStorage,
-  type Script,
-  type ScriptOptions,
-} from '@synod/simulator';
-import { bugBank } from './bugs/bug-bank.js';
-import { bugPage, bugRow, bugTableHead, type SearchResult, searchBug } from './bugs/bug-search.js';
-import { paxosBugs } from './bugs/paxos-bugs.js';
-import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
+import * as os from 'node:os';
+import { faultKinds } from '@synod/testing/simulation';
+import { Command, InvalidArgumentError } from 'commander';
+import { oneOf, parseCount, parseSeeds } from '../flags.js';
+import { searchBugs } from './bugs/bug-search.js';
+import { bugNamed } from './bugs/planted-bug.js';
 import { exploreCommand } from './exploration/explore.js';
 import { exploreSynodCommand } from './exploration/explore-synod.js';
-import { type Flags, readFlags } from './flags.js';
-import { raftSubject } from './raft-subject.js';
-import { runtimeCommand } from './runtime/runtime-command.js';
-import { simulateOnAllCores, simulateSeeds } from './simulate-seeds.js';
-import type { SimulationSubject } from './simulation-subject.js';
-import { subjectOn } from './wal-subject.js';
+import { allRuntimeFaults } from './runtime/runtime-simulation.js';
+import { type BatchOptions, bugsFor, runBatch, simulationFor, withPlantedBug } from './seed-runner.js';
+import { engineNames, type RunOptions } from './simulation.js';
 
-/**
- * Runs the command.
- *
- * @param argv - The command line flags.
- * @returns Exit code: 1 when an invariant was violated.
- */
+interface Flags extends BatchOptions {
+  readonly script?: string;
+  readonly bugs?: true | string;
+  readonly markdown?: string;
+  readonly hashes?: boolean;
+}
+
+/** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */
 export async function run(argv: readonly string[]): Promise<number> {
-  if (argv.includes('--runtime')) return runtimeCommand(argv);
-  return argv.includes('--explore') ? explored(argv) : runFlags(readFlags(argv));
-}
-
-/** Single-decree Paxos has no log, so it has its own explorer with different limits. */
-async function explored(argv: readonly string[]): Promise<number> {
-  const isSynod = argv[argv.indexOf('--engine') + 1] === 'synod' || argv.includes('--engine=synod');
-  return isSynod ? exploreSynodCommand(argv) : exploreCommand(argv);
-}
-
-async function runFlags(flags: Flags): Promise<number> {
-  if (flags.bugs !== undefined) return searchAll(flags.bugs, flags);
+  if (argv.includes('--explore')) {
+    // Single-decree Paxos has no log, so it has its own model with different limits.
+    const isSynod = argv[argv.indexOf('--engine') + 1] === 'synod' || argv.includes('--engine=synod');
+    return isSynod ? exploreSynodCommand(argv) : exploreCommand(argv);
+  }
+  const flags = readFlags(argv);
+  if (flags.bugs !== undefined) {
+    const all = bugsFor(flags);
+    const bugs = flags.bugs === true ? all : flags.bugs.split(',').map((name) => bugNamed(name, all));
+    return searchBugs(bugs, flags, flags.markdown);
+  }
   if (flags.hashes === true) {
-    for (const line of traceHashes(...flags.seeds, flags)) console.log(line);
+    for await (const line of traceHashes(...flags.seeds, flags)) console.log(line);
     return 0;
   }
-  if (flags.script !== undefined) return replay(flags.script, flags);
-  if (flags.record !== undefined) return runOne(drawScript(flags.seeds[0], flags), flags);
-  if (flags.bug !== undefined) return simulateSeeds(flags, await bugNamed(flags.bug, bankOf(flags)).load());
-  return simulateOnAllCores(flags);
+  return (flags.script ?? flags.record ?? flags.log) === undefined ? runBatch(flags) : runOne(flags);
 }
 
-async function replay(given: string, flags: Flags): Promise<number> {
-  const text = given.trimStart().startsWith('{') ? given : await fs.readFile(given, 'utf8');
-  return runOne(parseScript(text), flags);
+function readFlags(argv: readonly string[]): Flags {
+  const isRuntime = argv.includes('--runtime');
+  const kinds: readonly string[] = isRuntime ? allRuntimeFaults : faultKinds;
+  const program = new Command('npm run sim --')
+    .description('runs simulated clusters under random faults and checks all rules')
+    .option(
+      '--runtime',
+      'simulates the real runtime, log and store instead of the engine alone; has its own --help',
+    )
+    .option('--explore', 'explores all states of a small cluster instead; has its own --help')
+    .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
+    .option('--seeds <first..last>', 'seeds to run', parseSeeds, [1, 100] as const)
+    .option('--virtual-seconds <count>', 'runs seeds until their virtual time adds up to this', parseCount)
+    .option(
+      '--faults <list>',
+      `all, none, or a comma-separated list of: ${kinds.join(', ')}`,
+      faultsOf(kinds),
+    )
+    .option('--nodes <count>', 'number of founding members; default: drawn from the seed', parseCount)
+    .option(
+      '--workers <count>',
+      'number of seeds that run concurrently',
+      parseCount,
+      os.availableParallelism(),
+    )
+    .option('--verbose', 'lists all faults and situations, and the whole script of a failure')
+    .option('--json <file>', 'writes the summary to a JSON file')
+    .option('--script <json>', 'runs one script, given as JSON or as a file')
+    .option('--hashes', 'prints one hash for each seed over all events, to compare machines')
+    .option('--bug <name>', 'plants a bug; use it with --seeds or --script')
+    .option('--bugs [names]', 'searches for all planted bugs, or those named, and prints the time for each')
+    .option('--markdown <file>', 'writes the table of --bugs to a Markdown file');
+  if (isRuntime)
+    program
+      .option('--duration <seconds>', 'virtual seconds with faults; default: 5 to 30', parseCount)
+      .option('--misconfigured', 'also starts nodes with wrong members, disks and engines')
+      .option('--transport', 'also runs the real WebSocket transport, on simulated sockets')
+      .option('--log <file>', 'runs --script or the first seed, and logs all events to a file');
+  else
+    program
+      .option('--ticks <count>', 'length of each run in ticks of 50 ms; default: 150 to 2000', parseCount)
+      .option('--ci', 'fails if a rare situation was never reached; implied by --virtual-seconds')
+      .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
+  const { faults, ...flags } = program.parse(argv, { from: 'user' }).opts<Flags>();
+  return faults === undefined || faults === kinds ? flags : { ...flags, faults };
 }
 
-async function runOne(script: Script, flags: Flags): Promise<number> {
-  const subject =
-    flags.bug === undefined
-      ? subjectOn(flags.engine, flags.storage)
-      : await bugNamed(flags.bug, bankOf(flags)).load();
-  const run =
-    flags.record === undefined
-      ? await runScriptOnStorage(script, subject)
-      : recordRun(script, subject, flags.record);
-  console.log(explain(run));
-  console.log(`trace hash ${run.traceHash}`);
-  return run.finding === undefined ? 0 : 1;
+function faultsOf(kinds: readonly string[]): (text: string) => readonly string[] {
+  return (text) => {
+    if (text === 'all') return kinds;
+    const names = text === 'none' ? [] : text.split(',');
+    const unknown = names.find((name) => !kinds.includes(name));
+    if (unknown === undefined) return names;
+    throw new InvalidArgumentError(`Unknown fault ${unknown}; choose from ${kinds.join(', ')}.`);
+  };
 }
 
-async function searchAll(names: true | string, flags: Flags): Promise<number> {
-  const bank = bankOf(flags);
-  const bugs = names === true ? bank : names.split(',').map((name) => bugNamed(name, bank));
-  const results: SearchResult[] = [];
-  for (const line of bugTableHead) console.log(line);
-  for (const bug of bugs) {
-    const result = await searchBug(bug, { ticks: flags.ticks, cpuSecondsMax: 60, shrinks: true });
-    console.log(bugRow(result));
-    results.push(result);
-  }
-  const found = results.filter((result) => result.run !== undefined).length;
-  console.log(`\n${found} of ${bugs.length} bugs found`);
-  if (flags.markdown !== undefined) await fs.writeFile(flags.markdown, bugPage(results, flags.engine));
-  return found === bugs.length ? 0 : 1;
-}
-
-function bankOf({ engine }: Flags): readonly PlantedBug[] {
-  return engine === 'paxos' ? paxosBugs : bugBank;
+async function runOne(flags: Flags): Promise<number> {
+  const { simulation, parts } = await withPlantedBug(flags);
+  const { script: given, seeds } = flags;
+  const json =
+    given === undefined || given.trimStart().startsWith('{') ? given : await fs.readFile(given, 'utf8');
+  const script = json === undefined ? simulation.draw(seeds[0]) : simulation.parse(json);
+  const { result, explanation } = await script.run(parts);
+  console.log(`${explanation}\ntrace hash ${result.traceHash}`);
+  return result.rule === undefined ? 0 : 1;
 }
 
 /**
- * Runs a script and writes the recording of every engine, for `synod replay`.
- *
- * @param script - The script.
- * @param subject - The engine and its state machine.
- * @param file - Path of the recording. An existing file is overwritten.
+ * Yields a line for each seed, with a hash over all events of its run. Equal hashes on two machines or two versions of
+ * Node.js mean that the runs were identical.
  */
-export function recordRun(script: Script, subject: SimulationSubject, file: string): RunReport {
-  const descriptor = openSync(file, 'w');
-  try {
-    return recordScript(script, subject, { write: (block) => writeFileSync(descriptor, block) });
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/**
- * Computes one hash per seed over all events of its run. Equal hashes on two machines or two versions of Node.js mean
- * that the runs were identical. Yields one line per seed.
- *
- * @param first - First seed.
- * @param last - Last seed.
- * @param options - Length and faults of the runs.
- */
-export function* traceHashes(first: number, last: number, options: ScriptOptions): Generator<string> {
-  const subject = raftSubject();
+export async function* traceHashes(first: number, last: number, options: RunOptions): AsyncGenerator<string> {
+  const simulation = simulationFor(options);
   for (let seed = first; seed <= last; seed++) {
-    const { traceHash, events, finding } = runScript(drawScript(seed, options), subject);
-    const broken = finding === undefined ? '' : `  violated: ${finding.invariant}`;
-    yield `seed ${seed}  ${traceHash}  ${events} events${broken}`;
+    const { traceHash, events, rule } = (await simulation.draw(seed).run()).result;
+    yield `seed ${seed}  ${traceHash}  ${events} events${rule === undefined ? '' : `  violated: ${rule}`}`;
   }
 }

@@ -2,9 +2,9 @@
  * Runs the Raft engine under all faults. `npm run tool -- simulation-coverage` repeats this with more seeds and measures
  * which branches of the engine the simulator reaches.
  */
-import { drawScript, runScript } from '@synod/simulator';
+import { drawScript, runScript } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
-import { raftSubject } from './raft-subject.js';
+import { raftSubject } from './engine-subjects.js';
 
 const { SYNOD_COVERAGE_SEEDS = '2', SYNOD_COVERAGE_TICKS = '400' } = process.env;
 

@@ -1,8 +1,14 @@
-import type { ClientOperation, RegisterAnswer, RegisterRequest } from '@synod/simulator';
-import { drawScript, type runScript } from '@synod/simulator';
+import {
+  type ClientOperation,
+  drawScript,
+  type RegisterAnswer,
+  type RegisterRequest,
+  type runScript,
+} from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { findBug } from './bugs/bug-bank.js';
 import { loadChanged } from './bugs/planted-bug.js';
+import { raftSubject } from './engine-subjects.js';
 import { HistoryChecker } from './history-checker.js';
 
 type Operation = ClientOperation<RegisterRequest, RegisterAnswer>;
@@ -63,11 +69,18 @@ describe('HistoryChecker', () => {
   });
 
   it('finds stale reads when the check of read freshness is disabled', async () => {
-    const loaded = await loadChanged('@synod/simulator', 'index.ts', [
-      { file: 'simulator/applied-machine.ts', from: 'this.index >= read.floor', to: 'this.index >= 0' },
-    ]);
-    const lax = runScriptOf(loaded);
-    const subject = await findBug('reads-without-leader').load();
+    const { runScript: lax } = await loadChanged<{ runScript: typeof runScript }>(
+      '@synod/testing',
+      'simulation/index.ts',
+      [
+        {
+          file: 'testing/simulation/cluster/applied-machine.ts',
+          from: 'this.index >= read.floor',
+          to: 'this.index >= 0',
+        },
+      ],
+    );
+    const subject = raftSubject(await findBug('reads-without-leader').load());
     const rules = new Set<string>();
     for (let seed = 1; seed <= 100 && !rules.has('history'); seed++)
       rules.add(lax(drawScript(seed), subject).finding?.invariant ?? '');
@@ -75,12 +88,3 @@ describe('HistoryChecker', () => {
     expect(rules).not.toContain('read freshness');
   }, 60_000);
 });
-
-function runScriptOf(loaded: unknown): typeof runScript {
-  if (!hasRunScript(loaded)) throw new Error('the changed simulator has no runScript');
-  return loaded.runScript;
-}
-
-function hasRunScript(loaded: unknown): loaded is { readonly runScript: typeof runScript } {
-  return typeof loaded === 'object' && loaded !== null && 'runScript' in loaded;
-}

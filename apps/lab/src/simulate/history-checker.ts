@@ -1,7 +1,18 @@
 /** Checks whether the history of client operations is linearizable. */
-import { checkHistory, type Operation, type Verdict } from '@synod/linearizability';
-import type { ClientOperation, RegisterAnswer, RegisterRequest } from '@synod/simulator';
-import { registerModel } from './register-model.js';
+import {
+  type Behaviour,
+  checkHistory,
+  type Model,
+  type Operation,
+  type Step,
+  type Verdict,
+} from '@synod/linearizability';
+import {
+  type ClientOperation,
+  type RegisterAnswer,
+  type RegisterRequest,
+  valueCharactersMax,
+} from '@synod/testing/simulation';
 
 /** Result of checking one history. */
 export interface HistoryResult {
@@ -59,21 +70,75 @@ function describe({
   );
 }
 
-/** Numbers of histories by verdict. */
-export class HistoryTally {
-  linearizable = 0;
-  notLinearizable = 0;
-  /** Histories for which the step limit was reached before there was a result. */
-  unknown = 0;
-  /** Operations in all checked histories. */
-  operations = 0;
+/**
+ * Sequential specification of the register state machine (Herlihy and Wing, 1990, §2.2), with one partition per register.
+ * A register that was never set contains the empty string.
+ */
+const registerModel: Model<string, RegisterRequest, RegisterAnswer> = {
+  init: () => '',
+  step,
+  behaviour,
+  mayFitLater,
+  partitionKey: ({ key }) => key,
+};
 
-  /** Adds the result of a run; `undefined` when the run violated another invariant before its history was checked. */
-  add(historyResult: HistoryResult | undefined): void {
-    if (historyResult === undefined) return;
-    this.operations += historyResult.operations;
-    if (historyResult.verdict === 'linearizable') this.linearizable++;
-    else if (historyResult.verdict === 'unknown') this.unknown++;
-    else this.notLinearizable++;
+function step(value: string, request: RegisterRequest, answer: RegisterAnswer): Step<string> {
+  switch (request.type) {
+    case 'get':
+      return answered(answer, value, value);
+    case 'put':
+      return { ok: true, state: request.value };
+    case 'append':
+      return { ok: true, state: (value + request.value).slice(-valueCharactersMax) };
+    case 'compareAndSet': {
+      const found = value === request.expected;
+      return answered(answer, found, found ? request.value : value);
+    }
   }
+}
+
+function answered(answer: RegisterAnswer, right: RegisterAnswer, state: string): Step<string> {
+  return answer === undefined || answer === right ? { ok: true, state } : { ok: false };
+}
+
+function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour {
+  switch (request.type) {
+    case 'get':
+      return 'reads';
+    case 'put':
+      return 'overwrites';
+    case 'append':
+      return 'changes';
+    case 'compareAndSet':
+      if (answer === false) return 'reads';
+      return answer === undefined ? 'changes' : 'depends';
+  }
+}
+
+/**
+ * Whether the answer could still become correct after other operations. It could if the register already has the value
+ * that was read, or if another operation sets that value or appends its last part.
+ */
+function mayFitLater(
+  value: string,
+  request: RegisterRequest,
+  answer: RegisterAnswer,
+  before: readonly RegisterRequest[],
+): boolean {
+  const wanted = foundBy(request, answer);
+  if (wanted === undefined || wanted === value) return true;
+  return before.some(
+    (other) =>
+      other.type !== 'get' &&
+      (other.type === 'append' ? wanted.endsWith(other.value) : other.value === wanted),
+  );
+}
+
+/**
+ * Returns the value that the register must have had before the operation, according to the operation's answer;
+ * `undefined` if the answer does not reveal that value.
+ */
+function foundBy(request: RegisterRequest, answer: RegisterAnswer): string | undefined {
+  if (request.type === 'get') return typeof answer === 'string' ? answer : undefined;
+  return request.type === 'compareAndSet' && answer === true ? request.expected : undefined;
 }

@@ -1,10 +1,9 @@
 // Regression tests: scripts that once violated an invariant. A script may lose its effect when the code changes, so
 // each fixed bug also has a test of its own next to the engine.
 import * as fs from 'node:fs';
-import { parseScript, type RunReport, runScript, type Script } from '@synod/simulator';
+import { parseScript, type RunReport, runScript, type Script } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
-import { paxosSubject } from './paxos-subject.js';
-import { raftSubject } from './raft-subject.js';
+import { paxosSubject, raftSubject } from './engine-subjects.js';
 
 const engines: Readonly<Record<string, (script: Script) => RunReport>> = {
   raft: (script) => runScript(script, raftSubject()),

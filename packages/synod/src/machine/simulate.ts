@@ -6,11 +6,11 @@ import {
   parseFunction,
   parseKnown,
   type Random,
-  type SynodError,
+  SynodError,
 } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { simulate as runSimulation, type Workload } from '@synod/simulator';
+import type { Workload } from '@synod/simulator';
 import { parseEngine } from '../options.js';
 import { encodeRequest, stampRequest } from './log-format.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
@@ -52,6 +52,16 @@ export interface SimulateResult {
   readonly answered: number;
 }
 
+/** {@link simulate} was called, but `@synod/simulator` is not installed. Code `SIMULATOR_MISSING`. */
+export class SimulatorMissingError extends SynodError {
+  /** @param cause - The error of the import. */
+  constructor(cause: unknown) {
+    const message =
+      'simulate() needs the package @synod/simulator: run npm install --save-dev @synod/simulator';
+    super({ code: 'SIMULATOR_MISSING', message, cause });
+  }
+}
+
 interface Request {
   readonly name: string;
   readonly input: unknown;
@@ -69,8 +79,11 @@ const stepMsMax = 2000;
  * command may throw any error except a TypeError or ReferenceError. It must also pass the checks for determinism and
  * plain data.
  *
+ * Needs the package `@synod/simulator`, which is not installed with `synod`: `npm install --save-dev @synod/simulator`.
+ *
  * @param machine - The machine.
  * @param options - What clients call, and what must always be true.
+ * @throws {@link SimulatorMissingError} when `@synod/simulator` is not installed.
  * @throws an Error with the smallest series of faults that shows the problem.
  *
  * @example
@@ -121,12 +134,22 @@ export async function simulate<State, Commands>(
     withoutAnswer: 'repeat',
     check: ({ mistake, state }) => mistake?.message ?? (check === undefined ? undefined : state.read(check)),
   };
+  const { simulate: runSimulation } = await importSimulator();
   const run = { workload, seconds, seeds };
   const report = await (parseEngine(options.engine) === 'raft'
     ? runSimulation({ ...run, engine: { create: createRaftEngine, codec: raftMessageCodec } })
     : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } }));
   if (report.failure !== undefined) throw new Error(report.explanation);
   return { runs: report.seeds, answered: report.answered };
+}
+
+async function importSimulator(): Promise<typeof import('@synod/simulator')> {
+  try {
+    return await import('@synod/simulator');
+  } catch (error) {
+    const isMissing = error instanceof Error && 'code' in error && error.code === 'ERR_MODULE_NOT_FOUND';
+    throw isMissing ? new SimulatorMissingError(error) : error;
+  }
 }
 
 /**

@@ -1,34 +1,37 @@
-import { drawScript, runScript, shrink } from '@synod/simulator';
+import { drawScript, runScript, shrink } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
+import { raftSubject } from '../engine-subjects.js';
 import { bugBank, findBug } from './bug-bank.js';
-import { bugPage, bugRow, searchBug } from './bug-search.js';
-import { loadChangedRaft } from './planted-bug.js';
+import { bugRow, pageIntroduction, searchBug } from './bug-search.js';
+import { inRaft } from './planted-bug.js';
 
-/** Bugs that are searched in every test run: they are found quickly and violate different invariants. */
+/**
+ * Bugs that are searched in every test run, because they violate different invariants. Each search starts at the seed
+ * that is known to find the bug, and continues with later seeds if the code has changed.
+ */
 const searched = [
-  ['vote-before-save', 'durable before promised'],
-  ['small-majority', 'committed is durable'],
-  ['any-log-wins', 'leader completeness'],
-  ['conflict-kept', 'state machine safety'],
-  ['applied-twice', 'user check'],
-  ['reads-without-leader', 'read freshness'],
-  ['stale-cache', 'history'],
-  ['commit-old-term', 'leader completeness'],
-  ['tail-cut-too-far', 'storage contract'],
-  ['joint-by-all', 'committed is durable'],
-  ['members-not-rolled-back', 'membership'],
-  ['lease-from-answer', 'one lease'],
-  ['uncommitted-bytes-leak', 'liveness'],
+  ['vote-before-save', 'durable before promised', 1],
+  ['small-majority', 'committed is durable', 1],
+  ['any-log-wins', 'leader completeness', 1],
+  ['conflict-kept', 'state machine safety', 1],
+  ['applied-twice', 'user check', 1],
+  ['reads-without-leader', 'read freshness', 1],
+  ['stale-cache', 'history', 1],
+  ['commit-old-term', 'leader completeness', 1],
+  ['joint-by-all', 'committed is durable', 1],
+  ['members-not-rolled-back', 'membership', 1],
+  ['lease-from-answer', 'one lease', 1],
+  ['uncommitted-bytes-leak', 'liveness', 1],
 ] as const;
 
 describe('planted bugs in Raft', () => {
   it.each(searched)(
     '%s is found as a violation of: %s',
-    async (name, invariant) => {
-      const result = await searchBug(findBug(name), { cpuSecondsMax: 60 });
-      expect(result.run?.finding?.invariant).toBe(invariant);
+    async (name, invariant, seed) => {
+      const result = await searchBug(findBug(name), { engine: 'raft' }, seed);
+      expect(result.run?.result.rule).toBe(invariant);
       expect(bugRow(result)).toContain(invariant);
-      expect(bugPage([result])).toContain('1 of 1 bugs were found');
+      expect(pageIntroduction([result], { engine: 'raft' })).toContain('1 of 1 bugs were found');
     },
     120_000,
   );
@@ -43,7 +46,7 @@ describe('planted bugs in Raft', () => {
   });
 
   it('are found with a script that can be reduced to a few faults', async () => {
-    const subject = await findBug('applied-twice').load();
+    const subject = raftSubject(await findBug('applied-twice').load());
     for (let seed = 1; seed <= 60; seed++) {
       const run = runScript(drawScript(seed, { ticks: 600 }), subject);
       if (run.finding === undefined) continue;
@@ -57,6 +60,6 @@ describe('planted bugs in Raft', () => {
 
   it('are refused with an error if their text no longer exists in the source', async () => {
     const gone = { file: 'raft/log.ts', from: 'no such text', to: '' };
-    await expect(loadChangedRaft([gone])).rejects.toThrow(/exactly once/);
+    await expect(inRaft('gone', '', gone).load()).rejects.toThrow(/exactly once/);
   });
 });

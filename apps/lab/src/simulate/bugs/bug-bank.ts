@@ -3,13 +3,23 @@
  * is one small change to the production source code. Fault injection runs must find every one of them; otherwise a run
  * without findings would prove nothing.
  */
-import { type RegisterAnswer, RegisterMachine } from '@synod/simulator';
-import { flowBugs } from './bugs-of-flow.js';
-import { leaseBugs } from './bugs-of-leases.js';
-import { memberBugs } from './bugs-of-members.js';
-import { bugNamed, type PlantedRaftBug } from './planted-bug.js';
-import { inMachine, inRaft, inSessions } from './raft-bug.js';
-import { storageBugs } from './storage-bugs.js';
+import { type RegisterAnswer, RegisterMachine } from '@synod/testing/simulation';
+import { bugNamed, bugsIn, inRaft, type PlantedBug, type SourceChange } from './planted-bug.js';
+import { flowBugs, leaseBugs, memberBugs } from './raft-extension-bugs.js';
+
+function inMachine(name: string, about: string, createRegisters: () => RegisterMachine): PlantedBug {
+  return { name, about, load: async () => ({ createRegisters }) };
+}
+
+const inRegisters = bugsIn<{ RegisterMachine: typeof RegisterMachine }>(
+  '@synod/testing',
+  'simulation/register-workload.ts',
+  (changed) => ({ createRegisters: () => new changed.RegisterMachine() }),
+);
+
+function inSessions(name: string, about: string, change: Omit<SourceChange, 'file'>): PlantedBug {
+  return inRegisters(name, about, { file: 'testing/simulation/register-workload.ts', ...change });
+}
 
 /** Keeps no sessions, so every repeated command is applied again. */
 class ForgetfulMachine extends RegisterMachine {
@@ -67,7 +77,7 @@ class HiddenCounterMachine extends RegisterMachine {
 }
 
 /** Planted bugs in snapshots: what they cover, what they may replace, and how they are sent. */
-const snapshotBugs: readonly PlantedRaftBug[] = [
+const snapshotBugs: readonly PlantedBug[] = [
   inRaft('discard-beyond-snapshot', 'discards entries that no snapshot covers (Raft §7)', {
     file: 'raft/raft-engine.ts',
     from: 'state.log.retainedAfter(meta.index, ',
@@ -103,7 +113,7 @@ class ExpiringMachine extends RegisterMachine {
 }
 
 /** Planted bugs in client sessions, which ensure that a repeated command is applied only once. */
-const sessionBugs: readonly PlantedRaftBug[] = [
+const sessionBugs: readonly PlantedBug[] = [
   inSessions(
     'session-of-another',
     'detects duplicate commands by sequence number alone, ignoring the client id',
@@ -124,7 +134,7 @@ const sessionBugs: readonly PlantedRaftBug[] = [
 ];
 
 /** All planted bugs for Raft. */
-export const bugBank: readonly PlantedRaftBug[] = [
+export const bugBank: readonly PlantedBug[] = [
   inRaft(
     'commit-old-term',
     'commits entries of earlier terms by counting replicas (Raft figure 8; liferaft)',
@@ -367,15 +377,9 @@ export const bugBank: readonly PlantedRaftBug[] = [
   ...snapshotBugs,
   ...sessionBugs,
   ...flowBugs,
-  ...storageBugs,
 ];
 
-/**
- * Returns a bug by its name.
- *
- * @param name - Name of the bug.
- * @throws Error listing all bugs when there is none with this name.
- */
-export function findBug(name: string): PlantedRaftBug {
+/** Returns a bug by its name, or throws an error that lists all names. */
+export function findBug(name: string): PlantedBug {
   return bugNamed(name, bugBank);
 }

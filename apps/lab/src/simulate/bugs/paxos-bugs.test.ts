@@ -1,25 +1,29 @@
-import { drawScript, runScript } from '@synod/simulator';
+import { drawScript, runScript } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
-import { bugPage, searchBug } from './bug-search.js';
+import { paxosSubject } from '../engine-subjects.js';
+import { pageIntroduction, searchBug } from './bug-search.js';
 import { paxosBugs } from './paxos-bugs.js';
-import { bugNamed, loadChangedPaxos } from './planted-bug.js';
+import { bugNamed, loadChanged } from './planted-bug.js';
 
-/** Bugs that are searched in every test run: they are found quickly and violate different invariants. */
+/**
+ * Bugs that are searched in every test run, because they violate different invariants. Each search starts at the seed
+ * that is known to find the bug, and continues with later seeds if the code has changed.
+ */
 const searched = [
-  ['vote-before-save', 'durable before promised'],
-  ['promise-forgotten', 'monotonicity'],
-  ['shared-ballot', 'one proposer'],
-  ['new-members-without-promise', 'promised by a quorum'],
-  ['quorum-read-unrinsed', 'read freshness'],
+  ['vote-before-save', 'durable before promised', 1],
+  ['promise-forgotten', 'monotonicity', 1],
+  ['shared-ballot', 'one proposer', 1],
+  ['new-members-without-promise', 'promised by a quorum', 1],
+  ['quorum-read-unrinsed', 'read freshness', 1],
 ] as const;
 
 describe('planted bugs in Multi-Paxos', () => {
   it.each(searched)(
     '%s is found as a violation of: %s',
-    async (name, invariant) => {
-      const result = await searchBug(bugNamed(name, paxosBugs), { cpuSecondsMax: 60 });
-      expect(result.run?.finding?.invariant).toBe(invariant);
-      expect(bugPage([result], 'paxos')).toContain('--engine paxos --bugs');
+    async (name, invariant, seed) => {
+      const result = await searchBug(bugNamed(name, paxosBugs), { engine: 'paxos' }, seed);
+      expect(result.run?.result.rule).toBe(invariant);
+      expect(pageIntroduction([result], { engine: 'paxos' })).toContain('--engine paxos --bugs');
     },
     120_000,
   );
@@ -27,7 +31,7 @@ describe('planted bugs in Multi-Paxos', () => {
   it.each(['lowest-vote', 'first-page-only'])(
     '%s is found by runs that delay messages to a new leader',
     async (name) => {
-      const subject = await bugNamed(name, paxosBugs).load();
+      const subject = paxosSubject(await bugNamed(name, paxosBugs).load());
       const scripts = Array.from({ length: 500 }, (_, seed) => drawScript(seed)).filter(({ steps }) =>
         steps.some(
           ({ fault }) => fault.type === 'triggered' && fault.when === 'leads' && fault.fault.type === 'clog',
@@ -51,7 +55,7 @@ describe('planted bugs in Multi-Paxos', () => {
 
   it('are refused with an error if their text no longer exists in the source', async () => {
     const gone = { file: 'paxos/multi-paxos/slots.ts', from: 'no such text', to: '' };
-    await expect(loadChangedPaxos([gone])).rejects.toThrow(/exactly once/);
+    await expect(loadChanged('@synod/paxos', 'index.ts', [gone])).rejects.toThrow(/exactly once/);
   });
 
   it('are listed in the error for an unknown name', () => {

@@ -3,12 +3,14 @@
  * Made Moderately Complex), from optimized variants of the rules, and from published issues. Each is one small change
  * to the production source code. Fault injection runs must find every one of them.
  */
-import { paxosSubject } from '../paxos-subject.js';
-import { loadChangedPaxos, type PlantedBug, type SourceChange } from './planted-bug.js';
+import { bugsIn, type PlantedBug, type SourceChange } from './planted-bug.js';
 
-function inPaxos(name: string, about: string, ...changes: readonly SourceChange[]): PlantedBug {
-  return { name, about, engine: 'paxos', load: async () => paxosSubject(await loadChangedPaxos(changes)) };
-}
+const inPaxos = bugsIn<typeof import('@synod/paxos')>(
+  '@synod/paxos',
+  'index.ts',
+  (changed) => ({ createPaxos: changed.createMultiPaxosEngine }),
+  { engine: 'paxos' },
+);
 
 function change(file: string, from: string, to: string): SourceChange {
   return { file: `paxos/multi-paxos/${file}`, from, to };

@@ -3,15 +3,13 @@
  * not affected. A bug is defined by a piece of source text and its replacement. If the text no longer exists in the
  * source, loading the bug fails.
  */
+
 import * as fs from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { compileFunction } from 'node:vm';
 import type { Plugin } from 'esbuild';
-import type { MakePaxosEngine } from '../paxos-subject.js';
-import type { MakeRaftEngine, RaftSubject } from '../raft-subject.js';
-import type { EngineName, SimulationSubject } from '../simulation-subject.js';
-import type { OpenWal } from '../wal-subject.js';
+import type { Parts, RunOptions } from '../simulation.js';
 
 /** A planted bug. */
 export interface PlantedBug {
@@ -19,15 +17,10 @@ export interface PlantedBug {
   readonly name: string;
   /** What the bug does, and where it occurred or is described. */
   readonly about: string;
-  /** The engine to run. The bug may be in the engine or in another component. Default: Raft. */
-  readonly engine?: EngineName;
-  /** Builds the system under test with the bug, for fault injection runs. */
-  load(): Promise<SimulationSubject>;
-}
-
-/** A planted bug in Raft or in a component that runs with it. */
-export interface PlantedRaftBug extends PlantedBug {
-  load(): Promise<RaftSubject>;
+  /** Options of the runs that find the bug, where they differ from the defaults. */
+  readonly options?: Partial<RunOptions>;
+  /** Builds the component that contains the bug. */
+  load(): Promise<Parts>;
 }
 
 /**
@@ -54,39 +47,31 @@ export interface SourceChange {
 }
 
 /**
- * Builds and loads the Raft engine with changes.
+ * Returns a function that defines bugs in a package, each by its name, its description and its changes.
  *
- * @throws Error when a text does not occur exactly once in its file: the source has changed, and the planted bug must
- * be updated.
+ * @param packageName - Name of the package.
+ * @param entry - Entry file in the package's source.
+ * @param partsOf - Selects the component from the changed package.
+ * @param options - Options of the runs that use this component.
  */
-export async function loadChangedRaft(changes: readonly SourceChange[]): Promise<MakeRaftEngine> {
-  const loaded = await loadChanged<typeof import('@synod/raft')>('@synod/raft', 'index.ts', changes);
-  return loaded.createRaftEngine;
+export function bugsIn<Module>(
+  packageName: string,
+  entry: string,
+  partsOf: (changed: Module) => Parts,
+  options: Partial<RunOptions> = {},
+) {
+  return (name: string, about: string, ...changes: readonly SourceChange[]): PlantedBug => ({
+    name,
+    about,
+    options,
+    load: async () => partsOf(await loadChanged<Module>(packageName, entry, changes)),
+  });
 }
 
-/**
- * Builds and loads Multi-Paxos with changes.
- *
- * @throws Error when a text does not occur exactly once in its file.
- */
-export async function loadChangedPaxos(changes: readonly SourceChange[]): Promise<MakePaxosEngine> {
-  const loaded = await loadChanged<typeof import('@synod/paxos')>('@synod/paxos', 'index.ts', changes);
-  return loaded.createMultiPaxosEngine;
-}
-
-/**
- * Builds and loads the write-ahead log with changes.
- *
- * @throws Error when a text does not occur exactly once in its file.
- */
-export async function loadChangedWal(changes: readonly SourceChange[]): Promise<OpenWal> {
-  const loaded = await loadChanged<typeof import('@synod/storage-wal/portable')>(
-    '@synod/storage-wal',
-    'portable.ts',
-    changes,
-  );
-  return loaded.openWal;
-}
+/** Defines a bug in Raft, or in a package that it imports. */
+export const inRaft = bugsIn<typeof import('@synod/raft')>('@synod/raft', 'index.ts', (changed) => ({
+  createRaft: changed.createRaftEngine,
+}));
 
 /**
  * Builds and loads a package with changes.
@@ -94,7 +79,8 @@ export async function loadChangedWal(changes: readonly SourceChange[]): Promise<
  * @param packageName - Name of the package.
  * @param entry - Entry file in the package's source.
  * @param changes - The changes, in this package or in packages that it imports.
- * @throws Error when a text does not occur exactly once in its file.
+ * @throws Error when a text does not occur exactly once in its file: the source has changed, and the planted bug must
+ * be updated.
  */
 export async function loadChanged<Module>(
   packageName: string,

@@ -1,17 +1,17 @@
-/** Planted bugs in the write-ahead log. Fault injection runs with the real log must find them. */
+/** Planted bugs in the write-ahead log. The simulation of the runtime must find them. */
+import { bugsIn, type PlantedBug } from './planted-bug.js';
 
-import { walSubject } from '../wal-subject.js';
-import { loadChangedWal, type PlantedRaftBug, type SourceChange } from './planted-bug.js';
-
-function inWal(name: string, about: string, ...changes: readonly SourceChange[]): PlantedRaftBug {
-  return { name, about, load: async () => walSubject(await loadChangedWal(changes)) };
-}
+const inWal = bugsIn<typeof import('@synod/storage-wal/portable')>(
+  '@synod/storage-wal',
+  'portable.ts',
+  ({ openWal }) => ({ openWal }),
+);
 
 const put = 'await this.#put(batch, this.#zerosAfter(batch.length));\n';
 const appended = `${put}    await this.#file.dataSync();`;
 
 /** All planted bugs in the storage. */
-export const storageBugs: readonly PlantedRaftBug[] = [
+export const storageBugs: readonly PlantedBug[] = [
   inWal('no-data-sync', 'acknowledges a write before it is synced (Pillai and others, OSDI 2014)', {
     file: 'storage-wal/log/segment-chain.ts',
     from: appended,
@@ -113,5 +113,20 @@ export const storageBugs: readonly PlantedRaftBug[] = [
     file: 'storage-wal/log/segment-chain.ts',
     from: 'await this.#truncateZeros(this.#last.lengthBytes + batch.length);',
     to: '',
+  }),
+  inWal('votes-deleted', 'deletes the segment that holds the newest vote of a group', {
+    file: 'storage-wal/log/segment-compactor.ts',
+    from: 'for (const group of rewritten) encodeWrite(this.#writer, group.group, group.state());',
+    to: '',
+  }),
+  inWal('listener-stops-log', 'fails when a listener of its events throws', {
+    file: 'storage-wal/wal-options.ts',
+    from: 'onEvent?.(event));\n      } catch {',
+    to: 'onEvent?.(event));\n      } catch (error) { throw error;',
+  }),
+  inWal('segment-not-named', 'does not make the name of a new segment durable', {
+    file: 'storage-wal/log/segment-chain.ts',
+    from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
+    to: 'await fileSystem.rename(path + preparedSuffix, path);',
   }),
 ];

@@ -1,13 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import {
-  defaultSynodBudget,
-  exploreSynod,
-  makeSynod,
-  publishedSynodBudget,
-  synodBugRow,
-} from './explore-synod.js';
+import { bugNamed } from '../bugs/planted-bug.js';
+import { publishedSynodBudget, synodCluster } from './explore-synod.js';
 import { describeExplored } from './explored.js';
-import { findSynodBug, loadSynodBug, synodBugs } from './synod-bugs.js';
+import { synodBugs } from './synod-bugs.js';
 
 /** The invariant that each bug violates, and the length of the shortest counterexample. */
 const shortest: Readonly<Record<string, readonly [rule: string, steps: number]>> = {
@@ -24,8 +19,8 @@ const shortest: Readonly<Record<string, readonly [rule: string, steps: number]>>
 };
 
 describe('exploration of single-decree Paxos', () => {
-  it('completes without a violation in the setting whose state count is published', () => {
-    const { exploration } = exploreSynod(makeSynod, publishedSynodBudget);
+  it('completes without a violation in the setting whose state count is published', async () => {
+    const { exploration } = await synodCluster.explore(undefined, publishedSynodBudget);
     expect(exploration.counterexample).toBeUndefined();
     expect(exploration.complete).toBe(true);
     expect(exploration.unreached).toEqual([]);
@@ -40,8 +35,8 @@ describe('exploration of single-decree Paxos', () => {
     ['with a duplicate and a lost message', { clients: 1, duplicates: 1, losses: 1 }],
   ])(
     'completes %s without a violation',
-    (_, budget) => {
-      const explored = exploreSynod(makeSynod, { ...defaultSynodBudget, ...budget });
+    async (_, budget) => {
+      const explored = await synodCluster.explore(undefined, { ...synodCluster.budget, ...budget });
       expect(describeExplored(explored)).toContain('complete: no rule is violated in any state');
       expect(explored.exploration.unreached).toEqual([]);
     },
@@ -51,19 +46,17 @@ describe('exploration of single-decree Paxos', () => {
   it.each(synodBugs.map(({ name }) => name))(
     'finds the shortest counterexample for %s',
     async (name) => {
-      const bug = findSynodBug(name);
-      const explored = exploreSynod(
-        await loadSynodBug(bug),
-        { ...defaultSynodBudget, ...bug.budget },
-        200_000,
-      );
+      const budget = { ...synodCluster.budget, ...bugNamed(name, synodBugs).budget };
+      const explored = await synodCluster.explore(name, budget, 200_000);
       expect([explored.exploration.counterexample?.property, explored.steps.length]).toEqual(shortest[name]);
-      expect(synodBugRow(bug, explored)).toContain(name);
+      expect(synodCluster.row(name, explored, budget)).toContain(name);
     },
     60_000,
   );
 
-  it('refuses an unknown bug', () => {
-    expect(() => findSynodBug('no-such')).toThrow(/unknown bug no-such; choose from own-value, /);
+  it('refuses an unknown bug', async () => {
+    await expect(synodCluster.explore('no-such', synodCluster.budget)).rejects.toThrow(
+      /unknown bug no-such; choose from own-value, /,
+    );
   });
 });

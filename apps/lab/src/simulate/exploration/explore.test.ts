@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { findBug } from '../bugs/bug-bank.js';
-import { raftSubject } from '../raft-subject.js';
-import { bugRow, defaultBudget, exploredBugs, exploreRaft } from './explore.js';
+import { bugNamed } from '../bugs/planted-bug.js';
+import { raftCluster } from './explore.js';
 import { describeExplored } from './explored.js';
 
 /** Bugs that are explored in every test run. The others take longer; use the command for them. */
@@ -17,33 +17,30 @@ describe('exploration of Raft', () => {
   it.each(planted)(
     'finds the shortest counterexample for %s, a violation of: %s',
     async (name, rule) => {
-      const bug = exploredBugs.find((known) => known.name === name);
-      expect(bug).toBeDefined();
-      if (bug === undefined) return;
-      const { engine } = await findBug(name).load();
-      const explored = exploreRaft(engine, { ...defaultBudget, ...bug.budget }, 200_000);
+      const budget = { ...raftCluster.budget, ...bugNamed(name, raftCluster.bugs).budget };
+      const explored = await raftCluster.explore(name, budget, 200_000);
       expect(explored.exploration.counterexample?.property).toBe(rule);
       expect(explored.steps.length).toBeLessThanOrEqual(16);
       expect(explored.steps[0]).toBe('the election timeout of n1 expires');
       expect(describeExplored(explored).join('\n')).toContain('shortest counterexample');
-      expect(bugRow(bug, explored)).toContain(rule);
+      expect(raftCluster.row(name, explored, budget)).toContain(rule);
     },
     60_000,
   );
 
-  it('completes without a violation for the shipped engine', () => {
-    const explored = exploreRaft(raftSubject().engine, { ...defaultBudget, commands: 1, crashes: 0 });
+  it('completes without a violation for the shipped engine', async () => {
+    const explored = await raftCluster.explore(undefined, { ...raftCluster.budget, commands: 1, crashes: 0 });
     const text = describeExplored(explored).join('\n');
     expect(text).toContain('complete: no rule is violated in any state');
     expect(text).not.toContain('never reached');
   }, 60_000);
 
-  it('is incomplete if the maximum number of states is reached', () => {
-    const explored = exploreRaft(raftSubject().engine, defaultBudget, 100);
+  it('is incomplete if the maximum number of states is reached', async () => {
+    const explored = await raftCluster.explore(undefined, raftCluster.budget, 100);
     expect(describeExplored(explored).join('\n')).toContain('incomplete');
   });
 
   it('uses only known bugs', () => {
-    for (const { name } of exploredBugs) expect(findBug(name).name).toBe(name);
+    for (const { name } of raftCluster.bugs) expect(findBug(name).name).toBe(name);
   });
 });

@@ -2,35 +2,25 @@
  * `npm run sim -- --explore`: explores all states of a small cluster, or finds the shortest path to a violated
  * invariant.
  */
-import * as fs from 'node:fs/promises';
+
 import { type EngineStart, type NodeId, Random } from '@synod/core';
 import { decodeHardState, encodeHardState, type RaftLimits, type RaftMessage } from '@synod/raft';
-import {
-  type ClusterBudget,
-  clusterModel,
-  type EngineUnderTest,
-  type ExploredEngine,
-  type ExploreProgress,
-} from '@synod/simulator';
+import { type ClusterBudget, clusterModel, type ExploredEngine } from '@synod/testing/explorer';
+import type { EngineUnderTest } from '@synod/testing/simulation';
 import { Command, Option } from 'commander';
-import { countFrom } from '../../flags.js';
 import { findBug } from '../bugs/bug-bank.js';
-import { raftSubject } from '../raft-subject.js';
+import { raftSubject } from '../engine-subjects.js';
 import {
   describeBudget,
-  describeExplored,
-  type Explored,
-  type ExploreFlags,
+  type ExploredSystem,
   exploreModel,
-  showProgress,
+  parseLimit,
+  resultCells,
+  runExploration,
 } from './explored.js';
 
-const parseCount = countFrom(0);
-
-type Flags = ExploreFlags & ClusterBudget;
-
 /** Default budget. The exploration takes a minute or two. */
-export const defaultBudget: ClusterBudget = {
+const defaultBudget: ClusterBudget = {
   nodes: 3,
   commands: 2,
   campaigns: 1,
@@ -42,16 +32,8 @@ export const defaultBudget: ClusterBudget = {
   saves: 'later',
 };
 
-/** A planted bug and a budget that is large enough to reach its shortest counterexample. */
-export interface ExploredBug {
-  /** Name of the bug. */
-  readonly name: string;
-  /** Differences from the default budget. */
-  readonly budget: ClusterBudget;
-}
-
-/** All planted bugs that the explorer is known to find. */
-export const exploredBugs: readonly ExploredBug[] = [
+/** Planted bugs, each with a budget that is large enough to reach its shortest counterexample. */
+const exploredBugs: ExploredSystem<ClusterBudget>['bugs'] = [
   { name: 'small-majority', budget: { commands: 0, crashes: 0, drops: 0 } },
   { name: 'candidacy-before-save', budget: { commands: 0, crashes: 0, drops: 0 } },
   { name: 'term-forgotten', budget: { commands: 0, drops: 0 } },
@@ -71,101 +53,36 @@ export const exploredBugs: readonly ExploredBug[] = [
   { name: 'commit-old-term', budget: { campaigns: 3, commands: 0, crashes: 0, drops: 0, saves: 'atOnce' } },
 ];
 
-/**
- * Runs the command.
- *
- * @param argv - Arguments of the process.
- * @returns Exit code: 1 when an invariant was violated, or a planted bug was not found.
- */
-export async function exploreCommand(argv: readonly string[]): Promise<number> {
-  const program = new Command('npm run sim -- --explore')
-    .description('explores all states of a small cluster within a budget, breadth-first')
-    .option('--explore', 'selects this command')
-    .addOption(new Option('--engine <name>', 'engine to explore').choices(['raft', 'synod']))
-    .option('--nodes <count>', 'number of nodes', parseCount)
-    .option('--commands <count>', 'number of commands that clients propose', parseCount)
-    .option('--campaigns <count>', 'number of election timeouts that expire', parseCount)
-    .option('--crashes <count>', 'number of crashes with restart', parseCount)
-    .option('--drops <count>', 'number of messages that ordered links may lose', parseCount)
-    .option('--duplicates <count>', 'number of duplicate messages', parseCount)
-    .option('--heartbeats <count>', 'number of heartbeat rounds', parseCount)
-    .addOption(new Option('--network <kind>', 'order of messages').choices(['links', 'unordered']))
-    .addOption(new Option('--saves <when>', 'when writes are durable').choices(['later', 'atOnce']))
-    .option('--states-max <count>', 'maximum number of unique states', parseCount)
-    .option('--bug <name>', 'plants a bug; the default budget is then one that is known to find it')
-    .option('--bugs', 'plants each bug that the explorer is known to find, and prints a table')
-    .option('--markdown <file>', 'writes the table of --bugs to a Markdown file');
-  const flags = program.parse(argv, { from: 'user' }).opts<Flags>();
-  if (flags.bugs === true) return searchAll(flags);
-  const { explore: _, engine: __, bugs: ___, markdown: ____, statesMax, bug, ...given } = flags;
-  const known = bug === undefined ? undefined : exploredBugs.find(({ name }) => name === bug);
-  const budget = { ...defaultBudget, ...known?.budget, ...given };
-  const subject = bug === undefined ? raftSubject() : await findBug(bug).load();
-  console.log(`budget: ${describeBudget(budget)}`);
-  const explored = exploreRaft(subject.engine, budget, statesMax, showProgress);
-  for (const line of describeExplored(explored)) console.log(line);
-  return explored.exploration.counterexample === undefined ? 0 : 1;
-}
-
-/**
- * Explores a cluster of Raft engines.
- *
- * @param engine - The engine.
- * @param budget - Limits of the exploration.
- * @param statesMax - Maximum number of unique states.
- * @param onProgress - Called from time to time with the progress.
- */
-export function exploreRaft(
-  engine: EngineUnderTest<RaftMessage>,
-  budget: ClusterBudget,
-  statesMax?: number,
-  onProgress?: (progress: ExploreProgress) => void,
-): Explored {
-  return exploreModel(clusterModel(exploredRaft(engine), budget), statesMax, onProgress);
-}
-
-async function searchAll({ markdown, statesMax }: Flags): Promise<number> {
-  const rows = [
-    '| bug | violated rule | steps | unique states | CPU time | budget |',
-    '|---|---|---|---|---|---|',
-  ];
-  for (const row of rows) console.log(row);
-  let missed = 0;
-  for (const bug of exploredBugs) {
-    const { engine } = await findBug(bug.name).load();
-    const explored = exploreRaft(engine, { ...defaultBudget, ...bug.budget }, statesMax);
-    if (explored.exploration.counterexample === undefined) missed++;
-    const row = bugRow(bug, explored);
-    rows.push(row);
-    console.log(row);
-  }
-  if (markdown !== undefined) await fs.writeFile(markdown, bugPage(rows));
-  return missed === 0 ? 0 : 1;
-}
-
-function bugPage(rows: readonly string[]): string {
-  return `# Planted bugs: exhaustive exploration of Raft
+/** A cluster of Raft engines. */
+export const raftCluster: ExploredSystem<ClusterBudget> = {
+  bugs: exploredBugs,
+  budget: defaultBudget,
+  explore: async (bug, budget, statesMax, onProgress) => {
+    const { engine } = raftSubject(bug === undefined ? {} : await findBug(bug).load());
+    return exploreModel(clusterModel(exploredRaft(engine), budget), statesMax, onProgress);
+  },
+  introduction: `# Planted bugs: exhaustive exploration of Raft
 
 Each row is a known bug that was put into the Raft engine. The model checker then searched all orders of events in a small cluster,
 breadth-first, so *steps* is the smallest number of events after which a rule is violated.
 The *budget* limits the search. The setting *network links* means that messages between two nodes stay in order.
 The setting *saves later* means that a write becomes durable in a separate step.
-\`npm run sim -- --explore --bugs --markdown docs/guide/exploration-bugs.md\` writes this page.
+\`npm run sim -- --explore --bugs --markdown docs/guide/exploration-bugs.md\` writes this page.`,
+  tableHead: '| bug | violated rule | steps | unique states | CPU time | budget |',
+  row: (bug, explored, budget) => `| \`${bug}\` | ${resultCells(explored)} | ${describeBudget(budget)} |`,
+};
 
-${rows.join('\n')}
-`;
-}
-
-/**
- * Returns one row of the table of bugs, in Markdown.
- *
- * @param bug - The bug.
- * @param explored - The exploration that found it.
- */
-export function bugRow(bug: ExploredBug, { exploration, steps, cpuSeconds }: Explored): string {
-  const rule = exploration.counterexample?.property ?? '**not found**';
-  const budget = describeBudget({ ...defaultBudget, ...bug.budget });
-  return `| \`${bug.name}\` | ${rule} | ${steps.length} | ${exploration.uniqueStates} | ${cpuSeconds.toFixed(1)} s | ${budget} |`;
+/** Runs the command with its flags, and returns the exit code. */
+export function exploreCommand(argv: readonly string[]): Promise<number> {
+  const command = new Command('npm run sim -- --explore')
+    .description('explores all states of a small cluster within a budget, breadth-first')
+    .option('--nodes <count>', 'number of nodes', parseLimit)
+    .option('--commands <count>', 'number of commands that clients propose', parseLimit)
+    .option('--campaigns <count>', 'number of election timeouts that expire', parseLimit)
+    .option('--drops <count>', 'number of messages that ordered links may lose', parseLimit)
+    .option('--heartbeats <count>', 'number of heartbeat rounds', parseLimit)
+    .addOption(new Option('--network <kind>', 'order of messages').choices(['links', 'unordered']));
+  return runExploration(command, argv, raftCluster);
 }
 
 /**

@@ -1,7 +1,6 @@
 /** Planted bugs for single-decree Paxos. Each has an exploration budget that is large enough to find the bug. */
-import { bugNamed, loadChanged, type SourceChange } from '../bugs/planted-bug.js';
+import type { SourceChange } from '../bugs/planted-bug.js';
 import type { SynodBudget } from './synod-model.js';
-import type { MakeSynodNode } from './synod-server.js';
 
 /** A planted bug and the budget to find it with. */
 export interface SynodBug {
@@ -143,19 +142,3 @@ export const synodBugs: readonly SynodBug[] = [
     budget: {},
   },
 ];
-
-/**
- * Returns a bug by its name.
- *
- * @param name - Name of a bug in {@link synodBugs}.
- * @throws Error when there is none with this name.
- */
-export function findSynodBug(name: string): SynodBug {
-  return bugNamed(name, synodBugs);
-}
-
-/** Builds single-decree Paxos with a planted bug. */
-export async function loadSynodBug({ changes }: SynodBug): Promise<MakeSynodNode> {
-  const loaded = await loadChanged<typeof import('@synod/paxos')>('@synod/paxos', 'index.ts', changes);
-  return (options) => new loaded.SynodNode(options);
-}

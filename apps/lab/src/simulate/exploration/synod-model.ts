@@ -4,11 +4,8 @@
  * sends one put and then one get to the servers. The network reorders messages but does not duplicate them. Optional
  * additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
  */
-
 import { formatBallot, type SynodMessage } from '@synod/paxos';
-import type { Model, Property, StateHash } from '@synod/simulator';
-import { getAnswered, isLinearizable, newClients, putAnswered, type SynodClients } from './synod-clients.js';
-import { SynodChecker, type SynodRule, synodRules } from './synod-rules.js';
+import type { Model, Property, StateHash } from '@synod/testing/explorer';
 import {
   isSpent,
   type MakeSynodNode,
@@ -16,11 +13,14 @@ import {
   restarted,
   type ServerOutcome,
   type ServerSetting,
+  SynodChecker,
+  type SynodRule,
   type SynodServer,
   saved,
   serverIds,
   serverSetting,
   stepped,
+  synodRules,
 } from './synod-server.js';
 
 /** A message between servers, or between a client and a server. */
@@ -422,4 +422,66 @@ function withMessages(state: SynodState, from: number, sent: readonly number[]):
 
 function ascending(left: number, right: number): number {
   return left - right;
+}
+
+/**
+ * State of one client. Each client writes its own value with a `put`, waits for the response, and then sends a `get`. The
+ * responses must be linearizable for a register.
+ */
+export interface SynodClient {
+  readonly phase: 'putting' | 'getting' | 'done';
+  /** For each other client: the number of its operations that had completed when this client's get began. */
+  readonly before: readonly number[];
+  /** Result of the get: the client whose value it returned. */
+  readonly got: number | undefined;
+}
+
+/** State of all clients. */
+export type SynodClients = readonly SynodClient[];
+
+/** Returns the initial state, in which all puts are in flight. */
+function newClients(count: number): SynodClients {
+  return Array.from({ length: count }, () => ({ phase: 'putting', before: [], got: undefined }));
+}
+
+/** Returns the number of completed operations of a client. */
+function ended({ phase }: SynodClient): number {
+  return ['putting', 'getting', 'done'].indexOf(phase);
+}
+
+/** Completes the put of a client and starts its get. Returns `undefined` for a duplicate response. */
+function putAnswered(clients: SynodClients, index: number): SynodClients | undefined {
+  if (clients[index]?.phase !== 'putting') return undefined;
+  const before = clients.map((client, other) => (other === index ? 0 : ended(client)));
+  return clients.map((client, other) =>
+    other === index ? { phase: 'getting', before, got: undefined } : client,
+  );
+}
+
+/** Completes the get of a client. */
+function getAnswered(clients: SynodClients, index: number, value: number): SynodClients | undefined {
+  const asking = clients[index];
+  if (asking?.phase !== 'getting') return undefined;
+  return clients.map((client, other) =>
+    other === index ? { ...asking, phase: 'done', got: value } : client,
+  );
+}
+
+/** Whether the history is linearizable. A put without a response may or may not have taken effect. */
+function isLinearizable(clients: SynodClients): boolean {
+  const explained = (done: readonly number[], value: number | undefined): boolean => {
+    if (clients.every((client, index) => (done[index] ?? 0) >= ended(client))) return true;
+    return clients.some((client, index) => {
+      const at = done[index] ?? 0;
+      if (at > ended(client) || at > 1) return false;
+      const next = done.map((count, other) => (other === index ? count + 1 : count));
+      if (at === 0) return explained(next, index);
+      if (client.before.some((count, other) => (done[other] ?? 0) < count)) return false;
+      return (client.got === undefined || client.got === value) && explained(next, value);
+    });
+  };
+  return explained(
+    clients.map(() => 0),
+    undefined,
+  );
 }

@@ -5,7 +5,7 @@
 import { votersOf } from '@synod/core';
 import { createMultiPaxosEngine, type QuorumRule, QuorumSystem } from '@synod/paxos';
 import { expect, it } from 'vitest';
-import { paxosSubject } from '../paxos-subject.js';
+import { paxosSubject } from '../engine-subjects.js';
 import { type CommitLatency, measureCommitLatency } from './commit-latency.js';
 
 const rules = {

@@ -3,10 +3,9 @@
  * (Howard, Malkhi and Spiegelman, Flexible Paxos, 2016).
  */
 import type { EngineMessage, NodeId } from '@synod/core';
-import { type Conditions, runScript, type Script } from '@synod/simulator';
+import { type Conditions, runScript, type Script } from '@synod/testing/simulation';
 import { quantile } from '../../measuring.js';
-import type { SimulationSubject } from '../simulation-subject.js';
-import { observeEffects } from '../watched-engine.js';
+import { observeEffects, type SimulationSubject } from '../engine-subjects.js';
 
 /** Result of one run. */
 export interface CommitLatency {

@@ -5,8 +5,7 @@
 import { createMultiPaxosEngine } from '@synod/paxos';
 import { createRaftEngine } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
-import { paxosSubject } from '../paxos-subject.js';
-import { raftSubject } from '../raft-subject.js';
+import { paxosSubject, raftSubject } from '../engine-subjects.js';
 import {
   type PartialConnectivity,
   type PartialRun,

@@ -10,9 +10,8 @@ import {
   type RegisterRequest,
   runScript,
   type Script,
-} from '@synod/simulator';
-import type { SimulationSubject } from '../simulation-subject.js';
-import { observeEffects } from '../watched-engine.js';
+} from '@synod/testing/simulation';
+import { observeEffects, type SimulationSubject } from '../engine-subjects.js';
 
 /** A situation: which links fail, and when. */
 export interface PartialConnectivity {

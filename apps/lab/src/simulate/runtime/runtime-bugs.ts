@@ -3,47 +3,28 @@
  * production source code. The simulation of the runtime must find every one of them; otherwise a run without findings
  * would prove nothing.
  */
-import {
-  drawRuntimeScript,
-  misconfigurationKinds,
-  type RuntimeFaultKind,
-  type RuntimeReport,
-  runtimeFaultKinds,
-} from '@synod/simulator';
-import { cpuSeconds } from '../../measuring.js';
-import { loadChanged, loadChangedRaft, loadChangedWal, type SourceChange } from '../bugs/planted-bug.js';
-import type { EngineName } from '../simulation-subject.js';
-import { type RuntimeParts, runRuntimeOn, shippedParts } from './runtime-subject.js';
 
-/** A planted bug. */
-export interface RuntimeBug {
-  /** Name of the bug. */
-  readonly name: string;
-  /** What the bug does. */
-  readonly about: string;
-  /** The engine to run with. Default: Raft. */
-  readonly engine?: EngineName;
-  /** Kinds of faults to search with. Default: all except starting a node with wrong options. */
-  readonly faults?: readonly RuntimeFaultKind[];
-  /** Virtual milliseconds with faults in each run. Default: drawn from the seed. */
-  readonly durationMs?: number;
-  /** Builds the components that contain the bug. */
-  readonly load: () => Promise<RuntimeParts>;
-}
+import { misconfigurationKinds, type RuntimeFaultKind } from '@synod/simulator';
+import { bugsIn, inRaft, type PlantedBug } from '../bugs/planted-bug.js';
+import { storageBugs } from '../bugs/storage-bugs.js';
 
-/** Result of the search for one bug. */
-export interface RuntimeKill {
-  readonly bug: RuntimeBug;
-  /** The run that found the bug; `undefined` when none did. */
-  readonly run: RuntimeReport | undefined;
-  /** Number of seeds that were run. */
-  readonly seeds: number;
-  /** CPU time in seconds. */
-  readonly cpuSeconds: number;
-}
+const inRuntime = bugsIn<typeof import('@synod/replica')>('@synod/replica', 'index.ts', (changed) => ({
+  openHost: changed.openReplicaHost,
+}));
+
+const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
+  '@synod/transport-ws',
+  'portable.ts',
+  (changed) => ({ createTransport: changed.createSocketTransport }),
+  { transport: true },
+);
+
+const inStore = bugsIn<typeof import('@synod/kv')>('@synod/kv', 'index.ts', (changed) => ({
+  createStore: () => new changed.KvStateMachine(),
+}));
 
 /** All planted bugs. */
-export const runtimeBugs: readonly RuntimeBug[] = [
+export const runtimeBugs: readonly PlantedBug[] = [
   inRuntime('send-before-save', 'sends messages before the save that they rely on is durable', {
     file: 'core/effect-executor.ts',
     from: 'const save: PendingSave<Message> = { write, messages };',
@@ -65,7 +46,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
       to: '',
     }),
-    faults: ['pause'],
+    options: { faults: ['pause'] },
   },
   inRuntime('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
     file: 'replica/proposals.ts',
@@ -199,31 +180,7 @@ export const runtimeBugs: readonly RuntimeBug[] = [
       to: '',
     }),
   ),
-  inLog('snapshot-not-synced', 'gives a snapshot its name before its content is durable', {
-    file: 'storage-wal/snapshots/snapshot-writer.ts',
-    from: 'await file.dataSync();',
-    to: '',
-  }),
-  inLog('votes-deleted', 'deletes the segment that holds the newest vote of a group', {
-    file: 'storage-wal/log/segment-compactor.ts',
-    from: 'for (const group of rewritten) encodeWrite(this.#writer, group.group, group.state());',
-    to: '',
-  }),
-  inLog('listener-stops-log', 'fails when a listener of its events throws', {
-    file: 'storage-wal/wal-options.ts',
-    from: 'onEvent?.(event));\n      } catch {',
-    to: 'onEvent?.(event));\n      } catch (error) { throw error;',
-  }),
-  inLog('log-not-synced', 'confirms saves that the disk has not synced', {
-    file: 'storage-wal/log/segment-chain.ts',
-    from: 'await this.#put(batch, this.#zerosAfter(batch.length));\n    await this.#file.dataSync();',
-    to: 'await this.#put(batch, this.#zerosAfter(batch.length));',
-  }),
-  inLog('segment-not-named', 'does not make the name of a new segment durable', {
-    file: 'storage-wal/log/segment-chain.ts',
-    from: 'await fileSystem.rename(path + preparedSuffix, path);\n  await fileSystem.syncDirectory(walDirectory);',
-    to: 'await fileSystem.rename(path + preparedSuffix, path);',
-  }),
+  ...storageBugs,
   inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
     file: 'transport-ws/handshake.ts',
     from: 'decide(refusal: HelloRefusal | undefined): HandshakeStep {',
@@ -281,89 +238,13 @@ export const runtimeBugs: readonly RuntimeBug[] = [
   }),
 ];
 
-function inRuntime(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  const load = async () => {
-    const changed = await loadChanged<typeof import('@synod/replica')>('@synod/replica', 'index.ts', changes);
-    return { openHost: changed.openReplicaHost };
-  };
-  return { name, about, load };
-}
-
 /** Marks a bug that shows only when nodes are started with wrong options. */
-function atWrongStarts(bug: RuntimeBug): RuntimeBug {
+function atWrongStarts(bug: PlantedBug): PlantedBug {
   // Enable only a few other faults, so that nodes are often started with wrong options.
-  return { ...bug, faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] };
+  return { ...bug, options: { faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] } };
 }
 
 /** Marks a bug that shows only in the recovery phase after certain faults. Short runs reach this phase more often. */
-function atRecovery(faults: readonly RuntimeFaultKind[], bug: RuntimeBug): RuntimeBug {
-  return { ...bug, faults, durationMs: 5000 };
-}
-
-function inRaft(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  return { name, about, load: async () => ({ createRaft: await loadChangedRaft(changes) }) };
-}
-
-function inLog(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  return { name, about, load: async () => ({ openWal: await loadChangedWal(changes) }) };
-}
-
-function inTransport(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  const load = async () => {
-    const changed = await loadChanged<typeof import('@synod/transport-ws/portable')>(
-      '@synod/transport-ws',
-      'portable.ts',
-      changes,
-    );
-    return { createTransport: changed.createSocketTransport };
-  };
-  return { name, about, load };
-}
-
-function inStore(name: string, about: string, ...changes: readonly SourceChange[]): RuntimeBug {
-  const load = async () => {
-    const changed = await loadChanged<typeof import('@synod/kv')>('@synod/kv', 'index.ts', changes);
-    return { createMachine: () => new changed.KvStateMachine() };
-  };
-  return { name, about, load };
-}
-
-/**
- * Searches for a planted bug, starting with seed 1.
- *
- * @param bug - The bug.
- * @param cpuSecondsMax - Maximum CPU time in seconds.
- */
-export async function searchForRuntimeBug(bug: RuntimeBug, cpuSecondsMax = 60): Promise<RuntimeKill> {
-  const { faults = runtimeFaultKinds, engine = 'raft', durationMs } = bug;
-  const parts = await bug.load();
-  const shipped = shippedParts(parts.createTransport !== undefined);
-  const before = process.cpuUsage();
-  for (let seed = 1; ; seed++) {
-    const script = drawRuntimeScript(seed, { faults, durationMs });
-    if (script.faults.length === 0) continue;
-    const run = await runRuntimeOn(script, engine, {}, parts);
-    // A run that also fails with the unmodified code does not count, because the planted bug did not cause the failure.
-    const isFound =
-      run.finding !== undefined && (await runRuntimeOn(script, engine, {}, shipped)).finding === undefined;
-    const spent = cpuSeconds(before);
-    if (isFound) return { bug, run, seeds: seed, cpuSeconds: spent };
-    if (spent >= cpuSecondsMax) return { bug, run: undefined, seeds: seed, cpuSeconds: spent };
-  }
-}
-
-/** Header of the table of bugs, in Markdown. */
-export const runtimeKillHead: readonly string[] = [
-  '| bug | behaviour | violated rule | seeds | CPU time |',
-  '|---|---|---|---|---|',
-];
-
-/**
- * Returns one row of the table of bugs, in Markdown.
- *
- * @param kill - Result of the search for a bug.
- */
-export function runtimeKillRow({ bug, run, seeds, cpuSeconds: spent }: RuntimeKill): string {
-  const rule = run?.finding === undefined ? '**not found**' : run.finding.rule;
-  return `| \`${bug.name}\` | ${bug.about} | ${rule} | ${seeds} | ${spent.toFixed(1)} s |`;
+function atRecovery(faults: readonly RuntimeFaultKind[], bug: PlantedBug): PlantedBug {
+  return { ...bug, options: { faults, duration: 5 } };
 }

@@ -2,17 +2,17 @@
  * Runs the real runtime, write-ahead log and key-value store in virtual time with faults: a short batch, and the search
  * for planted bugs.
  */
-import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds, shrinkRuntime } from '@synod/simulator';
-import { describe, expect, it } from 'vitest';
-import { runtimeBugs, runtimeKillRow, searchForRuntimeBug } from './runtime-bugs.js';
-import { runtimeCommand } from './runtime-command.js';
-import { runRuntimeOn, shippedParts } from './runtime-subject.js';
 
-function bugNamed(name: string) {
-  const bug = runtimeBugs.find((candidate) => candidate.name === name);
-  if (bug === undefined) throw new Error(`there is no bug called ${name}`);
-  return bug;
-}
+import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds } from '@synod/simulator';
+import { createSocketTransport } from '@synod/transport-ws/portable';
+import { describe, expect, it } from 'vitest';
+import { bugRow, searchBug } from '../bugs/bug-search.js';
+import { bugNamed } from '../bugs/planted-bug.js';
+import { run as simulateCommand } from '../command.js';
+import { runtimeBugs } from './runtime-bugs.js';
+import { allRuntimeFaults, runRuntimeOn } from './runtime-simulation.js';
+
+const runtime = { runtime: true, engine: 'raft' } as const;
 
 describe('the real runtime in virtual time', () => {
   it.each(['raft', 'paxos'] as const)(
@@ -46,7 +46,12 @@ describe('the real runtime in virtual time', () => {
     'violates no rule with the real transport and %s, reproducibly',
     async (engine) => {
       const run = () =>
-        runRuntimeOn(drawRuntimeScript(1001, { durationMs: 5000 }), engine, {}, shippedParts(true));
+        runRuntimeOn(
+          drawRuntimeScript(1001, { durationMs: 5000 }),
+          engine,
+          {},
+          { createTransport: createSocketTransport },
+        );
       const report = await run();
       expect(report.finding).toBeUndefined();
       expect(report.answered).toBeGreaterThan(0);
@@ -72,7 +77,7 @@ describe('the real runtime in virtual time', () => {
   });
 
   it('recovers if one node is told to skip a command that the snapshots of the others cover', async () => {
-    const script = drawRuntimeScript(100_428, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    const script = drawRuntimeScript(100_428, { faults: allRuntimeFaults });
     const lines: string[] = [];
     const { finding } = await runRuntimeOn(script, 'raft', { log: (line) => lines.push(line) });
     expect(finding).toBeUndefined();
@@ -80,7 +85,7 @@ describe('the real runtime in virtual time', () => {
   });
 
   it('completes a snapshot transfer that has lost many chunks, once the loss ends', async () => {
-    const script = drawRuntimeScript(102_424, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    const script = drawRuntimeScript(102_424, { faults: allRuntimeFaults });
     expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();
   });
 
@@ -88,7 +93,7 @@ describe('the real runtime in virtual time', () => {
     ['a new member first meets a node that runs on an empty disk', 104_308],
     ['a full disk fails while its log is compacted', 101_108],
   ])('recovers if %s', async (_, seed) => {
-    const script = drawRuntimeScript(seed, { faults: [...runtimeFaultKinds, ...misconfigurationKinds] });
+    const script = drawRuntimeScript(seed, { faults: allRuntimeFaults });
     expect((await runRuntimeOn(script, 'raft')).finding).toBeUndefined();
   });
 
@@ -109,15 +114,17 @@ describe('bugs planted into the runtime', () => {
   ])(
     '%s is found as a violation of: %s',
     async (name, rule) => {
-      const kill = await searchForRuntimeBug(bugNamed(name));
-      expect(kill.run?.finding?.rule).toBe(rule);
-      expect(runtimeKillRow(kill)).toContain(rule);
+      const result = await searchBug(bugNamed(name, runtimeBugs), runtime);
+      expect(result.run?.result.rule).toBe(rule);
+      expect(bugRow(result)).toContain(rule);
     },
     120_000,
   );
 
   it('an unknown name is refused', async () => {
-    await expect(runtimeCommand(['--bugs', 'misspelt'])).rejects.toThrow('unknown bug misspelt');
+    await expect(simulateCommand(['--runtime', '--bugs', 'misspelt'])).rejects.toThrow(
+      'unknown bug misspelt',
+    );
   });
 
   it('all apply to the current source', async () => {
@@ -126,14 +133,11 @@ describe('bugs planted into the runtime', () => {
   }, 60_000);
 
   it('a failing script is reduced while it violates the same rule', async () => {
-    const bug = bugNamed('read-without-barrier');
-    const { run } = await searchForRuntimeBug(bug);
+    const bug = bugNamed('read-without-barrier', runtimeBugs);
+    const { run } = await searchBug(bug, runtime);
     if (run === undefined) return expect.unreachable('the bug is found');
-    const parts = await bug.load();
-    const smallest = await shrinkRuntime(run, (script) => runRuntimeOn(script, 'raft', {}, parts), {
-      runsMax: 30,
-    });
-    expect(smallest.finding?.rule).toBe(run.finding?.rule);
-    expect(smallest.script.faults.length).toBeLessThan(run.script.faults.length);
+    const smallest = await run.shrink(true);
+    expect(smallest.result.rule).toBe(run.result.rule);
+    expect(smallest.size.fault).toBeLessThan(run.size.fault);
   }, 120_000);
 });

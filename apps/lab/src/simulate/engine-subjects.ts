@@ -1,0 +1,254 @@
+/**
+ * The systems under test ("subjects") in simulations of the engine alone. Each creates an engine with random limits, and
+ * specifies the state that must be durable before each message is sent.
+ */
+import type { ConsensusEngine, Effects, EngineMessage, Entry, Random, Term } from '@synod/core';
+import {
+  createMultiPaxosEngine,
+  decodeHardState as decodePaxosState,
+  type MultiPaxosLimits,
+  type MultiPaxosMessage,
+  multiPaxosMessageCodec,
+} from '@synod/paxos';
+import {
+  createRaftEngine,
+  decodeHardState,
+  type RaftLimits,
+  type RaftMessage,
+  raftMessageCodec,
+} from '@synod/raft';
+import {
+  type Claim,
+  type ClockGuarantee,
+  type EngineUnderTest,
+  pick,
+  type RegisterAnswer,
+  type RegisterMachine,
+  type RegisterRequest,
+  registerWorkload,
+  type Subject,
+} from '@synod/testing/simulation';
+import { HistoryChecker } from './history-checker.js';
+import type { Parts } from './simulation.js';
+
+/** An engine with the register state machine. */
+export interface SimulationSubject<Message extends EngineMessage = EngineMessage>
+  extends Subject<Message, RegisterMachine, RegisterRequest, RegisterAnswer> {
+  /** Checks the history of every run. */
+  readonly historyChecker: HistoryChecker;
+}
+
+/** Returns Raft with random limits and the register state machine. */
+export function raftSubject(parts: Parts = {}): SimulationSubject<RaftMessage> {
+  const { createRaft = createRaftEngine } = parts;
+  return registerSubject(
+    {
+      create: (start, settings, clocks) => createRaft({ ...drawRaftLimits(settings, clocks), ...start }),
+      codec: raftMessageCodec,
+      electsByLog: true,
+      claim: raftClaim,
+      readHardState: memoize(decodeHardState),
+    },
+    parts,
+  );
+}
+
+function drawRaftLimits(random: Random, { clockDriftMax }: ClockGuarantee): RaftLimits {
+  const heartbeatTicks = random.integer(1, 4);
+  // A lease lasts for an election timeout minus a margin for clock drift. With leases enabled, the timeout must be
+  // longer than this margin.
+  const leastTicks = pick(random, clockDriftMax === undefined ? [3, 3, 10] : [5, 5, 10]);
+  const electionTicks = Math.max(leastTicks, heartbeatTicks * random.integer(3, 8));
+  return {
+    heartbeatTicks,
+    electionTicks,
+    ...leaseWithin(electionTicks, clockDriftMax),
+    promotionLagEntriesMax: 20,
+    retainedEntries: pick(random, [0, 0, 3, 20]),
+    appendsInFlightMax: pick(random, [1, 2, 8, 64]),
+    // The choices allow one entry per append, several entries, or all of them.
+    appendBytesMax: pick(random, [1, 1, 400, 1_000_000]),
+    // The choices allow one append or command at a time (regardless of its size), a few, or practically any number.
+    bytesInFlightMax: pick(random, [1, 400, 1_000_000]),
+    uncommittedBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
+    // The choices allow one entry per save, a few entries, or all of them.
+    saveBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
+  };
+}
+
+/**
+ * Returns the state that must be durable before a message is sent (Raft, figure 2: updated on stable storage "before
+ * responding to RPCs").
+ */
+function raftClaim(message: RaftMessage): Claim | undefined {
+  switch (message.type) {
+    case 'requestVote':
+      return message.preVote ? undefined : { type: 'candidacy', term: message.term };
+    case 'vote':
+      return message.granted && !message.preVote
+        ? { type: 'vote', term: message.term, candidate: message.to }
+        : undefined;
+    case 'appendEntries':
+    case 'heartbeat':
+    case 'installSnapshot':
+      return { type: 'leads', term: message.term };
+    case 'appendAccepted':
+      return { type: 'holds', term: message.term, through: message.matchIndex };
+    case 'appendRefused':
+    case 'heartbeatAnswer':
+    case 'readRequest':
+    case 'readAnswer':
+    case 'timeoutNow':
+      return undefined;
+  }
+}
+
+/** Returns Multi-Paxos with random limits and the register state machine. */
+export function paxosSubject(parts: Parts = {}): SimulationSubject<MultiPaxosMessage> {
+  const { createPaxos = createMultiPaxosEngine } = parts;
+  return registerSubject(
+    {
+      create: (start, settings, clocks) => createPaxos({ ...drawPaxosLimits(settings, clocks), ...start }),
+      codec: multiPaxosMessageCodec,
+      claim: paxosClaim,
+      readHardState: (bytes) => ({ term: hardStateIn(bytes).promised, votedFor: undefined }),
+      voteBallot,
+    },
+    parts,
+  );
+}
+
+function drawPaxosLimits(random: Random, { clockDriftMax }: ClockGuarantee): MultiPaxosLimits {
+  const heartbeatTicks = random.integer(1, 4);
+  const electionTicks = Math.max(pick(random, [3, 3, 10]), heartbeatTicks * random.integer(3, 8));
+  return {
+    heartbeatTicks,
+    electionTicks,
+    ...leaseWithin(electionTicks, clockDriftMax),
+    promotionLagEntriesMax: 20,
+    retainedEntries: pick(random, [0, 0, 3, 20]),
+    acceptsInFlightMax: pick(random, [1, 2, 8, 64]),
+    // The choices allow one value per message, several values, or all of them.
+    acceptBytesMax: pick(random, [1, 1, 400, 1_000_000]),
+    windowSlotsMax: pick(random, [1, 3, 20, 1000]),
+    // The choices allow one value per save, a few values, or all of them.
+    saveBytesMax: pick(random, [1, 400, 1_000_000, 1_000_000]),
+  };
+}
+
+/**
+ * Returns the state that must be durable before a message is sent (Paxos Made Simple §2.5: stable storage is written
+ * "before sending the message").
+ */
+function paxosClaim(message: MultiPaxosMessage): Claim | undefined {
+  switch (message.type) {
+    case 'prepare':
+      return { type: 'promise', term: message.ballot, proposer: message.from };
+    case 'promise':
+      return { type: 'promise', term: message.ballot, proposer: message.to };
+    case 'accept':
+    case 'heartbeat':
+      return { type: 'leads', term: message.ballot };
+    case 'accepted':
+      return { type: 'accepted', term: message.ballot, ranges: message.ranges };
+    case 'heartbeatAnswer':
+      return message.accepted <= message.decided
+        ? undefined
+        : {
+            type: 'accepted',
+            term: message.ballot,
+            ranges: [{ from: message.decided + 1, through: message.accepted }],
+          };
+    case 'probe':
+    case 'probeAnswer':
+    case 'nominate':
+    case 'nack':
+    case 'installSnapshot':
+    case 'learn':
+    case 'learned':
+    case 'readRequest':
+    case 'readAnswer':
+    case 'votesRequest':
+    case 'votesAnswer':
+      return undefined;
+  }
+}
+
+const hardStateIn = memoize(decodePaxosState);
+
+/**
+ * Returns the ballot of the durable vote for an entry. This is usually the ballot that first proposed the value. If a
+ * later leader proposed the value again, the hard state records that later ballot until the slot is decided.
+ */
+function voteBallot(bytes: Uint8Array | undefined, { index, term }: Entry): Term | undefined {
+  if (bytes === undefined) return term;
+  const { decided, votesAgain } = hardStateIn(bytes);
+  if (index <= decided) return undefined;
+  const again = votesAgain.find(({ from, through }) => from <= index && index <= through);
+  return Math.max(term, again?.ballot ?? 0);
+}
+
+/**
+ * Returns lease options that are safe for a given clock drift, or no lease if none would be safe. The margin has two
+ * extra ticks, because both sides count only whole ticks.
+ *
+ * @param electionTicks - The engine's election timeout in ticks.
+ * @param clockDriftMax - Maximum clock drift as a fraction of the time; `undefined` when drift is unlimited.
+ */
+function leaseWithin(
+  electionTicks: number,
+  clockDriftMax: number | undefined,
+): { readonly lease?: { readonly driftTicks: number } } {
+  if (clockDriftMax === undefined) return {};
+  const driftTicks = Math.ceil(electionTicks * clockDriftMax) + 2;
+  return driftTicks < electionTicks ? { lease: { driftTicks } } : {};
+}
+
+/** Returns an engine together with the register state machine and a checker for its histories. */
+function registerSubject<Message extends EngineMessage>(
+  engine: EngineUnderTest<Message>,
+  { createRegisters }: Parts,
+): SimulationSubject<Message> {
+  const workload = registerWorkload();
+  const historyChecker = new HistoryChecker();
+  return {
+    engine,
+    workload: {
+      ...workload,
+      createMachine: createRegisters ?? workload.createMachine,
+      checkHistory: (history) => historyChecker.check(history),
+    },
+    historyChecker,
+  };
+}
+
+/** Wraps a decoder so that it decodes each byte array only once. */
+function memoize<Value>(decode: (bytes: Uint8Array) => Value): (bytes: Uint8Array) => Value {
+  const values = new WeakMap<Uint8Array, Value>();
+  return (bytes) => {
+    const known = values.get(bytes);
+    if (known !== undefined) return known;
+    const value = decode(bytes);
+    values.set(bytes, value);
+    return value;
+  };
+}
+
+/**
+ * Passes an engine's effects to a callback each time they are taken from the engine.
+ *
+ * @param engine - The engine. It is modified and returned.
+ * @param onEffects - Called with the effects. Must not change them.
+ */
+export function observeEffects<Message extends EngineMessage>(
+  engine: ConsensusEngine<Message>,
+  onEffects: (effects: Effects<Message>) => void,
+): ConsensusEngine<Message> {
+  const take = engine.takeEffects.bind(engine);
+  engine.takeEffects = () => {
+    const effects = take();
+    if (effects !== undefined) onEffects(effects);
+    return effects;
+  };
+  return engine;
+}

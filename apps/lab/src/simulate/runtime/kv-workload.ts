@@ -1,0 +1,303 @@
+/**
+ * Simulated clients of the real key-value store. They put, get, delete and compare-and-set, with timeouts and retries,
+ * and follow the leader hints in errors. Half of the writes use no session, because sessions would hide commands that
+ * are applied twice. After an error with `effect: 'none'`, clients sometimes do not retry; the history check then
+ * verifies that the operation had no effect.
+ */
+import { isSynodError, type NodeId, type ReadMode, type SynodError } from '@synod/core';
+import {
+  encodeCompareAndSet,
+  encodeDeleteRange,
+  encodeOpenSession,
+  encodePut,
+  type KvResult,
+  KvStateMachine,
+  readCompareAndSet,
+  readDeleteRange,
+  readPut,
+  readSession,
+  type SessionSequence,
+} from '@synod/kv';
+import {
+  checkHistory,
+  History,
+  type RevisionCompareAndSet,
+  type RevisionKeyValueOutput,
+  type RevisionPut,
+  revisionKeyValue,
+} from '@synod/linearizability';
+import type { RuntimeClient, RuntimeWorkload } from '@synod/simulator';
+import { pick } from '@synod/testing/simulation';
+
+type Client = RuntimeClient<KvStateMachine, KvResult>;
+type Change = RevisionPut | RevisionCompareAndSet | { readonly type: 'delete'; readonly key: string };
+
+const keys = ['a', 'b', 'c'];
+/**
+ * Maximum number of search steps of the history check. A limit in steps instead of seconds makes the verdict
+ * independent of the machine's speed.
+ */
+const stepsMax = 1_000_000;
+/**
+ * Maximum size of the store's history in bytes. It is small for two reasons: the store should compact often, and a
+ * snapshot must arrive within the time allowed for recovery even with the smallest chunks and the slowest network.
+ */
+const historyLimit = 1000;
+const text = new TextDecoder();
+
+/** State of a client between its operations. */
+interface Memory {
+  target: NodeId | undefined;
+  session: number | undefined;
+  sequence: number;
+}
+
+/**
+ * Creates the clients of one run.
+ *
+ * @param createMachine - Creates the state machine of each replica.
+ */
+export function kvWorkload(
+  createMachine: () => KvStateMachine = () => new KvStateMachine(),
+): RuntimeWorkload<KvStateMachine, KvResult> {
+  const clients = new KvClients();
+  return {
+    createMachine: () => {
+      const machine = createMachine();
+      machine.load({
+        revision: machine.revision,
+        compactRevision: machine.compactRevision,
+        versions: [],
+        historyLimit,
+      });
+      return machine;
+    },
+    hash: (machine) => String(machine.hash()),
+    operate: (client) => clients.operate(client),
+    answered: () => clients.answered,
+    checkHistory: () => clients.checkHistory(),
+  };
+}
+
+class KvClients {
+  answered = 0;
+  readonly #model = revisionKeyValue();
+  readonly #history = History.for(this.#model);
+  readonly #memories = new Map<number, Memory>();
+  /** Each revision that was the highest so far when it was acknowledged, with the time. In ascending order. */
+  readonly #acknowledged: { readonly atMs: number; readonly revision: number }[] = [];
+  #written = 0;
+  #staleRead: string | undefined;
+
+  async operate(client: Client): Promise<void> {
+    const memory = this.#memories.get(client.number) ?? {
+      target: undefined,
+      session: undefined,
+      sequence: 0,
+    };
+    this.#memories.set(client.number, memory);
+    const what = client.random.float();
+    if (what < 0.01) await this.#readWithThrowingQuery(client);
+    else if (what < 0.35) await this.#read(client, memory);
+    else if (what < 0.45) await this.#readBounded(client, memory);
+    else if (what < 0.47) memory.session = undefined;
+    else await this.#change(client, memory);
+  }
+
+  checkHistory(): string | undefined {
+    if (this.#staleRead !== undefined) return this.#staleRead;
+    const { verdict, failure } = checkHistory(this.#model, this.#history.operations(), { stepsMax });
+    if (verdict === 'linearizable') return undefined;
+    const operation = failure === undefined ? '' : `: no order explains ${JSON.stringify(failure.operation)}`;
+    return `the history is ${verdict}${operation}`;
+  }
+
+  async #read(client: Client, memory: Memory): Promise<void> {
+    const { random } = client;
+    const key = pick(random, keys);
+    const modes: readonly ReadMode[] = ['index', 'lease', 'lease', 'quorum'];
+    const options = { mode: pick(random, modes), timeoutMs: pick(random, [50, 500, 3000]) };
+    const call = this.#history.invoke(client.number, { type: 'get', key }, client.nowMs());
+    for (let attempt = 0; attempt < 4; attempt++) {
+      try {
+        // Sometimes switches to another node, because an isolated or paused node may not know yet that a new
+        // leader was elected.
+        const target = random.chance(0.3) ? pick(random, client.nodes) : this.#targetOf(client, memory);
+        const output = await client.call(target, (replica, machine) =>
+          replica.read(() => outputOf(machine, key), options),
+        );
+        this.#answer(client, call, output);
+        return;
+      } catch (error) {
+        await this.#failed(client, memory, error);
+      }
+    }
+    this.#history.fail(call);
+  }
+
+  /** Sends a read whose query function throws. The exception must fail only this call. */
+  async #readWithThrowingQuery(client: Client): Promise<void> {
+    const fault = new Error('an injected query failure');
+    const query = () => {
+      throw fault;
+    };
+    try {
+      await client.call(pick(client.random, client.nodes), (replica) =>
+        replica.read(query, { timeoutMs: 500 }),
+      );
+    } catch (error) {
+      if (error !== fault && !isSynodError(error)) throw error;
+    }
+  }
+
+  /**
+   * Sends a read with bounded staleness. If the response reports a staleness of `t` ms, it must reflect every write
+   * that was acknowledged more than `t` ms before the call.
+   */
+  async #readBounded(client: Client, memory: Memory): Promise<void> {
+    const { random } = client;
+    const maxStalenessMs = pick(random, [0, 50, 1000, Number.POSITIVE_INFINITY]);
+    try {
+      const { calledMs, answer } = await client.call(pick(random, client.nodes), async (replica, machine) => {
+        const now = client.nowMs();
+        const query = () => machine.revision;
+        return {
+          calledMs: now,
+          answer: await replica.readBounded(query, { maxStalenessMs, timeoutMs: 500 }),
+        };
+      });
+      // The margin is necessary because the clocks of nodes can be up to 10 % slow.
+      const least = this.#acknowledgedBefore(calledMs - answer.stalenessMs * 1.15 - 1);
+      if (answer.value < least)
+        this.#staleRead ??=
+          `a bounded read at ${calledMs} ms reports a staleness of ${answer.stalenessMs} ms and saw revision ` +
+          `${answer.value}, but revision ${least} had been acknowledged more than that long ago`;
+    } catch (error) {
+      await this.#failed(client, memory, error);
+    }
+  }
+
+  async #change(client: Client, memory: Memory): Promise<void> {
+    const { random } = client;
+    const sequence = random.chance(0.5) ? await this.#nextSequence(client, memory) : undefined;
+    const change = await this.#drawChange(client, memory);
+    const command = encoded(change, sequence);
+    const call = this.#history.invoke(client.number, change, client.nowMs());
+    const deadlineMs = client.nowMs() + pick(random, [100, 2000, 10_000]);
+    const hasShortTimeout = random.chance(0.3);
+    let isUnknown = false;
+    while (client.nowMs() < deadlineMs) {
+      try {
+        const timeoutMs = pick(random, [30, 300, 3000]);
+        const { result } = await client.call(this.#targetOf(client, memory), (replica) =>
+          replica.propose(command, { timeoutMs }),
+        );
+        return this.#answer(client, call, changeOutput(change, result));
+      } catch (error) {
+        const { effect, code } = await this.#failed(client, memory, error);
+        if (effect === 'unknown') {
+          isUnknown = true;
+          // Without a session, a retry could be applied in addition to this attempt.
+          if (sequence === undefined) break;
+        } else if (hasShortTimeout || code === 'TOO_LARGE') break;
+      }
+    }
+    if (isUnknown) this.#history.info(call);
+    else this.#history.fail(call);
+  }
+
+  async #drawChange(client: Client, memory: Memory): Promise<Change> {
+    const { random } = client;
+    const key = pick(random, keys);
+    // Some values are long enough to exceed the payload size of a transport with small limits.
+    const length = random.chance(0.07) ? pick(random, [600, 600, 1500, 3000]) : 1;
+    const value = `${++this.#written}`.padEnd(length, '.');
+    const type = random.float();
+    if (type < 0.6) return { type: 'put', key, value };
+    if (type < 0.75) return { type: 'delete', key };
+    // This read may be stale. That is harmless, because the condition is checked when the command is applied.
+    const expectedModRevision = await client
+      .call(this.#targetOf(client, memory), async (_, machine) => machine.get(key)?.modRevision ?? 0)
+      .catch(() => 0);
+    return { type: 'compareAndSet', key, expectedModRevision, value };
+  }
+
+  /**
+   * Returns the next sequence number and opens a session if there is none. If no session can be opened, returns
+   * `undefined`, and the write uses no session.
+   */
+  async #nextSequence(client: Client, memory: Memory): Promise<SessionSequence | undefined> {
+    if (memory.session === undefined) {
+      try {
+        const { result } = await client.call(this.#targetOf(client, memory), (replica) =>
+          replica.propose(encodeOpenSession(), { timeoutMs: 1000 }),
+        );
+        memory.session = readSession(result);
+        memory.sequence = 0;
+      } catch (error) {
+        await this.#failed(client, memory, error);
+        return undefined;
+      }
+    }
+    return { session: memory.session, sequence: ++memory.sequence };
+  }
+
+  #answer(client: Client, call: number, output: RevisionKeyValueOutput): void {
+    this.answered++;
+    const atMs = client.nowMs();
+    this.#history.ok(call, output, atMs);
+    const { revision = 0 } = output;
+    if (revision > (this.#acknowledged.at(-1)?.revision ?? 0)) this.#acknowledged.push({ atMs, revision });
+  }
+
+  #acknowledgedBefore(atMs: number): number {
+    let [low, high] = [0, this.#acknowledged.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#acknowledged[middle]?.atMs ?? 0) < atMs) low = middle + 1;
+      else high = middle;
+    }
+    return this.#acknowledged[low - 1]?.revision ?? 0;
+  }
+
+  #targetOf(client: Client, memory: Memory): NodeId {
+    memory.target ??= pick(client.random, client.nodes);
+    return memory.target;
+  }
+
+  /** Selects another node after an error and waits briefly. Returns the error. */
+  async #failed(client: Client, memory: Memory, error: unknown): Promise<SynodError> {
+    if (!isSynodError(error)) throw error;
+    const leader: unknown = 'leader' in error ? error.leader : undefined;
+    memory.target = typeof leader === 'string' ? leader : undefined;
+    await client.pause(client.random.integer(1, 100));
+    return error;
+  }
+}
+
+function outputOf(machine: KvStateMachine, key: string): RevisionKeyValueOutput {
+  const found = machine.get(key);
+  return {
+    revision: machine.revision,
+    value: found === undefined ? null : text.decode(found.value),
+    modRevision: found?.modRevision ?? 0,
+  };
+}
+
+function encoded(change: Change, sequence: SessionSequence | undefined): Uint8Array {
+  const { key } = change;
+  if (change.type === 'put') return encodePut({ key, value: change.value }, sequence);
+  if (change.type === 'delete') return encodeDeleteRange({ key }, sequence);
+  const { expectedModRevision, value } = change;
+  return encodeCompareAndSet({ key, expectedModRevision, value }, sequence);
+}
+
+function changeOutput(change: Change, result: KvResult): RevisionKeyValueOutput {
+  if (change.type === 'put') return { revision: readPut(result).revision };
+  if (change.type === 'delete') {
+    const { revision, deleted } = readDeleteRange(result);
+    return { revision, done: deleted > 0 };
+  }
+  const { revision, succeeded } = readCompareAndSet(result);
+  return { revision, done: succeeded };
+}

@@ -1,0 +1,144 @@
+/**
+ * Runs a batch of seeds of either simulation on all cores, until the first failure, and prints a report. Each seed runs
+ * in one worker from start to end, so the number of cores does not affect the results.
+ */
+import { once } from 'node:events';
+import * as fs from 'node:fs/promises';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { cpuSeconds } from '../measuring.js';
+import { Batch, failureLines } from './batch-report.js';
+import { bugBank } from './bugs/bug-bank.js';
+import { paxosBugs } from './bugs/paxos-bugs.js';
+import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
+import { engineSimulation } from './engine-simulation.js';
+import { runtimeBugs } from './runtime/runtime-bugs.js';
+import { runtimeSimulation } from './runtime/runtime-simulation.js';
+import type { Parts, RunOptions, RunResult, Simulation } from './simulation.js';
+
+/** Options of a batch, named like the flags of `npm run sim`, whose help describes them. */
+export interface BatchOptions extends RunOptions {
+  readonly seeds: readonly [first: number, last: number];
+  readonly virtualSeconds?: number;
+  readonly workers: number;
+  readonly bug?: string;
+  readonly ci?: boolean;
+  readonly verbose?: boolean;
+  readonly json?: string;
+}
+
+/**
+ * Runs a batch and prints its report.
+ *
+ * @returns Exit code: 1 when a rule was violated, or a required situation was never reached.
+ */
+export async function runBatch(options: BatchOptions): Promise<number> {
+  const { seeds, virtualSeconds, verbose = false } = options;
+  const { simulation, parts } = await withPlantedBug(options);
+  const batch = new Batch(simulation.situations);
+  const failedSeed = await runOnWorkers(options, (result) => {
+    const totals = batch.add(result);
+    if (virtualSeconds === undefined) showProgress(totals.seeds, seeds[1] - seeds[0] + 1, 'seeds', false);
+    else
+      showProgress(totals.virtualSeconds, virtualSeconds, `virtual seconds in ${totals.seeds} seeds`, true);
+    return totals.virtualSeconds < (virtualSeconds ?? Number.POSITIVE_INFINITY);
+  });
+  const spent = cpuSeconds();
+  console.log(batch.lines(spent, verbose).join('\n'));
+  let failure = {};
+  if (failedSeed !== undefined) {
+    console.log(`seed ${failedSeed} failed; reducing its script`);
+    const { result, script, explanation } = await (await simulation.draw(failedSeed).run(parts)).shrink();
+    const file = path.join(await fs.mkdtemp(path.join(os.tmpdir(), 'synod-')), `seed-${failedSeed}.json`);
+    await fs.writeFile(file, JSON.stringify(script));
+    console.log(failureLines(explanation, verbose).join('\n'));
+    console.log('repeat the reduced script, or the complete seed:');
+    console.log(`  ${commandFor(options, {})}${options.runtime ? ' --log run.log' : ''} --script ${file}`);
+    const { ticks, duration, nodes, faults, misconfigured } = options;
+    console.log(
+      `  ${commandFor(options, { seeds: failedSeed, ticks, duration, nodes, faults, misconfigured })}`,
+    );
+    failure = { failure: { ...result, script }, explanation };
+  }
+  const summary = { ...batch.summary(), cpuSeconds: spent, ...failure };
+  if (options.json !== undefined)
+    await fs.writeFile(options.json, `${JSON.stringify(summary, undefined, 2)}\n`);
+  const mustReachAll = options.ci === true || virtualSeconds !== undefined;
+  return failedSeed !== undefined || (mustReachAll && summary.neverReached.length > 0) ? 1 : 0;
+}
+
+/** Returns the simulation that the options select. */
+export function simulationFor(options: RunOptions): Simulation {
+  return options.runtime ? runtimeSimulation(options) : engineSimulation(options);
+}
+
+/** Returns the planted bugs of the simulation that the options select. */
+export function bugsFor({ runtime, engine }: RunOptions): readonly PlantedBug[] {
+  if (runtime) return runtimeBugs;
+  return engine === 'paxos' ? paxosBugs : bugBank;
+}
+
+/** Returns the simulation, and the components that contain the bug of the option `bug`, if any. */
+export async function withPlantedBug(
+  options: BatchOptions,
+): Promise<{ simulation: Simulation; parts: Parts }> {
+  const bug = options.bug === undefined ? undefined : bugNamed(options.bug, bugsFor(options));
+  return { simulation: simulationFor({ ...bug?.options, ...options }), parts: (await bug?.load()) ?? {} };
+}
+
+/**
+ * Runs seeds until the last one, the first failure, or until `onResult` returns `false`. Results arrive in any order.
+ *
+ * @returns The lowest seed that failed, if any.
+ */
+async function runOnWorkers(
+  options: BatchOptions,
+  onResult: (result: RunResult) => boolean,
+): Promise<number | undefined> {
+  let [next, last] = options.seeds;
+  if (options.virtualSeconds !== undefined) last = Number.POSITIVE_INFINITY;
+  let failedSeed: number | undefined;
+  const runWorker = async () => {
+    const worker = new Worker(new URL('./simulate-worker.js', import.meta.url), {
+      workerData: options,
+      // A simulation creates mostly short-lived objects. A larger young generation saves a tenth of the time.
+      resourceLimits: { maxYoungGenerationSizeMb: 64 },
+    });
+    while (next <= last) {
+      worker.postMessage(next++);
+      const result: RunResult = (await once(worker, 'message'))[0];
+      if (result.rule !== undefined) failedSeed = Math.min(failedSeed ?? result.seed, result.seed);
+      if (!onResult(result) || failedSeed !== undefined) last = -1;
+    }
+    await worker.terminate();
+  };
+  await Promise.all(Array.from({ length: Math.min(options.workers, last - next + 1) }, runWorker));
+  return failedSeed;
+}
+
+/** Returns the command for the same system under test, with further flags. */
+function commandFor({ runtime, engine, transport, bug }: BatchOptions, further: object): string {
+  const flags = Object.entries({
+    runtime,
+    engine: engine === 'raft' ? undefined : engine,
+    transport,
+    bug,
+    ...further,
+  })
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => (value === true ? `--${name}` : `--${name} ${String(value) || 'none'}`));
+  return ['npm run sim --', ...flags].join(' ');
+}
+
+let shownPercent = 0;
+
+/** Draws a progress bar on a terminal. Without one, a batch that may take hours prints a line for each percent. */
+function showProgress(done: number, all: number, what: string, isLong: boolean): void {
+  const percent = Math.min(100, Math.floor((100 * done) / all));
+  const text = `${Math.floor(done)} of ${all} ${what}`;
+  const bar = '#'.repeat(Math.floor(0.4 * percent)).padEnd(40, '.');
+  if (process.stderr.isTTY) process.stderr.write(`\r${bar} ${text}${done >= all ? '\n' : ''}`);
+  else if (isLong && percent > shownPercent) process.stderr.write(`${text}\n`);
+  shownPercent = percent;
+}

@@ -1,0 +1,82 @@
+/** What the seed runner and the search for planted bugs need from a simulation, of the engine alone or of the runtime. */
+import type { KvStateMachine } from '@synod/kv';
+import type { createMultiPaxosEngine } from '@synod/paxos';
+import type { createRaftEngine } from '@synod/raft';
+import type { openReplicaHost } from '@synod/replica';
+import type { openWal } from '@synod/storage-wal/portable';
+import type { RegisterMachine, RunCounts } from '@synod/testing/simulation';
+import type { createSocketTransport } from '@synod/transport-ws/portable';
+import type { HistoryResult } from './history-checker.js';
+
+/** Engines that can be simulated. */
+export const engineNames = ['raft', 'paxos'] as const;
+
+/** Name of an engine. */
+export type EngineName = (typeof engineNames)[number];
+
+/** Options of runs, named like the flags of `npm run sim`, whose help describes them. */
+export interface RunOptions {
+  readonly runtime?: boolean;
+  readonly engine: EngineName;
+  readonly nodes?: number;
+  readonly faults?: readonly string[];
+  readonly ticks?: number;
+  readonly record?: string;
+  readonly duration?: number;
+  readonly misconfigured?: boolean;
+  readonly transport?: boolean;
+  readonly log?: string;
+}
+
+/** Components that replace the shipped ones, because they contain a planted bug. */
+export interface Parts {
+  readonly createRaft?: typeof createRaftEngine;
+  readonly createPaxos?: typeof createMultiPaxosEngine;
+  readonly createRegisters?: () => RegisterMachine;
+  readonly openHost?: typeof openReplicaHost;
+  readonly openWal?: typeof openWal;
+  readonly createStore?: () => KvStateMachine;
+  readonly createTransport?: typeof createSocketTransport;
+}
+
+/** A simulation with its options. */
+export interface Simulation {
+  /** Situations that a large batch of seeds must reach. */
+  readonly situations: readonly string[];
+  /** Draws the script of a seed. */
+  draw(seed: number): RunnableScript;
+  /** Parses a script that was printed as JSON. */
+  parse(json: string): RunnableScript;
+}
+
+/** A script that is ready to run. */
+export interface RunnableScript {
+  /** Number of its faults. */
+  readonly faults: number;
+  run(parts?: Parts): Promise<Run>;
+}
+
+/** Result of a run as plain data, which a worker thread can send. */
+export interface RunResult extends RunCounts {
+  readonly seed: number;
+  readonly traceHash: string;
+  /** Name of the violated rule, if any. */
+  readonly rule: string | undefined;
+  /** Result of the linearizability check, in the simulation of the engine. */
+  readonly history?: HistoryResult | undefined;
+  /** Virtual milliseconds that the cluster needed to recover, in the simulation of the runtime. */
+  readonly recoveryMs?: number;
+}
+
+/** A completed run. */
+export interface Run {
+  readonly result: RunResult;
+  /** The script, which can be written as JSON. */
+  readonly script: object;
+  /** The violation and the script as text. */
+  readonly explanation: string;
+  /** Numbers of nodes, faults and requests. */
+  readonly size: Readonly<Record<'node' | 'fault' | 'request', number>>;
+  /** Returns the smallest run found that violates the same rule. With `isQuick`, tries fewer scripts. */
+  shrink(isQuick?: boolean): Promise<Run>;
+}

@@ -1,0 +1,194 @@
+/**
+ * Checks how the runtime calls the state machines of one group: all replicas apply the same commands in order, each
+ * command once; a command is skipped by all replicas or by none; and no method is called after `close()`.
+ * Also makes state machines throw on chosen commands.
+ */
+import {
+  compareBytes,
+  type GroupId,
+  type LogIndex,
+  type LogPosition,
+  type NodeId,
+  type StateMachine,
+  type StateMachineRestore,
+} from '@synod/core';
+import type { RuntimeRule } from './world.js';
+
+/** Commands of one group that its replicas have applied or skipped. */
+export class AppliedCommands {
+  readonly #commands = new Map<LogIndex, Uint8Array>();
+  readonly #applied = new Set<LogIndex>();
+  readonly #skipped = new Set<LogIndex>();
+
+  /**
+   * Records the command that a replica is about to apply. Returns whether the other replicas have the same one at this
+   * index.
+   */
+  isSame(index: LogIndex, command: Uint8Array): boolean {
+    const known = this.#commands.get(index);
+    if (known === undefined) this.#commands.set(index, new Uint8Array(command));
+    return known === undefined || compareBytes(known, command) === 0;
+  }
+
+  /** Records that a replica has applied a command. Returns `false` if another replica has skipped it. */
+  applied(index: LogIndex): boolean {
+    this.#applied.add(index);
+    return !this.#skipped.has(index);
+  }
+
+  /** Returns whether any replica has applied the command at an index. */
+  wasApplied(index: LogIndex): boolean {
+    return this.#applied.has(index);
+  }
+
+  /** Records that a replica has skipped a command. Returns `false` if another replica has applied it. */
+  skipped(index: LogIndex): boolean {
+    this.#skipped.add(index);
+    return !this.#applied.has(index);
+  }
+}
+
+/** State of the checks for one replica. */
+export interface ReplicaWatch {
+  readonly node: NodeId;
+  readonly commands: AppliedCommands;
+  /** Whether `close()` has been called. */
+  isClosed: boolean;
+  /** Whether an injected fault makes the state machine throw on this command. */
+  readonly throwsAt: (index: LogIndex) => boolean;
+  readonly fail: (rule: RuntimeRule, message: string) => void;
+}
+
+/** Wraps a state machine and checks how the runtime calls it. */
+export class WatchedStateMachine<Result> implements StateMachine<Result> {
+  readonly readsCommandsInPlace: boolean;
+  readonly hasLazySnapshots: boolean;
+  readonly settings?: Readonly<Record<string, number | string>>;
+  readonly digest?: () => number | bigint | string;
+  readonly #machine: StateMachine<Result>;
+  readonly #watch: ReplicaWatch;
+  #index: LogIndex = 0;
+
+  /**
+   * @param machine - The state machine to wrap.
+   * @param watch - State of the checks for the replica that uses it.
+   */
+  constructor(machine: StateMachine<Result>, watch: ReplicaWatch) {
+    this.#machine = machine;
+    this.#watch = watch;
+    this.readsCommandsInPlace = machine.readsCommandsInPlace === true;
+    this.hasLazySnapshots = machine.hasLazySnapshots === true;
+    if (machine.settings !== undefined) this.settings = machine.settings;
+    if (machine.digest !== undefined) this.digest = () => machine.digest?.() ?? '';
+  }
+
+  apply(index: LogIndex, command: Uint8Array): Result {
+    const { node, commands, throwsAt, fail } = this.#watch;
+    this.#called('apply()');
+    if (index <= this.#index)
+      fail('commands in order', `${node} applies index ${index} after ${this.#index}`);
+    this.#index = index;
+    if (!commands.isSame(index, command))
+      fail('equal commands', `${node} applies a different command at index ${index} than the other replicas`);
+    if (throwsAt(index)) throw new Error('an injected state machine failure');
+    const result = this.#machine.apply(index, command);
+    if (!commands.applied(index))
+      fail('equal commands', `${node} applies the command at index ${index}, which another replica skips`);
+    return result;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return this.#machine.snapshot();
+  }
+
+  restore(): StateMachineRestore {
+    this.#called('restore()');
+    const restore = this.#machine.restore();
+    // Return an invalid result unchanged, so that the runtime detects and reports it.
+    if (typeof restore?.write !== 'function' || typeof restore.finish !== 'function') return restore;
+    return {
+      write: (chunk) => {
+        this.#called('write()');
+        return restore.write(chunk);
+      },
+      finish: () => {
+        this.#called('finish()');
+        return restore.finish();
+      },
+    };
+  }
+
+  #called(method: string): void {
+    const { node, isClosed, fail } = this.#watch;
+    if (isClosed) fail('no calls after close', `${node} calls ${method} of its state machine after close()`);
+  }
+}
+
+/** On which nodes a state machine throws on a command, and whether an operator skips the command by mistake. */
+export type ThrowReason = 'everywhere' | 'once' | 'once, skipped by mistake';
+
+interface ThrowingCommand {
+  readonly group: GroupId;
+  readonly index: LogIndex;
+  /** The only node that throws; `undefined` for all. */
+  readonly node: NodeId | undefined;
+  readonly isSkippedByMistake: boolean;
+  hasThrown: boolean;
+}
+
+/**
+ * All commands of a cluster on which state machines throw, and the reaction of the operators. If a command throws on
+ * every replica, even after a restart, all nodes are restarted with `skipCommands`. If it throws once on one replica, as
+ * when memory runs out, that node is restarted without skipping the command. If an operator makes this node skip the
+ * command by mistake, the node must refuse.
+ */
+export class ThrowingCommands {
+  readonly #commands: ThrowingCommand[] = [];
+  readonly #skips = new Map<GroupId, LogPosition[]>();
+
+  /**
+   * Makes state machines throw on a command.
+   *
+   * @param group - Group of the command.
+   * @param index - Index of the command.
+   * @param node - The node that throws, only once; `undefined` if all nodes always throw.
+   * @param isSkippedByMistake - Whether an operator then makes this node skip the command.
+   */
+  add(group: GroupId, index: LogIndex, node?: NodeId, isSkippedByMistake = false): void {
+    // At most one fault for each command, so that the cause of an exception is unambiguous.
+    if (this.#find(group, index) !== undefined) return;
+    this.#commands.push({ group, index, node, isSkippedByMistake, hasThrown: false });
+  }
+
+  /** Returns whether the state machine of a node must throw on a command now. */
+  throwsAt(group: GroupId, index: LogIndex, node: NodeId): boolean {
+    const command = this.#find(group, index);
+    if (command === undefined || (command.node ?? node) !== node) return false;
+    if (command.node !== undefined && command.hasThrown) return false;
+    command.hasThrown = true;
+    return true;
+  }
+
+  /** Returns why a state machine threw on a command; `undefined` if no fault was injected. */
+  reasonOf(group: GroupId, index: LogIndex): ThrowReason | undefined {
+    const command = this.#find(group, index);
+    if (command?.hasThrown !== true) return undefined;
+    if (command.node === undefined) return 'everywhere';
+    return command.isSkippedByMistake ? 'once, skipped by mistake' : 'once';
+  }
+
+  /** Makes every replica that is opened from now on skip a command. */
+  skip(group: GroupId, at: LogPosition): void {
+    const skips = this.skipsOf(group);
+    if (!skips.some(({ index }) => index === at.index)) this.#skips.set(group, [...skips, at]);
+  }
+
+  /** Returns the commands that the replicas of a group skip. */
+  skipsOf(group: GroupId): LogPosition[] {
+    return this.#skips.get(group) ?? [];
+  }
+
+  #find(group: GroupId, index: LogIndex): ThrowingCommand | undefined {
+    return this.#commands.find((each) => each.group === group && each.index === index);
+  }
+}

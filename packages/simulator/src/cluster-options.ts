@@ -1,0 +1,128 @@
+/**
+ * Random options of a simulated cluster. Some are the same on all nodes for the whole run, others change at every
+ * start.
+ */
+import type { NodeId, Random } from '@synod/core';
+import type { GroupOptions, HostOptions } from '@synod/replica';
+import { pick } from '@synod/testing/simulation';
+import type { MachinePace } from './machine.js';
+import type { ClusterTiming } from './runtime-subject.js';
+import type { NetworkPace } from './simulated-network.js';
+
+/** Options that are the same on all nodes. */
+export interface ClusterOptions {
+  /** Founding members, all voters. */
+  readonly founders: readonly NodeId[];
+  /** Nodes that do not belong to the cluster at first and may join later. */
+  readonly spares: readonly NodeId[];
+  /** Number of groups. */
+  readonly groups: number;
+  /** Number of clients of each group. */
+  readonly clients: number;
+  readonly tickMs: number;
+  /** Timing of the engines. Operators can change it by restarting one node after the other. */
+  timing: ClusterTiming;
+  readonly network: NetworkPace;
+  /** Maximum deviation of a clock's rate from 1. */
+  readonly clockDrift: number;
+}
+
+/**
+ * Draws the options that are the same on all nodes. If `nodes` is given, the cluster has that many founding members and
+ * a single group.
+ */
+export function drawClusterOptions(random: Random, nodes?: number): ClusterOptions {
+  const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
+  const hasLeases = random.chance(0.4);
+  const tickMs = pick(random, [10, 50, 50]);
+  const groups = nodes === undefined ? pick(random, [1, 1, 1, 2, 3]) : 1;
+  const clients = random.integer(1, 5);
+  // These draws are unused. Without them, the seeds of regression tests would give different clusters.
+  if (random.chance(0.4)) random.integer(5, 40);
+  return {
+    founders: Array.from({ length: size }, (_, position) => `n${position + 1}`),
+    spares: Array.from({ length: 2 }, (_, position) => `n${size + position + 1}`),
+    groups,
+    clients,
+    tickMs,
+    timing: drawTiming(random, tickMs, hasLeases),
+    network: {
+      delayUs: pick(random, [100, 500, 500, 3000, (tickMs * 1000) / 4]),
+      lossRate: pick(random, [0, 0, 0.001, 0.02]),
+      laneBytesMax: pick(random, [16 << 20, 16 << 20, 64 << 10]),
+      payloadBytesMax: pick(random, [4 << 20, 4 << 20, 4 << 20, 2000]),
+      bytesPerMs: pick(random, [100_000, 10_000, 1000]),
+    },
+    clockDrift: hasLeases ? 0.04 : pick(random, [0, 0.04, 0.1]),
+  };
+}
+
+/** Election timeouts of at least this many ticks count as long. */
+const longElectionTicks = 30;
+
+/**
+ * Draws the timing of the engines.
+ *
+ * @param random - Random generator.
+ * @param tickMs - Length of a tick. Long timeouts are drawn only with short ticks, so that the cluster recovers within
+ * the time limit.
+ * @param hasLeases - Whether leaders have leases.
+ * @param before - Current timing, if any. A short election timeout is then replaced by a long one, and a long one by a
+ * short one.
+ */
+export function drawTiming(
+  random: Random,
+  tickMs: number,
+  hasLeases: boolean,
+  before?: ClusterTiming,
+): ClusterTiming {
+  const wasLong = (before?.electionTicks ?? 0) >= longElectionTicks;
+  const isLong = tickMs <= 10 && (before === undefined ? random.chance(0.4) : !wasLong);
+  return {
+    heartbeatTicks: hasLeases ? 2 : random.integer(1, 4),
+    electionTicks: isLong ? random.integer(longElectionTicks, 60) : random.integer(10, 16),
+    leaseDriftTicks: hasLeases ? random.integer(4, 6) : undefined,
+  };
+}
+
+/** Draws the speed of a machine. */
+export function drawMachinePace(random: Random, clockDrift: number): MachinePace {
+  return {
+    syncUs: pick(random, [50, 500, 500, 3000]),
+    callUs: pick(random, [0, 0, 0, 20]),
+    turnUs: pick(random, [10, 50, 200]),
+    clockRate: 1 + clockDrift * (2 * random.float() - 1),
+  };
+}
+
+/** Draws the options of a host for one start. */
+export function drawHostOptions(random: Random): Pick<HostOptions, 'snapshotBytesPerSecond'> {
+  return random.chance(0.2) ? { snapshotBytesPerSecond: 20_000 } : {};
+}
+
+/**
+ * Draws the options of a group for one start.
+ *
+ * @param random - Random generator.
+ * @param payloadBytesMax - Maximum size of a payload of the transport, in bytes.
+ */
+export function drawGroupOptions(
+  random: Random,
+  payloadBytesMax: number,
+): Pick<GroupOptions<never, never>, 'snapshotEveryBytes' | 'snapshotEveryEntries' | 'limits'> {
+  return {
+    snapshotEveryEntries: pick(random, [3, 20, 20, 100, 10_000]),
+    snapshotEveryBytes: pick(random, [500, 5000, 1 << 20]),
+    limits: {
+      savesInFlightMax: pick(random, [1, 2, 16, 16]),
+      payloadBytesGoal: pick(random, [1, 500, 1 << 20]),
+      // Virtual time does not advance while entries are applied, so `applySliceMs` never expires. Only this limit makes
+      // the apply loop yield.
+      applyEntriesMax: pick(random, [1, 3, 1000]),
+      snapshotChunkBytes: pick(random, [50, 200, Math.min(256 << 10, payloadBytesMax / 2)]),
+      snapshotWindowChunks: pick(random, [1, 4]),
+      callTimeoutMs: pick(random, [300, 2000, 5000]),
+      stalledBytesMax: pick(random, [0, 2000, 64 << 20]),
+    },
+  };
+}

@@ -1,0 +1,226 @@
+/** Runs one simulation of the real runtime: faults under load, then recovery, then the final checks. */
+
+import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
+import { checkDamage } from './check-damage.js';
+import { injectFault } from './inject-fault.js';
+import { closeAll, recover } from './recovery.js';
+import { RuntimeCluster } from './runtime-cluster.js';
+import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
+import { drawnWal, type RuntimeSubject } from './runtime-subject.js';
+import { describeError, type LogListener, promiseSettler, type RuntimeFinding, World } from './world.js';
+
+/** Options of {@link runRuntime}. */
+export interface RuntimeRunOptions {
+  /** Receives the log of the run, line by line. */
+  readonly log?: LogListener | undefined;
+}
+
+/** Result of a run. */
+export interface RuntimeReport {
+  /** The script that was run. */
+  readonly script: RuntimeScript;
+  /** The first violated rule, if any. */
+  readonly finding: RuntimeFinding | undefined;
+  /** Hash of all events. Equal scripts give equal hashes. */
+  readonly traceHash: string;
+  /** Ids of the nodes. The faults of the script identify a node by its position in this list. */
+  readonly nodes: readonly NodeId[];
+  /** Virtual time in milliseconds. */
+  readonly virtualMs: number;
+  /** Number of events. */
+  readonly events: number;
+  /** Number of client operations that were answered. */
+  readonly answered: number;
+  /** Virtual milliseconds from the repair of the nodes until the cluster had recovered. */
+  readonly recoveryMs: number;
+  /** Number of injected faults, by kind. */
+  readonly faults: Readonly<Record<string, number>>;
+  /** Number of times that each situation was reached. */
+  readonly coverage: Readonly<Record<string, number>>;
+}
+
+/** Time allowed for undoing the injected faults after the fault injection phase, in virtual milliseconds. */
+const repairMs = 500;
+
+/**
+ * Runs a script on the real runtime, in virtual time.
+ *
+ * @param script - Seed and faults; see `drawRuntimeScript`.
+ * @param subject - Engine, storage, state machine and clients.
+ * @param options - Receiver of the log.
+ * @returns The result. Violated rules are reported in it, not thrown.
+ */
+export async function runRuntime<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
+  script: RuntimeScript,
+  subject: RuntimeSubject<Message, State, Result>,
+  options: RuntimeRunOptions = {},
+): Promise<RuntimeReport> {
+  const world = new World(promiseSettler(), options.log);
+  const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'), script.nodes);
+  const run = new RuntimeRun(script, cluster);
+  await world.runUntil(run.run().then(() => checkDamage(cluster, subject.storage ?? drawnWal())));
+  return {
+    script,
+    finding: world.finding,
+    traceHash: world.traceHash(),
+    nodes: cluster.nodes.map(({ id }) => id),
+    virtualMs: world.nowMs,
+    events: world.events,
+    answered: run.answered,
+    recoveryMs: run.recoveryMs,
+    faults: world.faults.counts(),
+    coverage: world.coverage.counts(),
+  };
+}
+
+class RuntimeRun {
+  recoveryMs = 0;
+  readonly #script: RuntimeScript;
+  readonly #cluster: RuntimeCluster;
+  #isOver = false;
+  #clients = 0;
+
+  constructor(script: RuntimeScript, cluster: RuntimeCluster) {
+    this.#script = script;
+    this.#cluster = cluster;
+  }
+
+  get answered(): number {
+    return this.#cluster.workloads.reduce((sum, workload) => sum + workload.answered(), 0);
+  }
+
+  async run(): Promise<void> {
+    const { world, founders, nodes } = this.#cluster;
+    // Skipped for a cluster with one founding member, where starting alone is not a misconfiguration.
+    if (this.#script.startsAlone && founders.length > 1) {
+      const areAllAlone = new Random(this.#script.seed).fork('alone').chance(0.5);
+      await (areAllAlone ? this.#startAllAlone() : this.#startOneAlone());
+    }
+    for (const node of founders) void node.start();
+    this.#startClients();
+    for (const fault of this.#script.faults) this.#plan(fault);
+    await world.pause(this.#script.durationMs);
+    world.log('', () => 'all faults end');
+    this.#cluster.endFaults();
+    this.#cluster.network.healAll();
+    await world.pause(repairMs);
+    // Nodes that never joined are not started.
+    for (const node of nodes) if (node.machine.process > 0) void node.repair();
+    const repairedMs = world.nowMs;
+    this.#isOver = true;
+    const answered = this.#clientsEnd();
+    await recover(this.#cluster);
+    this.recoveryMs = world.nowMs - repairedMs;
+    await answered;
+    // The last client operations may have completed after the wait above, so wait for the replicas to converge again.
+    await recover(this.#cluster);
+    await this.#crashLast();
+    await recover(this.#cluster);
+    await closeAll(this.#cluster);
+    this.#checkHistories();
+  }
+
+  /**
+   * Starts each node with itself as the only founding member and proposes commands to it, as if the list of peers had
+   * been forgotten. When the nodes are then started with the right list, they must refuse that list, because their logs
+   * contradict each other. An operator then replaces their disks by empty ones.
+   */
+  async #startAllAlone(): Promise<void> {
+    const { world, founders } = this.#cluster;
+    await Promise.all(founders.map((node) => node.foundAlone()));
+    await world.pause(1000);
+    for (const node of founders) {
+      node.isMisconfigured = true;
+      await node.start();
+      if (node.isDown) node.replaceDisk();
+      node.isMisconfigured = false;
+    }
+  }
+
+  /**
+   * Starts the first node with itself as the only founding member, and the others with the right list. The others must
+   * not count the first node as one of their voters. An operator then replaces all disks by empty ones.
+   */
+  async #startOneAlone(): Promise<void> {
+    const { world, founders } = this.#cluster;
+    const [alone, ...others] = founders;
+    if (alone === undefined) return;
+    await Promise.all([alone.foundAlone(), ...others.map((node) => node.start())]);
+    for (const node of founders) {
+      if (node.host?.status().admission.acceptedBy.includes(alone.id) === true)
+        world.fail(
+          'identities checked',
+          `${node.id} counts ${alone.id} towards its admission, although their founding members differ`,
+        );
+      node.crash('process');
+      node.replaceDisk();
+    }
+  }
+
+  /**
+   * In half of the runs, a leader loses power while it saves the last command. The cluster must then converge without
+   * further commands, because a later command could mask a bug.
+   */
+  async #crashLast(): Promise<void> {
+    const { world, options, workloads } = this.#cluster;
+    const random = new Random(this.#script.seed).fork('last crash');
+    const group = random.integer(0, options.groups);
+    const workload = workloads[group];
+    const leader = this.#cluster.node(this.#cluster.leaderOf(group)?.replica.id ?? '');
+    if (random.chance(0.5) || workload === undefined || leader === undefined) return;
+    const answered = workload.operate(this.#cluster.client(options.clients, group, random));
+    await Promise.race([leader.machine.nextSync(), world.pause(100)]);
+    leader.crash('power');
+    await world.pause(random.integer(0, 2000));
+    await leader.start();
+    await answered;
+  }
+
+  #plan(fault: RuntimeFault): void {
+    const { world } = this.#cluster;
+    world.after(fault.atMs * 1000, () => {
+      injectFault(this.#cluster, fault).catch((error: unknown) =>
+        world.fail('no uncaught exception', `fault ${fault.kind}: ${String(error)}`),
+      );
+    });
+  }
+
+  #startClients(): void {
+    const { options, workloads } = this.#cluster;
+    const random = new Random(this.#script.seed).fork('clients');
+    const thinkMs = random.integer(5, 100);
+    workloads.forEach((workload, group) => {
+      for (let number = 0; number < options.clients; number++) {
+        const client = this.#cluster.client(number, group, random.fork(`client ${number} of group ${group}`));
+        this.#clients++;
+        void (async () => {
+          while (!this.#isOver) {
+            await workload.operate(client);
+            const silenceMs = this.#cluster.quietUntilMs - client.nowMs();
+            await client.pause(Math.max(silenceMs, 0) + client.random.integer(0, 2 * thinkMs + 1));
+          }
+          this.#clients--;
+        })().catch((error: unknown) =>
+          this.#cluster.world.fail('no uncaught exception', `a client: ${describeError(error)}`),
+        );
+      }
+    });
+  }
+
+  async #clientsEnd(): Promise<void> {
+    const { world } = this.#cluster;
+    const startMs = world.nowMs;
+    while (this.#clients > 0) {
+      if (world.nowMs - startMs > 60_000)
+        return world.fail('calls settle', `${this.#clients} clients have waited for an answer for 60 s`);
+      await world.pause(20);
+    }
+  }
+
+  #checkHistories(): void {
+    this.#cluster.workloads.forEach((workload, group) => {
+      const verdict = workload.checkHistory();
+      if (verdict !== undefined) this.#cluster.world.fail('history', `group ${group}: ${verdict}`);
+    });
+  }
+}

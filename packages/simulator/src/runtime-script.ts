@@ -1,0 +1,181 @@
+/** The script of a simulated run of the runtime: drawn from a seed, printed as JSON, replayed and reduced. */
+import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
+import { pick } from '@synod/testing/simulation';
+
+/** Kinds of faults, and of changes by operators. */
+export const runtimeFaultKinds = [
+  /** The machine loses power: writes that were not synced may be lost. */
+  'powerLoss',
+  /** All machines lose power at the same time. */
+  'powerLosses',
+  /** The process is killed. */
+  'kill',
+  /** The node is closed gracefully and started again with other options. */
+  'restart',
+  /** The process is paused. */
+  'pause',
+  /** All messages in one direction between two nodes are lost. */
+  'cut',
+  /** All connections of a node are cut. */
+  'isolate',
+  /** A connection breaks. */
+  'reset',
+  /** Syncs take much longer. */
+  'slowDisk',
+  /** A disk is full. */
+  'fullDisk',
+  /** All disks are full. */
+  'fullDisks',
+  /** A sync fails: the node must stop, and is started again. */
+  'diskError',
+  /** The members of a group change. */
+  'members',
+  /** The leadership is transferred. */
+  'transfer',
+  /** A node starts an election. */
+  'campaign',
+  /** A replica requests a snapshot from the leader. */
+  'snapshot',
+  /** A replica of one group is closed and opened again. */
+  'closeGroup',
+  /** A node is started with an empty disk, so its peers must refuse it. It is then restarted with its original disk. */
+  'emptyDisk',
+  /** Clients send no requests, so that groups are idle. */
+  'silence',
+  /** The state machine throws on a command: on all nodes, or once on one node. */
+  'throwingCommand',
+  /** All nodes are restarted one after the other with different election and lease timeouts. */
+  'timing',
+  /** A node falls behind. While it then receives a snapshot, the sender is killed or the connection breaks. */
+  'brokenSnapshot',
+] as const;
+
+/** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */
+export const misconfigurationKinds = [
+  /** A node is started with other `membershipIds`. */
+  'wrongMembers',
+  /** Two nodes are started with each other's disk. */
+  'swappedDisks',
+  /** A node is started with another engine. */
+  'otherEngine',
+] as const;
+
+/** Name of a fault. */
+export type RuntimeFaultKind = (typeof runtimeFaultKinds)[number] | (typeof misconfigurationKinds)[number];
+
+/** A fault of a script. */
+export interface RuntimeFault {
+  /** Kind of the fault. */
+  readonly kind: RuntimeFaultKind;
+  /** Start, in virtual milliseconds. */
+  readonly atMs: number;
+  /** Duration, in virtual milliseconds. */
+  readonly durationMs: number;
+  /** Position of the affected node, from 0; -1 for the leader at that time. */
+  readonly node: number;
+  /** Seed of the remaining random choices. */
+  readonly seed: number;
+}
+
+/** Script of a run. */
+export interface RuntimeScript {
+  /** Seed of the cluster, its options, its network and its clients. */
+  readonly seed: number;
+  /** Duration of the fault injection phase, in virtual milliseconds. */
+  readonly durationMs: number;
+  /**
+   * Whether the run begins with a misconfiguration in which a node lists only itself as a founding member. The seed
+   * decides whether this affects one node or all nodes.
+   */
+  readonly startsAlone: boolean;
+  /**
+   * Number of founding members. If set, the cluster has a single group. By default, the numbers of members and groups
+   * are drawn from the seed.
+   */
+  readonly nodes?: number;
+  /** The faults, in order of time. */
+  readonly faults: readonly RuntimeFault[];
+}
+
+/** Options for drawing a script. */
+export interface RuntimeScriptOptions {
+  /** Duration of the fault injection phase, in virtual milliseconds. Default: 5000 to 30 000, drawn from the seed. */
+  readonly durationMs?: number | undefined;
+  /** Number of founding members. If set, the cluster has a single group. Default: 1 to 5 members with 1 to 3 groups. */
+  readonly nodes?: number | undefined;
+  /** Faults that may be drawn. Default: all of {@link runtimeFaultKinds}. */
+  readonly faults?: readonly RuntimeFaultKind[] | undefined;
+}
+
+/**
+ * Draws a script.
+ *
+ * @param seed - An integer, 0 or more.
+ * @param options - Duration and kinds of faults.
+ */
+export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = {}): RuntimeScript {
+  const random = new Random(seed).fork('script');
+  const durationMs = options.durationMs ?? random.integer(5, 31) * 1000;
+  const allowed = options.faults ?? runtimeFaultKinds;
+  // Use only a few kinds in each run, so that faults of the same kinds often overlap.
+  const kinds = allowed.filter(() => random.chance(0.4));
+  const isMisconfigured = misconfigurationKinds.some((kind) => allowed.includes(kind));
+  const startsAlone = isMisconfigured && random.chance(0.2);
+  const meanMs = pick(random, [200, 500, 1000, 3000]);
+  const faults: RuntimeFault[] = [];
+  let atMs = random.integer(0, 2000);
+  while (kinds.length > 0 && atMs < durationMs) {
+    faults.push({
+      kind: pick(random, kinds),
+      atMs,
+      durationMs: pick(random, [5, 50, 300, 1500, 4000]) + random.integer(0, 100),
+      node: random.chance(0.4) ? -1 : random.integer(0, 16),
+      seed: random.uint32(),
+    });
+    atMs += random.integer(0, 2 * meanMs);
+  }
+  return {
+    seed,
+    durationMs,
+    startsAlone,
+    faults,
+    ...(options.nodes === undefined ? {} : { nodes: options.nodes }),
+  };
+}
+
+/**
+ * Describes a script as text.
+ *
+ * @param script - The script.
+ * @param nodes - Ids of the nodes of its cluster, in order.
+ * @returns A line for the cluster, and one for each fault.
+ */
+export function describeRuntimeScript(script: RuntimeScript, nodes: readonly NodeId[]): readonly string[] {
+  const { seed, durationMs, faults } = script;
+  const lines = [`seed ${seed}: ${nodes.length} nodes, ${durationMs / 1000} s with ${faults.length} faults`];
+  for (const { kind, atMs, durationMs: forMs, node } of faults) {
+    const target = node < 0 ? 'the leader' : nodes[node % nodes.length];
+    lines.push(`${(atMs / 1000).toFixed(3).padStart(10)} s  ${kind}  ${target}  for ${forMs} ms`);
+  }
+  return lines;
+}
+
+/**
+ * Parses a script that was printed as JSON.
+ *
+ * @param text - The JSON.
+ * @throws InvalidArgumentError when it is not a script.
+ */
+export function parseRuntimeScript(text: string): RuntimeScript {
+  const parsed: unknown = JSON.parse(text);
+  if (isScript(parsed)) return parsed;
+  throw new InvalidArgumentError(
+    'this JSON is not a runtime simulation script: it needs seed, durationMs and faults',
+  );
+}
+
+function isScript(value: unknown): value is RuntimeScript {
+  if (typeof value !== 'object' || value === null) return false;
+  if (!('seed' in value && 'durationMs' in value && 'faults' in value)) return false;
+  return Number.isSafeInteger(value.seed) && Array.isArray(value.faults);
+}

@@ -1,0 +1,26 @@
+import { Random } from '@synod/core';
+import { expect, it } from 'vitest';
+import { drawClusterOptions, drawMachinePace } from './cluster-options.js';
+import { Machine } from './machine.js';
+import { SimulatedNetwork } from './simulated-network.js';
+import { promiseSettler, World } from './world.js';
+
+it('connects again when a short cut has interrupted the handshake', async () => {
+  const random = new Random(1);
+  const world = new World(promiseSettler(), undefined);
+  const network = new SimulatedNetwork(world, random, drawClusterOptions(random).network);
+  const ends = ['a', 'b'].map((id) =>
+    network.transport(new Machine(id, world, random, drawMachinePace(random, 0))),
+  );
+  let hellos = 0;
+  const admit = async () => {
+    if (hellos++ > 0) return undefined;
+    network.cut('a', 'b');
+    world.after(500_000, () => network.heal('a', 'b'));
+    return undefined;
+  };
+  for (const end of ends)
+    await end.start({ admit, onPeerUp() {}, onPeerDown() {}, onRefused() {}, onPayload() {} }, '');
+  await world.runUntil(world.pause(5000));
+  expect(ends.map((end) => end.connected())).toEqual([['b'], ['a']]);
+});

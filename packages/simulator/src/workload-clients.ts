@@ -1,0 +1,195 @@
+/**
+ * Clients that send the requests of a user's workload to the real runtime, and retry each request until it is answered.
+ */
+import { isSynodError, type LogIndex, type NodeId, type StateMachine } from '@synod/core';
+import {
+  type ClientOperation,
+  InspectedMachine,
+  pick,
+  stateDigest,
+  type Workload,
+} from '@synod/testing/simulation';
+import type { ReportFailure, RuntimeClient, RuntimeWorkload } from './runtime-subject.js';
+
+/** State of a client between its requests. */
+interface ClientState {
+  /** Id of the client. The client gets a new id when it gives up on a request whose outcome is unknown. */
+  number: number;
+  /** Number of its last request. */
+  sequence: number;
+  /** Node to send the next request to; `undefined` for a random one. */
+  target: NodeId | undefined;
+}
+
+interface Operation<Input, Output> extends ClientOperation<Input, Output> {
+  output: Output | undefined;
+  returnedAt: number;
+}
+
+/** Digests of the states of one group's replicas, by index. */
+type GroupStates = Map<LogIndex, { readonly node: NodeId; readonly digest: string }>;
+
+/** Errors that a retry cannot resolve, because they indicate a bug in the user's code. */
+const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
+
+/**
+ * Creates the workload of one group.
+ *
+ * @param workload - The user's state machine and requests.
+ * @param report - Reports failures.
+ */
+export function workloadClients<Machine extends StateMachine<Output>, Input, Output>(
+  workload: Workload<Machine, Input, Output>,
+  report: ReportFailure,
+): RuntimeWorkload<Machine, Output> {
+  const clients = new WorkloadClients(workload, report);
+  const states: GroupStates = new Map();
+  return {
+    createMachine: () => workload.createMachine(),
+    inspect: (machine, node) =>
+      new InspectedMachine({
+        machine,
+        node,
+        report: (message) => report('state machine contract', message),
+        onApplied: (index) => {
+          const wrong = workload.check?.(machine);
+          if (wrong !== undefined) report('user check', `${node} after index ${index}: ${wrong}`);
+          const difference = compareState(states, machine, node, index);
+          if (difference !== undefined) report('equal states', difference);
+        },
+      }),
+    hash: (machine) => stateDigest(machine) ?? '',
+    operate: (client) => clients.operate(client),
+    answered: () => clients.answered,
+    checkHistory: () => workload.checkHistory?.(clients.history),
+  };
+}
+
+/**
+ * Compares the whole state with that of the first replica that reached the index, and describes a difference.
+ * Comparisons become less frequent as the state grows.
+ */
+function compareState(
+  states: GroupStates,
+  machine: StateMachine<unknown>,
+  node: NodeId,
+  index: LogIndex,
+): string | undefined {
+  const distance = 2 ** Math.max(2, Math.floor(Math.log2(index / 32)));
+  const digest = index % distance === 0 ? stateDigest(machine) : undefined;
+  if (digest === undefined) return undefined;
+  const known = states.get(index) ?? { node, digest };
+  states.set(index, known);
+  if (known.digest === digest) return undefined;
+  const other = known.node === node ? 'before its restart' : known.node;
+  return `after the same commands through index ${index}, ${node} has a different state than ${other}`;
+}
+
+class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
+  answered = 0;
+  readonly history: Operation<Input, Output>[] = [];
+  readonly #workload: Workload<Machine, Input, Output>;
+  readonly #report: ReportFailure;
+  readonly #states = new Map<number, ClientState>();
+  #lastNumber = 0;
+  /** Highest index of a command that was answered. */
+  #answeredIndex: LogIndex = 0;
+
+  constructor(workload: Workload<Machine, Input, Output>, report: ReportFailure) {
+    this.#workload = workload;
+    this.#report = report;
+  }
+
+  async operate(client: RuntimeClient<Machine, Output>): Promise<void> {
+    const state = this.#stateOf(client);
+    const { random } = client;
+    const { number: process } = state;
+    const input = this.#workload.next({ client: process, sequence: ++state.sequence, random });
+    const command = this.#workload.encode(input);
+    const calledAt = client.nowMs() * 1000;
+    const operation: Operation<Input, Output> = {
+      process,
+      input,
+      output: undefined,
+      calledAt,
+      returnedAt: Number.POSITIVE_INFINITY,
+    };
+    this.history.push(operation);
+    for (;;) {
+      try {
+        const { target = pick(random, client.nodes) } = state;
+        state.target = target;
+        operation.output =
+          command === undefined
+            ? await this.#read(client, target, input)
+            : await this.#propose(client, target, command);
+        operation.returnedAt = client.nowMs() * 1000;
+        this.answered++;
+        return;
+      } catch (error) {
+        const isUnknown = await this.#failed(client, state, error);
+        if (!isUnknown || command === undefined || this.#workload.withoutAnswer === 'repeat') continue;
+        state.number = ++this.#lastNumber;
+        state.sequence = 0;
+        return;
+      }
+    }
+  }
+
+  async #propose(
+    client: RuntimeClient<Machine, Output>,
+    target: NodeId,
+    command: Uint8Array,
+  ): Promise<Output> {
+    const timeoutMs = pick(client.random, [100, 1000, 5000]);
+    const { index, result } = await client.call(target, (replica) => replica.propose(command, { timeoutMs }));
+    this.#answeredIndex = Math.max(this.#answeredIndex, index);
+    return result;
+  }
+
+  async #read(client: RuntimeClient<Machine, Output>, target: NodeId, input: Input): Promise<Output> {
+    const { read } = this.#workload;
+    if (read === undefined) {
+      this.#report('state machine contract', 'a workload whose requests encode to undefined needs read()');
+      return await new Promise(() => undefined);
+    }
+    const least = this.#answeredIndex;
+    return await client.call(target, (replica, machine) =>
+      replica.read(() => {
+        const { appliedIndex } = replica.status();
+        if (appliedIndex < least)
+          this.#report(
+            'history',
+            `${target} answers a read at index ${appliedIndex}, but a client had already observed index ${least}`,
+          );
+        return read.call(this.#workload, machine, input);
+      }),
+    );
+  }
+
+  /**
+   * Handles a failed request: selects the next node and waits briefly. Returns whether the request may have taken
+   * effect.
+   */
+  async #failed(
+    client: RuntimeClient<Machine, Output>,
+    state: ClientState,
+    error: unknown,
+  ): Promise<boolean> {
+    if (!isSynodError(error)) throw error;
+    if (finalCodes.includes(error.code)) this.#report('state machine contract', error.message);
+    const leader: unknown = 'leader' in error ? error.leader : undefined;
+    state.target = typeof leader === 'string' ? leader : undefined;
+    await client.pause(client.random.integer(1, 100));
+    return error.effect === 'unknown';
+  }
+
+  #stateOf({ number }: RuntimeClient<Machine, Output>): ClientState {
+    let state = this.#states.get(number);
+    if (state === undefined) {
+      state = { number: ++this.#lastNumber, sequence: 0, target: undefined };
+      this.#states.set(number, state);
+    }
+    return state;
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * Virtual time for code that uses promises. After each event, all promises that can settle do so before the next event
+ * runs. Therefore the order of everything depends only on the seed.
+ */
+
+import { InvalidArgumentError } from '@synod/core';
+import { Coverage, EventQueue } from '@synod/testing/simulation';
+
+/** A violated rule. */
+export interface RuntimeFinding {
+  /** Name of the rule. */
+  readonly rule: RuntimeRule;
+  /** Description of the violation. */
+  readonly message: string;
+  /** Virtual time in milliseconds. */
+  readonly atMs: number;
+}
+
+/** Rules that every run of the runtime is checked against. */
+export type RuntimeRule =
+  /** No timer, callback or message handler throws. In production, this would end the process. */
+  | 'no uncaught exception'
+  /** A host fails only after an injected disk error. */
+  | 'hosts keep running'
+  /** Every node starts, unless its disk prevents it. */
+  | 'nodes start'
+  /** No node starts on the disk of another node, or works with a node that has other founding members. */
+  | 'identities checked'
+  /** After a bit on its disk was flipped, a storage reports the damage or returns the same data as before. */
+  | 'damage detected'
+  /** The answers of all clients are consistent, for example linearizable. */
+  | 'history'
+  /** After the faults have ended, all members reach the same state within a time limit. */
+  | 'recovery'
+  /** Members that applied the same entries have the same state. */
+  | 'equal states'
+  /** Every state machine applies commands in ascending order, each once. */
+  | 'commands in order'
+  /** All replicas apply the same command at an index, or all skip it. */
+  | 'equal commands'
+  /** The runtime does not change a state machine after `close()`. */
+  | 'no calls after close'
+  /** The state machine follows its contract: it does not throw, and returns only valid values. */
+  | 'state machine contract'
+  /** The user's invariant holds. */
+  | 'user check'
+  /** Every call of the public interface settles. */
+  | 'calls settle'
+  /** Every `close()` resolves. */
+  | 'closes end';
+
+/** Receives one line of the log of a run. */
+export type LogListener = (line: string) => void;
+
+/** Holds the state of a run: its event queue, virtual time, log, coverage and first violated rule. */
+export class World {
+  /** Number of times that each situation was reached. */
+  readonly coverage = new Coverage();
+  /** Number of injected faults, by kind. */
+  readonly faults = new Coverage();
+  readonly #queue = new EventQueue();
+  readonly #settle: Settle;
+  readonly #log: LogListener | undefined;
+  #finding: RuntimeFinding | undefined;
+  #isPassed = false;
+
+  /**
+   * @param settle - Calls back when all promises that can settle have settled.
+   * @param log - Receives the log. Without it, no lines are formatted.
+   */
+  constructor(settle: Settle, log: LogListener | undefined) {
+    this.#settle = settle;
+    this.#log = log;
+  }
+
+  /** Virtual time in microseconds. */
+  get nowUs(): number {
+    return this.#queue.nowUs;
+  }
+
+  /** Virtual time in milliseconds. */
+  get nowMs(): number {
+    return this.#queue.nowUs / 1000;
+  }
+
+  /** Number of events so far. */
+  get events(): number {
+    return this.#queue.ran;
+  }
+
+  /** The first violated rule, if any. */
+  get finding(): RuntimeFinding | undefined {
+    return this.#finding;
+  }
+
+  /** Whether the log is written. */
+  get isLogged(): boolean {
+    return this.#log !== undefined;
+  }
+
+  /** Schedules a callback. */
+  after(delayUs: number, run: () => void): void {
+    this.#queue.after(delayUs, run);
+  }
+
+  /** Resolves after some virtual time. */
+  pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.#queue.after(delayMs * 1000, resolve));
+  }
+
+  /** Adds a number to the trace hash. */
+  trace(value: number): void {
+    this.#queue.trace(value);
+  }
+
+  /** Returns the hash of all events. Equal runs have equal hashes. */
+  traceHash(): string {
+    return this.#queue.traceHash();
+  }
+
+  /** Counts a situation that was reached. */
+  reach(situation: string): void {
+    this.coverage.reach(situation);
+  }
+
+  /** Writes a line to the log. */
+  log(who: string, text: () => string): void {
+    this.#log?.(`${(this.nowMs / 1000).toFixed(6).padStart(11)} ${who.padEnd(4)} ${text()}`);
+  }
+
+  /** Records a violated rule, which ends the run. Later violations are ignored. */
+  fail(rule: RuntimeRule, message: string): void {
+    if (this.#finding !== undefined) return;
+    this.#finding = { rule, message, atMs: this.nowMs };
+    this.log('', () => `FOUND ${rule}: ${message}`);
+  }
+
+  /** Marks the current event as having had no effect, so that the next one can run without waiting for promises. */
+  pass(): void {
+    this.#isPassed = true;
+  }
+
+  /** Runs events until a task has ended or a rule was violated. */
+  runUntil(task: Promise<void>): Promise<void> {
+    let isOver = false;
+    task.then(
+      () => {
+        isOver = true;
+      },
+      (error: unknown) => this.fail('no uncaught exception', describeError(error)),
+    );
+    return new Promise((resolve) => {
+      const goOn = () => {
+        do {
+          if (isOver || this.#finding !== undefined) return resolve();
+          this.#isPassed = false;
+          this.#runNext();
+        } while (this.#isPassed);
+        this.#settle(goOn);
+      };
+      this.#settle(goOn);
+    });
+  }
+
+  #runNext(): void {
+    try {
+      if (!this.#queue.runNext(Number.POSITIVE_INFINITY)) throw new Error('the event queue is empty');
+    } catch (error) {
+      this.fail('no uncaught exception', describeError(error));
+    }
+  }
+}
+
+/** Returns the stack of an error and its causes, as text. */
+export function describeError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const cause = error.cause === undefined ? '' : `\ncaused by ${describeError(error.cause)}`;
+  return `${error.stack ?? error.message}${cause}`;
+}
+
+/**
+ * Number of `process.nextTick` calls after which the event loop gets a turn, so that Node.js can report rejections.
+ */
+const settlesPerTurn = 1000;
+
+/** Calls a function after all promises that can settle have settled. */
+export type Settle = (callback: () => void) => void;
+
+/**
+ * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
+ * all microtasks, otherwise `setImmediate` or `setTimeout`.
+ *
+ * @throws InvalidArgumentError when the platform has none of them.
+ */
+export function promiseSettler(): Settle {
+  const turn = platformTurn();
+  const nextTick = platformNextTick();
+  if (nextTick === undefined) return turn;
+  const settledAlready = Promise.resolve();
+  let settled = 0;
+  return (callback) => {
+    // Call `nextTick` from a microtask, so that its callback runs after all microtasks. If `nextTick` were called
+    // directly, the callback would run before them.
+    if (++settled % settlesPerTurn === 0) turn(callback);
+    else void settledAlready.then(() => nextTick(callback));
+  };
+}
+
+function platformTurn(): Settle {
+  for (const name of ['setImmediate', 'setTimeout']) {
+    const plan: unknown = Reflect.get(globalThis, name);
+    if (typeof plan === 'function') return (callback) => plan(callback, 0);
+  }
+  throw new InvalidArgumentError(
+    'this platform has neither setImmediate nor setTimeout, which a simulation needs',
+  );
+}
+
+function platformNextTick(): Settle | undefined {
+  const process: unknown = Reflect.get(globalThis, 'process');
+  if (typeof process !== 'object' || process === null) return undefined;
+  const nextTick: unknown = Reflect.get(process, 'nextTick');
+  return typeof nextTick === 'function' ? (callback) => nextTick(callback) : undefined;
+}

@@ -1,0 +1,161 @@
+/**
+ * Runs checks on a state machine that would be too expensive in production. They detect lazy snapshots that change,
+ * shared command bytes that are modified, and results that change after they were returned.
+ */
+import {
+  compareBytes,
+  FingerprintBuilder,
+  type LogIndex,
+  type NodeId,
+  type StateMachine,
+  type StateMachineRestore,
+} from '@synod/core';
+
+/** Parameters of an {@link InspectedMachine}. */
+export interface InspectionParts<Output> {
+  /** The state machine, new and empty. */
+  readonly machine: StateMachine<Output>;
+  /** The node that uses it. */
+  readonly node: NodeId;
+  /** Called when the state machine violates its contract. */
+  readonly report: (message: string) => void;
+  /** Called after each command, for checks of the state. */
+  readonly onApplied?: (index: LogIndex) => void;
+}
+
+/** Wraps a user's state machine and checks it. */
+export class InspectedMachine<Output> implements StateMachine<Output> {
+  readonly readsCommandsInPlace: boolean;
+  readonly hasLazySnapshots: boolean;
+  readonly settings?: Readonly<Record<string, number | string>>;
+  readonly digest?: () => number | bigint | string;
+  readonly #parts: InspectionParts<Output>;
+  #result: { readonly index: LogIndex; readonly value: Output; readonly digest: string } | undefined;
+  /** A lazy snapshot that is not read until the next command has been applied. */
+  #unread:
+    | { readonly index: LogIndex; readonly pieces: Iterable<Uint8Array>; readonly expected: Uint8Array }
+    | undefined;
+
+  #index: LogIndex = 0;
+
+  constructor(parts: InspectionParts<Output>) {
+    const { machine } = parts;
+    this.#parts = parts;
+    this.readsCommandsInPlace = machine.readsCommandsInPlace === true;
+    this.hasLazySnapshots = machine.hasLazySnapshots === true;
+    if (machine.settings !== undefined) this.settings = machine.settings;
+    if (machine.digest !== undefined) this.digest = () => machine.digest?.() ?? '';
+  }
+
+  apply(index: LogIndex, command: Uint8Array): Output {
+    const { machine, node, report } = this.#parts;
+    const given = new Uint8Array(command);
+    const result = machine.apply(index, given);
+    if (this.readsCommandsInPlace) {
+      if (compareBytes(given, command) !== 0)
+        report(
+          `${node}: apply() changed the bytes of the command at index ${index}, which other code shares`,
+        );
+      // Overwrite the command with different bytes on each node. If the state still refers to the command, the nodes'
+      // states will differ.
+      given.fill(node.charCodeAt(node.length - 1));
+    }
+    this.#readLate(index);
+    this.#index = index;
+    this.#compareResult(index, result);
+    this.#parts.onApplied?.(index);
+    return result;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    const { machine } = this.#parts;
+    if (this.hasLazySnapshots) {
+      const expected = bytesOf(machine);
+      if (expected !== undefined) this.#unread = { index: this.#index, pieces: machine.snapshot(), expected };
+    }
+    return machine.snapshot();
+  }
+
+  restore(): StateMachineRestore {
+    this.#unread = undefined;
+    this.#result = undefined;
+    const restore = this.#parts.machine.restore();
+    // Return an invalid result unchanged, so that the runtime detects and reports it.
+    if (typeof restore?.write !== 'function' || typeof restore.finish !== 'function') return restore;
+    return {
+      // Each chunk is split in two, because a state machine must accept chunks of any size.
+      write: (chunk) => {
+        const half = chunk.length >> 1;
+        if (half > 0) restore.write(chunk.subarray(0, half));
+        return restore.write(chunk.subarray(half));
+      },
+      finish: () => restore.finish(),
+    };
+  }
+
+  #readLate(index: LogIndex): void {
+    const unread = this.#unread;
+    if (unread === undefined) return;
+    this.#unread = undefined;
+    if (compareBytes(joined(unread.pieces), unread.expected) === 0) return;
+    const { node, report } = this.#parts;
+    report(
+      `${node}: the state machine has hasLazySnapshots, but its snapshot at index ${unread.index} ` +
+        `changed when index ${index} was applied before the snapshot was read`,
+    );
+  }
+
+  #compareResult(index: LogIndex, value: Output): void {
+    const before = this.#result;
+    if (before !== undefined && digestOf(before.value) !== before.digest) {
+      const { node, report } = this.#parts;
+      report(
+        `${node}: the result of index ${before.index} changed when index ${index} ` +
+          'was applied: apply() must return values that do not change later',
+      );
+    }
+    const isObject = typeof value === 'object' && value !== null;
+    this.#result = isObject ? { index, value, digest: digestOf(value) } : undefined;
+  }
+}
+
+/** Returns the digest of the whole state; `undefined` if `snapshot` throws or does not return bytes. */
+export function stateDigest(machine: StateMachine<unknown>): string | undefined {
+  const bytes = bytesOf(machine);
+  return bytes === undefined ? undefined : new FingerprintBuilder().bytes(bytes).digest();
+}
+
+/**
+ * Returns the whole state as bytes; `undefined` if `snapshot` throws or does not return bytes. The runtime reports
+ * those errors.
+ */
+function bytesOf(machine: StateMachine<unknown>): Uint8Array | undefined {
+  try {
+    return joined(machine.snapshot());
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns a digest of a value, to detect changes; empty if the value has circular references. */
+function digestOf(value: unknown): string {
+  const plain = value instanceof Map || value instanceof Set ? [...value] : value;
+  try {
+    return new FingerprintBuilder().plain(plain).digest();
+  } catch {
+    // A value with circular references cannot be compared.
+    return '';
+  }
+}
+
+/** Concatenates the chunks of a snapshot. */
+export function joined(chunks: Iterable<Uint8Array>): Uint8Array {
+  const parts = [...chunks];
+  const bytes = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    bytes.set(part, offset);
+    offset += part.length;
+  }
+  return bytes;
+}

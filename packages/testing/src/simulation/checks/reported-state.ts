@@ -1,0 +1,155 @@
+/**
+ * State of a node according to its engine events: whether it is the leader, its term, its commit index, and its
+ * membership.
+ */
+import type { EngineEvent, LogIndex, Membership, NodeId, Term } from '@synod/core';
+import type { Coverage } from '../coverage.js';
+import { isSame } from './membership-ledger.js';
+import { checkMonotonic, type SafetyLedger } from './safety-ledger.js';
+
+/** Reported state of one node. */
+export class ReportedState {
+  isLeader = false;
+  term: Term = 0;
+  commitIndex: LogIndex = 0;
+  readonly #id: NodeId;
+  readonly #ledger: SafetyLedger;
+  readonly #coverage: Coverage;
+  /** The membership that the node uses; `undefined` while the process is stopped. */
+  #membership: Membership | undefined;
+  #membershipIndex: LogIndex = 0;
+  /**
+   * Whether the node has reported a new membership since the last comparison with its log. The next field holds the
+   * log's membership change count at that comparison.
+   */
+  #hasNewMembership = false;
+  #changesInLog = 0;
+  /** Index of the last installed snapshot. */
+  #installed: LogIndex = 0;
+
+  constructor(id: NodeId, ledger: SafetyLedger, coverage: Coverage) {
+    this.#id = id;
+    this.#ledger = ledger;
+    this.#coverage = coverage;
+  }
+
+  /** Sets the state after a start, with the term and members on disk. */
+  begin(term: Term, membership: Membership): void {
+    this.term = term;
+    this.#membership = membership;
+    this.#membershipIndex = 0;
+    this.#hasNewMembership = false;
+    this.#changesInLog = this.#ledger.membershipChanges(this.#id);
+    this.#ledger.checkMembership(this.#id, membership);
+  }
+
+  /**
+   * Applies an event. Checks that terms and commit indexes never decrease, and that a new leader was allowed to win its
+   * term.
+   */
+  apply(event: EngineEvent): void {
+    reachEvent(this.#coverage, event);
+    switch (event.type) {
+      case 'roleChanged':
+        if (event.from === 'leader' && event.to === 'learner') this.#coverage.reach('leader removed itself');
+        this.isLeader = event.to === 'leader';
+        if (this.isLeader) {
+          if (this.#ledger.highestCommitted > this.commitIndex)
+            this.#coverage.reach('leader elected with uncommitted entries');
+          this.#ledger.leads(this.#id, event.term, true);
+        }
+        return;
+      case 'termChanged':
+        checkMonotonic(this.#id, 'term', this.term, event);
+        this.term = event.to;
+        return;
+      case 'commitAdvanced':
+        checkMonotonic(this.#id, 'commit index', this.commitIndex, event);
+        this.commitIndex = event.to;
+        return;
+      case 'snapshotInstalled':
+        this.#installed = event.at.index;
+        return;
+      case 'membershipChanged':
+        return this.#setMembership(event.membership, event.index);
+      case 'campaignStarted':
+        if (!this.#ledger.memberships.isMember(this.#id)) this.#coverage.reach('removed node campaigned');
+        return;
+      default:
+        return;
+    }
+  }
+
+  /** Called after all events of an input. The reported members must be equal to those in the log. */
+  endTurn(): void {
+    const changes = this.#ledger.membershipChanges(this.#id);
+    if (this.#membership === undefined || (!this.#hasNewMembership && changes === this.#changesInLog)) return;
+    this.#hasNewMembership = false;
+    this.#changesInLog = changes;
+    this.#ledger.checkMembership(this.#id, this.#membership);
+  }
+
+  #setMembership(membership: Membership, index: LogIndex): void {
+    const before = this.#membership;
+    if (before !== undefined && index < this.#membershipIndex)
+      this.#coverage.reach('membership change rolled back');
+    else if (before !== undefined && index === this.#installed && !isSame(before, membership))
+      this.#coverage.reach('membership changed by a snapshot');
+    else if (
+      before !== undefined &&
+      before.outgoingVoters.length > 0 &&
+      membership.outgoingVoters.length === 0
+    )
+      this.#coverage.reach('joint membership ended');
+    this.#membership = membership;
+    this.#membershipIndex = index;
+    this.#hasNewMembership = true;
+  }
+}
+
+/** Counts the situation that an event indicates, if any. */
+function reachEvent(coverage: Coverage, event: EngineEvent): void {
+  switch (event.type) {
+    case 'roleChanged':
+      if (event.to === 'leader') coverage.reach('leader elected');
+      else if (event.from === 'candidate') coverage.reach('election lost');
+      else if (event.from === 'leader') coverage.reach('leader stepped down');
+      return;
+    case 'voteAnswered':
+      if (!event.granted) coverage.reach(event.preVote ? 'pre-vote refused' : 'vote refused');
+      return;
+    case 'appendRefused':
+      return coverage.reach('append refused');
+    case 'logTruncated':
+      return coverage.reach('log truncated');
+    case 'snapshotOffered':
+      return coverage.reach('snapshot offered');
+    case 'snapshotWanted':
+      return coverage.reach('snapshot requested');
+    case 'snapshotInstalled':
+      return coverage.reach('snapshot installed');
+    case 'logDiscarded':
+      return coverage.reach('log discarded');
+    case 'readConfirmed':
+      return coverage.reach('read confirmed');
+    case 'dataLossFound':
+      return coverage.reach('data loss found');
+    case 'messageIgnored':
+      return coverage.reach('message ignored');
+    case 'membershipChanged':
+      return coverage.reach(
+        event.membership.outgoingVoters.length > 0 ? 'joint membership' : 'membership changed',
+      );
+    case 'transferEnded':
+      return coverage.reach(event.stillLeads ? 'leadership transfer failed' : 'leadership transferred');
+    case 'termChanged':
+    case 'leaderChanged':
+    case 'campaignStarted':
+    case 'voteReceived':
+    case 'entriesAppended':
+    case 'progressChanged':
+    case 'commitAdvanced':
+    case 'transferStarted':
+      return;
+  }
+}

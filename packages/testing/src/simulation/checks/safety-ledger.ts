@@ -1,0 +1,407 @@
+/**
+ * Checks the invariants of consensus (Raft, figure 3; Paxos Made Simple §2.1) whenever something changes. Records the
+ * terms that each node led, each node's writes, votes and committed entries, and the answers to clients.
+ */
+import type { DurableWrite, Entry, LogIndex, LogPosition, Membership, NodeId, Term } from '@synod/core';
+import type { SimulatedDisk } from '../cluster/simulated-disk.js';
+import type { Coverage } from '../coverage.js';
+import type { Claim, DurableVote } from '../subject.js';
+import {
+  checkMembershipStep,
+  describeMembership,
+  isQuorum,
+  isSame,
+  LogMemberships,
+  MembershipLedger,
+  membershipIn,
+  type QuorumTest,
+} from './membership-ledger.js';
+import { ballotsOnDisk, SlotVotes, type VoteBallot } from './slot-votes.js';
+import { check } from './violation.js';
+
+interface CommittedEntry {
+  readonly term: Term;
+  readonly digest: number;
+  readonly by: NodeId;
+}
+
+interface WrittenEntry {
+  readonly digest: number;
+  readonly termBefore: Term;
+}
+
+/** The log of one node after all its writes, including those that are not durable yet. */
+class WrittenLog {
+  readonly terms = new Map<LogIndex, Term>();
+  readonly memberships: LogMemberships;
+  discarded: LogPosition;
+  lastIndex: LogIndex;
+
+  constructor(discarded: LogPosition, membership: Membership) {
+    this.discarded = discarded;
+    this.lastIndex = discarded.index;
+    this.memberships = new LogMemberships({ index: discarded.index, membership });
+  }
+
+  termAt(index: LogIndex): Term | undefined {
+    return index === this.discarded.index ? this.discarded.term : this.terms.get(index);
+  }
+}
+
+/** Records the history of all nodes and checks every new event against it. */
+export class SafetyLedger {
+  readonly #leaders = new Map<Term, NodeId>();
+  readonly #votes = new Map<string, NodeId>();
+  readonly #written = new Map<LogIndex, Map<Term, WrittenEntry>>();
+  readonly #logs = new Map<NodeId, WrittenLog>();
+  readonly #committed = new Map<LogIndex, CommittedEntry>();
+  readonly #states = new Map<LogIndex, { readonly digest: string; readonly by: NodeId }>();
+  readonly #disks = new Map<NodeId, SimulatedDisk>();
+  readonly #electsByLog: boolean;
+  readonly memberships: MembershipLedger;
+  readonly #voteBallot: VoteBallot | undefined;
+  readonly #decides: QuorumTest;
+  readonly #slotVotes: SlotVotes;
+  #greatestLeaderTerm = 0;
+  /** Highest index that any engine has emitted as committed. */
+  highestCommitted: LogIndex = 0;
+  /** Highest index whose effect any client has observed. */
+  acknowledged: LogIndex = 0;
+
+  /**
+   * @param electsByLog - Whether nodes vote only for candidates whose log is at least as up-to-date as their own, as
+   * in Raft.
+   * @param founding - The initial members of the group.
+   * @param coverage - Counts the situations of membership changes.
+   * @param voteBallot - Present when each slot is decided separately, as in Paxos.
+   * @param decides - Whether a set of nodes can decide.
+   */
+  constructor(
+    electsByLog: boolean,
+    founding: Membership,
+    coverage: Coverage,
+    voteBallot: VoteBallot | undefined,
+    decides: QuorumTest = isQuorum,
+  ) {
+    this.#electsByLog = electsByLog;
+    this.#decides = decides;
+    this.#slotVotes = new SlotVotes(decides);
+    this.memberships = new MembershipLedger(founding, coverage);
+    this.#voteBallot = voteBallot;
+  }
+
+  /** Registers the disk of a node. */
+  addDisk(id: NodeId, disk: SimulatedDisk): void {
+    this.#disks.set(id, disk);
+  }
+
+  /** Number of terms that had a leader. */
+  get leaderTerms(): number {
+    return this.#leaders.size;
+  }
+
+  /** Called when a node starts, with the log on its disk. */
+  started(id: NodeId, disk: SimulatedDisk): void {
+    const { discarded, entries, snapshot } = disk.recover();
+    const log = new WrittenLog(discarded, this.memberships.at(discarded.index));
+    for (const entry of entries) {
+      log.terms.set(entry.index, entry.term);
+      log.lastIndex = entry.index;
+      log.memberships.append(entry);
+    }
+    if (snapshot !== undefined && snapshot.index > discarded.index) {
+      log.memberships.discard({ index: snapshot.index, membership: snapshot.membership });
+      // A received snapshot that was stored but not installed yet replaces the log.
+      if (log.termAt(snapshot.index) !== snapshot.term) log.memberships.truncate(snapshot.index + 1);
+    }
+    this.#logs.set(id, log);
+  }
+
+  /** Checks the membership that a node uses: it must be the latest one in its log (§6). */
+  checkMembership(id: NodeId, membership: Membership): void {
+    // Does not apply to Paxos, where a membership in the log takes effect only once its slot is decided.
+    if (this.#voteBallot !== undefined) return;
+    const expected = this.#logs.get(id)?.memberships.latest.membership ?? membership;
+    check(
+      isSame(membership, expected),
+      'membership',
+      () =>
+        `${id} uses the members ${describeMembership(membership)}, but the latest ones in its log are ${describeMembership(expected)}`,
+    );
+  }
+
+  /** Number of times that the latest membership in the log of a node has changed since the node started. */
+  membershipChanges(id: NodeId): number {
+    return this.#logs.get(id)?.memberships.changes ?? 0;
+  }
+
+  /**
+   * Checks a membership change by a leader. The previous membership must be committed. An entry of the leader's own
+   * term must be committed too, which rules out unfinished changes by earlier leaders (Ongaro, raft-dev, 2015).
+   */
+  changesMembers(id: NodeId, term: Term, commitIndex: LogIndex): void {
+    const log = this.#logs.get(id);
+    if (log === undefined || !this.#electsByLog) return;
+    const { index, membership } = log.memberships.latest;
+    check(
+      index <= commitIndex && log.termAt(commitIndex) === term,
+      'membership',
+      () =>
+        `${id} changes the membership ${describeMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${log.termAt(commitIndex) ?? 'none'})`,
+    );
+  }
+
+  /** Called when the disk of a node is lost, and its log with it. */
+  lost(id: NodeId): void {
+    this.#logs.delete(id);
+  }
+
+  /** Memberships that may still decide something: the latest committed one, and all later ones in any log. */
+  activeMemberships(): readonly Membership[] {
+    const { index, membership } = this.memberships.latest;
+    // The previous members still count as active until a quorum of the new ones has the entry on disk.
+    const isHeld = isQuorum(membership, (id) => this.#disks.get(id)?.holdsThrough(index) === true);
+    const before = isHeld ? [] : [this.memberships.at(index - 1)];
+    return [
+      membership,
+      ...before,
+      ...[...this.#logs.values()].flatMap((log) => log.memberships.after(index)),
+    ];
+  }
+
+  /** Checks a write of a node. Log matching follows by induction over the entries. */
+  wrote(id: NodeId, write: DurableWrite): void {
+    const log = this.#logs.get(id);
+    if (log === undefined) return;
+    const { discardThrough, truncateFrom } = write;
+    if (discardThrough !== undefined && discardThrough.index > log.discarded.index) {
+      for (let index = log.discarded.index; index <= discardThrough.index; index++) log.terms.delete(index);
+      log.discarded = discardThrough;
+      log.lastIndex = Math.max(log.lastIndex, discardThrough.index);
+      const { index } = discardThrough;
+      log.memberships.discard({ index, membership: this.memberships.at(index) });
+    }
+    if (truncateFrom !== undefined) {
+      log.memberships.truncate(truncateFrom);
+      for (let index = truncateFrom; index <= log.lastIndex; index++) log.terms.delete(index);
+      log.lastIndex = Math.min(log.lastIndex, truncateFrom - 1);
+    }
+    for (const entry of write.entries) {
+      // In Paxos, each slot is decided separately, so an entry does not depend on the previous one.
+      const before = this.#voteBallot === undefined ? log.termAt(entry.index - 1) : 0;
+      this.#matchEntry(id, entry, before ?? 0);
+      if (entry.kind === 'membership') this.#matchMembership(id, log, entry);
+      log.terms.set(entry.index, entry.term);
+      if (entry.index > log.lastIndex) log.lastIndex = entry.index;
+    }
+  }
+
+  /** Checks that a node may lead a term. */
+  leads(id: NodeId, term: Term, isNewlyElected: boolean): void {
+    const known = this.#leaders.get(term);
+    check(
+      known === undefined || known === id,
+      'election safety',
+      () => `${known} and ${id} both lead term ${term}`,
+    );
+    this.#leaders.set(term, id);
+    if (known === undefined && this.#voteBallot !== undefined)
+      this.#slotVotes.leads(id, term, [...this.memberships.all, ...this.activeMemberships()]);
+    const isNewest = term >= this.#greatestLeaderTerm;
+    if (isNewest) this.#greatestLeaderTerm = term;
+    const highest = this.#committed.get(this.highestCommitted);
+    const log = this.#logs.get(id);
+    // A Paxos leader learns the chosen values in phase 1, so its log need not contain them when it is elected.
+    if (!isNewlyElected || this.#voteBallot !== undefined) return;
+    if (!isNewest || highest === undefined || log === undefined) return;
+    const index = this.highestCommitted;
+    const holds = log.discarded.index >= index || log.termAt(index) === highest.term;
+    check(
+      holds,
+      'leader completeness',
+      () =>
+        `${id} leads term ${term} with an entry of term ${log.termAt(index) ?? 'none'} at index ${index}, where ${highest.by} committed an entry of term ${highest.term}`,
+    );
+  }
+
+  /**
+   * Checks what a message claims about its sender, before the message is sent. The claim must agree with the sender's
+   * disk and with earlier claims.
+   */
+  checkClaim(id: NodeId, claim: Claim, disk: SimulatedDisk, durable: DurableVote | undefined): void {
+    if (claim.type === 'leads') return this.leads(id, claim.term, false);
+    const { term } = claim;
+    if (durable !== undefined) {
+      check(
+        durable.term >= term,
+        'durable before promised',
+        () => `${id} sends a ${claim.type} of term ${term}, but its disk contains term ${durable.term}`,
+      );
+    }
+    if (claim.type === 'promise') return this.#slotVotes.promised(id, term, claim.proposer);
+    if (claim.type === 'accepted') {
+      if (this.#voteBallot !== undefined) this.#slotVotes.accepted(id, claim, disk, this.#voteBallot);
+      return;
+    }
+    if (claim.type === 'holds') {
+      check(
+        disk.holdsThrough(claim.through),
+        'durable before promised',
+        () => `${id} acknowledges index ${claim.through}, which is not on its disk`,
+      );
+      return;
+    }
+    const candidate = claim.type === 'vote' ? claim.candidate : id;
+    if (durable !== undefined && durable.term === term) {
+      check(
+        durable.votedFor === candidate,
+        'durable before promised',
+        () =>
+          `${id} votes for ${candidate} in term ${term}, but its disk contains a vote for ${durable.votedFor ?? 'nobody'}`,
+      );
+    }
+    const key = `${id}/${term}`;
+    const earlier = this.#votes.get(key) ?? candidate;
+    check(
+      earlier === candidate,
+      'one vote',
+      () => `${id} votes for ${candidate} in term ${term}, but it already voted for ${earlier}`,
+    );
+    this.#votes.set(key, candidate);
+  }
+
+  /** Checks an applied entry. When it is applied for the first time, it must be durable on a quorum. */
+  applied(id: NodeId, entry: Entry): void {
+    const digest = digestOf(entry);
+    const known = this.#committed.get(entry.index);
+    if (known !== undefined) {
+      check(
+        known.term === entry.term && known.digest === digest,
+        'state machine safety',
+        () =>
+          `${id} applies an entry of term ${entry.term} at index ${entry.index}, where ${known.by} applied another entry of term ${known.term}`,
+      );
+      return;
+    }
+    this.memberships.applied(entry);
+    const holds = (node: NodeId) => this.#disks.get(node)?.holds(entry.index, entry.term) === true;
+    this.#checkQuorum(id, entry, holds);
+    const voted = ballotsOnDisk(this.#voteBallot, entry, (node) => this.#disks.get(node));
+    if (voted !== undefined) this.#slotVotes.applied(entry, this.memberships.at(entry.index - 1), voted);
+    if (this.#electsByLog) this.#checkNoRival(id, entry);
+    this.#committed.set(entry.index, { term: entry.term, digest, by: id });
+    if (entry.index > this.highestCommitted) this.highestCommitted = entry.index;
+  }
+
+  /** Compares a node's state with the state that other nodes had at the same applied index. */
+  reached(id: NodeId, index: LogIndex, digest: string): void {
+    const known = this.#states.get(index);
+    if (known === undefined) {
+      this.#states.set(index, { digest, by: id });
+      return;
+    }
+    check(
+      known.digest === digest,
+      'equal states',
+      () =>
+        `${id} and ${known.by} have applied the same entries through index ${index}, but have different states`,
+    );
+  }
+
+  /**
+   * Checks that an entry is on the disks of a quorum. The quorum may come from the membership at the entry's index. It
+   * may also come from a later membership in any log, because the leader may already have been using that membership.
+   */
+  #checkQuorum(id: NodeId, entry: Entry, holds: (id: NodeId) => boolean): void {
+    // In Paxos, a slot is decided by the membership that is in effect after the previous slot.
+    const { index } = entry;
+    const isBySlot = this.#voteBallot !== undefined;
+    if (this.#decides(this.memberships.at(isBySlot ? index - 1 : index), holds)) return;
+    for (const log of isBySlot ? [] : this.#logs.values()) {
+      if (log.memberships.after(entry.index).some((membership) => this.#decides(membership, holds))) return;
+    }
+    const holders = [...this.#disks.keys()].filter(holds);
+    check(
+      false,
+      'committed is durable',
+      () =>
+        `${id} applies index ${entry.index} of term ${entry.term}, which is on the disks of ${holders.join(' ') || 'no node'}: ` +
+        `these nodes are not a quorum of ${describeMembership(this.memberships.at(entry.index))}`,
+    );
+  }
+
+  /**
+   * Checks leader completeness (Raft §5.4.3): given the memberships and logs on disk, no node that lacks the entry may
+   * be able to win an election. The check runs at every commit, so it detects the scenario of figure 8 before an entry
+   * is overwritten.
+   */
+  #checkNoRival(id: NodeId, entry: Entry): void {
+    for (const [rival, disk] of this.#disks) {
+      if (disk.holds(entry.index, entry.term)) continue;
+      const membership = disk.membership ?? this.memberships.at(0);
+      const { index, term } = disk.end;
+      const supports = (voter: NodeId) => {
+        const end = this.#disks.get(voter)?.end;
+        return end !== undefined && (term > end.term || (term === end.term && index >= end.index));
+      };
+      check(
+        !isQuorum(membership, supports),
+        'leader completeness',
+        () =>
+          `${id} applies index ${entry.index} of term ${entry.term}; ${rival} does not have it and could still be elected, with a log that ends at index ${index} of term ${term}`,
+      );
+    }
+  }
+
+  /** Checks that a log changes its members by the rules of Raft §6. Other engines have their own rules. */
+  #matchMembership(id: NodeId, log: WrittenLog, entry: Entry): void {
+    const after = membershipIn(entry);
+    if (this.#electsByLog && after !== undefined)
+      checkMembershipStep(id, entry.index, log.memberships.latest.membership, after);
+    log.memberships.append(entry);
+  }
+
+  #matchEntry(id: NodeId, entry: Entry, termBefore: Term): void {
+    const digest = digestOf(entry);
+    let terms = this.#written.get(entry.index);
+    if (terms === undefined) {
+      terms = new Map();
+      this.#written.set(entry.index, terms);
+    }
+    const known = terms.get(entry.term);
+    if (known === undefined) {
+      terms.set(entry.term, { digest, termBefore });
+      return;
+    }
+    check(
+      known.digest === digest && known.termBefore === termBefore,
+      'log matching',
+      () =>
+        `${id} writes index ${entry.index} of term ${entry.term} after an entry of term ${termBefore}, but in another log ${known.digest === digest ? `the entry before it has term ${known.termBefore}` : 'this entry has different data'}`,
+    );
+  }
+}
+
+/** FNV-1a over the kind, the data and its length. */
+function digestOf(entry: Entry): number {
+  let digest = 0x811c9dc5 ^ entry.kind.length;
+  const { data } = entry;
+  for (let position = 0; position < data.length; position++)
+    digest = Math.imul(digest ^ (data[position] ?? 0), 0x01000193);
+  return Math.imul(digest ^ data.length, 0x01000193);
+}
+
+/** Checks that a term or commit index never decreases, and that each event continues where the previous one ended. */
+export function checkMonotonic(
+  id: NodeId,
+  what: 'term' | 'commit index',
+  known: number,
+  { from, to }: { readonly from: number; readonly to: number },
+): void {
+  const rises = to > from && from >= known;
+  check(
+    rises,
+    'monotonicity',
+    () => `${id} changes its ${what} from ${from} to ${to}, but the last known value was ${known}`,
+  );
+}

@@ -1,0 +1,226 @@
+/**
+ * Invariants of votes for separately decided slots (Paxos Made Simple §2.2): a quorum promises a ballot before a value
+ * is chosen in that ballot; there is one value for each ballot and slot; no vote is below a promise; and after a quorum
+ * has voted for a value, no later ballot has votes for another value. A value is identified by the term of its entry,
+ * which is the ballot that first proposed it.
+ */
+import { type Entry, type LogIndex, type Membership, type NodeId, type Term, votersOf } from '@synod/core';
+import type { SimulatedDisk } from '../cluster/simulated-disk.js';
+import type { Claim } from '../subject.js';
+import { isQuorum, type QuorumTest } from './membership-ledger.js';
+import { check } from './violation.js';
+
+interface BallotVotes {
+  readonly value: Term;
+  readonly voters: Set<NodeId>;
+}
+
+interface SlotRecord {
+  readonly ballots: Map<Term, BallotVotes>;
+  /**
+   * Nodes that reported a vote whose value is unknown: on their disks, a later vote had already replaced it.
+   */
+  readonly overtaken: Set<NodeId>;
+  /** The applied value, and the lowest ballot in which a quorum of the slot's members voted for it. */
+  chosen: { readonly ballot: Term; readonly value: Term } | undefined;
+}
+
+/**
+ * Returns the ballot in which a node voted for a stored entry; `undefined` if the slot is decided and the ballot is no
+ * longer stored.
+ */
+export type VoteBallot = (hardState: Uint8Array | undefined, entry: Entry) => Term | undefined;
+
+/** Records and checks all votes that nodes have reported. */
+export class SlotVotes {
+  readonly #promised = new Map<NodeId, Term>();
+  readonly #proposers = new Map<Term, NodeId>();
+  readonly #promisers = new Map<Term, Set<NodeId>>();
+  readonly #slots = new Map<LogIndex, SlotRecord>();
+  readonly #decides: QuorumTest;
+
+  /** @param decides - Whether a set of nodes can decide. */
+  constructor(decides: QuorumTest) {
+    this.#decides = decides;
+  }
+
+  /** Records that a node promises a ballot, or requests promises for its own ballot. */
+  promised(id: NodeId, ballot: Term, proposer: NodeId): void {
+    const known = this.#proposers.get(ballot) ?? proposer;
+    check(
+      known === proposer,
+      'one proposer',
+      () => `${proposer} proposes in ballot ${ballot}, which belongs to ${known}`,
+    );
+    this.#proposers.set(ballot, proposer);
+    const promisers = this.#promisers.get(ballot) ?? new Set();
+    this.#promisers.set(ballot, promisers.add(id));
+    if (ballot > (this.#promised.get(id) ?? 0)) this.#promised.set(id, ballot);
+  }
+
+  /**
+   * Checks a node that leads a ballot for the first time: a quorum of a current or earlier membership must have
+   * promised the ballot.
+   */
+  leads(id: NodeId, ballot: Term, memberships: readonly Membership[]): void {
+    check(
+      memberships.some((membership) => this.#isPromised(id, ballot, membership)),
+      'promised by a quorum',
+      () => `${id} leads ballot ${ballot}, which was promised only by ${this.#formatPromisers(ballot)}`,
+    );
+  }
+
+  /** Checks reported votes. */
+  accepted(
+    id: NodeId,
+    claim: Extract<Claim, { type: 'accepted' }>,
+    disk: SimulatedDisk,
+    voteBallot: VoteBallot,
+  ): void {
+    const { term: ballot } = claim;
+    const promised = this.#promised.get(id) ?? 0;
+    check(
+      ballot >= promised,
+      'promise kept',
+      () => `${id} votes in ballot ${ballot}, but it has promised ballot ${promised}`,
+    );
+    for (const { from, through } of claim.ranges) {
+      for (let slot = from; slot <= through; slot++) {
+        check(
+          disk.holdsSlot(slot),
+          'durable before promised',
+          () => `${id} reports a vote in slot ${slot}, which is not on its disk`,
+        );
+        const entry = disk.entry(slot);
+        if (entry === undefined) continue;
+        const held = voteBallot(disk.hardState, entry);
+        check(
+          held === undefined || held >= ballot,
+          'durable before promised',
+          () =>
+            `${id} reports a vote in slot ${slot} and ballot ${ballot}, but its disk contains a vote in ballot ${held}`,
+        );
+        if (held !== undefined && held > ballot) this.#recordOf(slot).overtaken.add(id);
+        if ((held ?? entry.term) === ballot) this.#vote(id, slot, ballot, entry.term);
+      }
+    }
+  }
+
+  /**
+   * Checks an entry when it is applied for the first time: a quorum of its slot's members must have promised a ballot
+   * and voted for the entry in that ballot. Proposers do not report their votes in their own ballots, and a crash may
+   * have lost such a vote.
+   *
+   * @param votedIn - Returns the ballot of a node's vote for the entry on its disk; 0 for none.
+   */
+  applied({ index, term: value }: Entry, membership: Membership, votedIn: (id: NodeId) => Term): void {
+    // A single voter reports its votes to nobody.
+    if (votersOf(membership).length === 1) return;
+    const record = this.#recordOf(index);
+    const { overtaken } = record;
+    const possibly = (id: NodeId, ballot: Term) => votedIn(id) >= ballot;
+    const ballot = this.#ballotChosenIn(record, value, membership, possibly, overtaken);
+    check(
+      ballot !== undefined,
+      'voted by a quorum',
+      () =>
+        `slot ${index} is applied with the value of ballot ${value}, but no quorum voted for it in any ballot`,
+    );
+    check(
+      this.#isPromised(this.#proposers.get(ballot), ballot, membership),
+      'promised by a quorum',
+      () =>
+        `slot ${index} is decided in ballot ${ballot}, which was promised only by ${this.#formatPromisers(ballot)}`,
+    );
+    // If the proposer has voted in a later ballot since, its earlier vote may never have become durable. The following
+    // check therefore counts only votes that are known for certain.
+    const certainly = (id: NodeId, ballot: Term) => votedIn(id) === ballot;
+    const certain = this.#ballotChosenIn(record, value, membership, certainly, new Set());
+    if (certain === undefined) return;
+    record.chosen = { ballot: certain, value };
+    for (const [later, other] of record.ballots) {
+      check(
+        later <= certain || other.value === value,
+        'one value chosen',
+        () =>
+          `slot ${index}: a quorum voted in ballot ${certain} for the value of ballot ${value}, but ballot ${later} has votes for the value of ballot ${other.value}`,
+      );
+    }
+  }
+
+  /** Returns the lowest ballot in which a quorum voted for a value. The proposer's own vote counts too. */
+  #ballotChosenIn(
+    { ballots }: SlotRecord,
+    value: Term,
+    membership: Membership,
+    proposerVoted: (id: NodeId, ballot: Term) => boolean,
+    unknown: ReadonlySet<NodeId>,
+  ): Term | undefined {
+    return [...ballots.keys()]
+      .sort((left, right) => left - right)
+      .find((ballot) => {
+        const votes = ballots.get(ballot);
+        const proposer = this.#proposers.get(ballot);
+        const voted = (id: NodeId) =>
+          votes?.voters.has(id) === true || unknown.has(id) || (id === proposer && proposerVoted(id, ballot));
+        return votes?.value === value && this.#decides(membership, voted);
+      });
+  }
+
+  #recordOf(slot: LogIndex): SlotRecord {
+    const known = this.#slots.get(slot);
+    if (known !== undefined) return known;
+    const record: SlotRecord = { ballots: new Map(), overtaken: new Set(), chosen: undefined };
+    this.#slots.set(slot, record);
+    return record;
+  }
+
+  #isPromised(proposer: NodeId | undefined, ballot: Term, membership: Membership): boolean {
+    const promisers = this.#promisers.get(ballot);
+    return isQuorum(membership, (id) => id === proposer || promisers?.has(id) === true);
+  }
+
+  #formatPromisers(ballot: Term): string {
+    return [...(this.#promisers.get(ballot) ?? [])].join(' ') || 'nobody';
+  }
+
+  #vote(id: NodeId, slot: LogIndex, ballot: Term, value: Term): void {
+    const record = this.#recordOf(slot);
+    const { chosen } = record;
+    check(
+      chosen === undefined || ballot <= chosen.ballot || chosen.value === value,
+      'one value chosen',
+      () =>
+        `${id} votes in slot ${slot} and ballot ${ballot} for the value of ballot ${value}, but the value of ballot ${chosen?.value} was chosen in ballot ${chosen?.ballot}`,
+    );
+    const votes = record.ballots.get(ballot) ?? { value, voters: new Set() };
+    record.ballots.set(ballot, votes);
+    check(
+      votes.value === value,
+      'one value per ballot',
+      () =>
+        `slot ${slot} and ballot ${ballot} have votes for the values of ballots ${votes.value} and ${value}`,
+    );
+    votes.voters.add(id);
+  }
+}
+
+/**
+ * Returns a function that reads from a node's disk the ballot in which the node voted for an entry. That function
+ * returns 0 if there is no vote, and `Infinity` if the slot is decided and the ballot is no longer stored. Returns
+ * `undefined` for engines without separate votes for each slot.
+ */
+export function ballotsOnDisk(
+  voteBallot: VoteBallot | undefined,
+  { index, term }: Entry,
+  diskOf: (id: NodeId) => SimulatedDisk | undefined,
+): ((id: NodeId) => Term) | undefined {
+  if (voteBallot === undefined) return undefined;
+  return (id) => {
+    const disk = diskOf(id);
+    if (disk === undefined || !disk.holds(index, term)) return 0;
+    const entry = disk.entry(index);
+    const known = entry === undefined ? undefined : voteBallot(disk.hardState, entry);
+    return known ?? Number.POSITIVE_INFINITY;
+  };
+}

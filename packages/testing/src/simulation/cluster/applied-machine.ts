@@ -1,0 +1,320 @@
+/**
+ * A node's state machine for the lifetime of one process, with its queue of committed entries and the pending
+ * proposals, reads and membership changes.
+ */
+import {
+  CheckedStateMachine,
+  compareBytes,
+  describeAsyncValue,
+  type Entry,
+  FingerprintBuilder,
+  invariant,
+  type LogIndex,
+  type NodeId,
+  type ReadReady,
+  type Refusal,
+  type RefusalCode,
+  type SnapshotMeta,
+  type StateMachine,
+  StateMachineError,
+  type Term,
+} from '@synod/core';
+import { InspectedMachine, joined } from '../checks/inspected-machine.js';
+import type { SafetyLedger } from '../checks/safety-ledger.js';
+import { check, SimulationViolation } from '../checks/violation.js';
+import type { Coverage } from '../coverage.js';
+import type { Workload } from '../subject.js';
+import type { SimulatedDisk } from './simulated-disk.js';
+
+/** Result of a client's call on a node. */
+export type CallResult<Output> =
+  | { readonly type: 'answered'; readonly output: Output; readonly index: LogIndex }
+  | { readonly type: 'refused'; readonly leader: NodeId | undefined }
+  | { readonly type: 'unknown' };
+
+/** Result of a membership change. */
+export type ChangeResult = 'done' | 'unknown' | { readonly refused: RefusalCode };
+
+/** Dependencies of {@link AppliedMachine}. */
+export interface MachineEnvironment<Machine extends StateMachine<Output>, Input, Output> {
+  readonly id: NodeId;
+  readonly workload: Workload<Machine, Input, Output>;
+  readonly disk: SimulatedDisk;
+  readonly ledger: SafetyLedger;
+  readonly coverage: Coverage;
+  readonly isLeader: () => boolean;
+}
+
+interface PendingProposal<Output> {
+  readonly command: Uint8Array;
+  readonly end: (result: CallResult<Output>) => void;
+}
+
+interface PendingRead<Input, Output> {
+  readonly input: Input;
+  readonly end: (result: CallResult<Output>) => void;
+  /**
+   * Highest index whose effect any client had observed when the read began. The read must not return an older state.
+   */
+  readonly floor: LogIndex;
+}
+
+const contract = 'state machine contract';
+
+/** Number of entries between two comparisons of complete states. */
+const stateCheckEvery = 32;
+
+/** A node's state machine for the lifetime of one process. */
+export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output> {
+  readonly machine: Machine;
+  /** Index of the last applied entry. */
+  index: LogIndex = 0;
+  /** Term of the last applied entry. */
+  term: Term = 0;
+  readonly #environment: MachineEnvironment<Machine, Input, Output>;
+  #checked: CheckedStateMachine<Output> | undefined;
+  /** Highest index that the engine has emitted as committed. */
+  #emittedIndex: LogIndex = 0;
+  #toApply: (Entry | { readonly install: SnapshotMeta })[] = [];
+  #ready: ReadReady[] = [];
+  readonly #proposals = new Map<number, PendingProposal<Output>>();
+  readonly #reads = new Map<number, PendingRead<Input, Output>>();
+  readonly #changes = new Map<number, (result: ChangeResult) => void>();
+
+  constructor(environment: MachineEnvironment<Machine, Input, Output>) {
+    this.#environment = environment;
+    this.machine = environment.workload.createMachine();
+  }
+
+  /**
+   * Highest index that is reported to the engine as applied. If a newer snapshot than the requested one was restored,
+   * the state machine is ahead of what the engine has emitted.
+   */
+  get appliedThrough(): LogIndex {
+    return Math.min(this.index, this.#emittedIndex);
+  }
+
+  get hasWork(): boolean {
+    return this.#toApply.length > 0 || this.#ready.length > 0;
+  }
+
+  /** Registers the callback of a proposal. */
+  awaitProposal(proposal: number, command: Uint8Array, end: (result: CallResult<Output>) => void): void {
+    this.#proposals.set(proposal, { command, end });
+  }
+
+  /** Registers the callback of a read. */
+  awaitRead(context: number, input: Input, end: (result: CallResult<Output>) => void): void {
+    this.#reads.set(context, { input, end, floor: this.#environment.ledger.acknowledged });
+  }
+
+  /** Registers the callback of a membership change. */
+  awaitChange(proposal: number, end: (result: ChangeResult) => void): void {
+    this.#changes.set(proposal, end);
+  }
+
+  /** Queues the installation of a snapshot. */
+  install(meta: SnapshotMeta): void {
+    const { id } = this.#environment;
+    check(
+      meta.index >= this.#emittedIndex,
+      'apply order',
+      () =>
+        `the engine of ${id} installs a snapshot at index ${meta.index} after it emitted index ${this.#emittedIndex}`,
+    );
+    this.#toApply.push({ install: meta });
+    this.#emittedIndex = meta.index;
+  }
+
+  /** Queues committed entries. */
+  commit(entries: readonly Entry[]): void {
+    const { id } = this.#environment;
+    for (const entry of entries) {
+      check(
+        entry.index === this.#emittedIndex + 1,
+        'apply order',
+        () => `the engine of ${id} emits index ${entry.index} after index ${this.#emittedIndex}`,
+      );
+      this.#toApply.push(entry);
+      this.#emittedIndex = entry.index;
+    }
+  }
+
+  /** Queues reads whose read index is confirmed. */
+  confirm(reads: readonly ReadReady[]): void {
+    for (const read of reads) this.#ready.push(read);
+  }
+
+  /** Reports a refusal by the engine to the caller. */
+  refuse(refusal: Refusal): void {
+    const { subject, code, effect, leader } = refusal;
+    const { coverage } = this.#environment;
+    if (subject.type === 'transfer') return;
+    if (subject.type === 'read') {
+      coverage.reach('read refused');
+      const read = this.#reads.get(subject.context);
+      this.#reads.delete(subject.context);
+      return read?.end({ type: 'refused', leader });
+    }
+    if (this.#completeChange(subject.proposal, effect === 'unknown' ? 'unknown' : { refused: code })) return;
+    if (code === 'SUPERSEDED') coverage.reach('proposal superseded');
+    coverage.reach(effect === 'unknown' ? 'proposal with unknown outcome' : 'proposal refused');
+    const pending = this.#proposals.get(subject.proposal);
+    this.#proposals.delete(subject.proposal);
+    pending?.end(effect === 'unknown' ? { type: 'unknown' } : { type: 'refused', leader });
+  }
+
+  /** Ends all pending calls, because the process stops. */
+  abandon(): void {
+    const proposals = [...this.#proposals.values()];
+    const reads = [...this.#reads.values()];
+    this.#proposals.clear();
+    this.#reads.clear();
+    for (const proposal of [...this.#changes.keys()]) this.#completeChange(proposal, 'unknown');
+    for (const { end } of proposals) end({ type: 'unknown' });
+    for (const { end } of reads) end({ type: 'refused', leader: undefined });
+  }
+
+  /** Applies everything that is queued. */
+  apply(): void {
+    const work = this.#toApply;
+    this.#toApply = [];
+    for (const item of work) {
+      if ('install' in item) this.#restore(item.install);
+      else this.#applyEntry(item);
+    }
+  }
+
+  /** Answers the reads whose read index is applied. */
+  answerReads(): void {
+    if (this.#ready.length === 0) return;
+    const ready = this.#ready;
+    this.#ready = [];
+    for (const read of ready) {
+      if (read.index <= this.index) {
+        this.#answerRead(read.context);
+        continue;
+      }
+      this.#environment.coverage.reach('read waited for entries to be applied');
+      this.#ready.push(read);
+    }
+  }
+
+  /** Digest of the state. */
+  digest(): string {
+    return new FingerprintBuilder().bytes(this.bytes()).digest();
+  }
+
+  /** Serializes the state. */
+  bytes(): Uint8Array {
+    return this.#guard((machine) => joined(machine.snapshot({ index: this.index, term: this.term })));
+  }
+
+  /**
+   * Calls the state machine as the production runtime does, with additional checks, and converts its errors to
+   * violations. The wrappers are created on first use, so that an invalid state machine ends the run with a violation.
+   */
+  #guard<Value>(run: (machine: CheckedStateMachine<Output>) => Value): Value {
+    const { id: node } = this.#environment;
+    try {
+      this.#checked ??= new CheckedStateMachine(
+        new InspectedMachine({
+          machine: this.machine,
+          node,
+          report: (message) => check(false, contract, () => message),
+        }),
+      );
+      return run(this.#checked);
+    } catch (error) {
+      if (!(error instanceof StateMachineError)) throw error;
+      if (error.cause instanceof SimulationViolation) throw error.cause;
+      throw new SimulationViolation(contract, `${node}: ${error.message}`);
+    }
+  }
+
+  #applyEntry(entry: Entry): void {
+    // Skip entries that the installed snapshot covers, since that snapshot can be newer than the requested one.
+    // `commit` has checked that all other entries arrive in order.
+    if (entry.index <= this.index) return;
+    const { id, disk, ledger } = this.#environment;
+    check(
+      disk.holds(entry.index, entry.term),
+      'committed is durable',
+      () => `the engine of ${id} emits index ${entry.index}, which is not on its disk`,
+    );
+    ledger.applied(id, entry);
+    this.index = entry.index;
+    this.term = entry.term;
+    if (entry.kind === 'command') this.#applyCommand(entry);
+    if (entry.kind === 'membership' && entry.proposal !== undefined)
+      this.#completeChange(entry.proposal, 'done');
+    if (entry.index % stateCheckEvery === 0) ledger.reached(id, entry.index, this.digest());
+  }
+
+  /** Reports the result of a membership change. Returns `false` when no caller waits for it. */
+  #completeChange(proposal: number, result: ChangeResult): boolean {
+    const callback = this.#changes.get(proposal);
+    if (callback === undefined) return false;
+    this.#changes.delete(proposal);
+    callback(result);
+    return true;
+  }
+
+  #applyCommand(entry: Entry): void {
+    const { id, workload } = this.#environment;
+    const output = this.#guard((machine) => machine.apply(entry));
+    const violation = workload.check?.(this.machine);
+    check(violation === undefined, 'user check', () => `${id} after index ${entry.index}: ${violation}`);
+    if (entry.proposal === undefined) return;
+    const pending = this.#proposals.get(entry.proposal);
+    this.#proposals.delete(entry.proposal);
+    if (pending === undefined) return;
+    check(
+      compareBytes(pending.command, entry.data) === 0,
+      'own result',
+      () =>
+        `${id} answers a proposal with the result of index ${entry.index}, which contains another command`,
+    );
+    pending.end({ type: 'answered', output, index: entry.index });
+  }
+
+  #restore(meta: SnapshotMeta): void {
+    if (meta.index <= this.index) return;
+    const { id, disk, ledger, workload } = this.#environment;
+    const { snapshot } = disk;
+    check(
+      snapshot !== undefined && snapshot.meta.index >= meta.index,
+      'engine',
+      () => `${id} installs a snapshot at index ${meta.index} that is not on its disk`,
+    );
+    this.#guard((machine) => {
+      const restore = machine.restore(snapshot.meta);
+      restore.write(snapshot.bytes.slice());
+      restore.finish();
+    });
+    this.index = snapshot.meta.index;
+    this.term = snapshot.meta.term;
+    const violation = workload.check?.(this.machine);
+    check(violation === undefined, 'user check', () => `${id} after a snapshot: ${violation}`);
+    ledger.reached(id, this.index, this.digest());
+  }
+
+  #answerRead(context: number): void {
+    const read = this.#reads.get(context);
+    this.#reads.delete(context);
+    if (read === undefined) return;
+    const { id, workload, coverage, isLeader } = this.#environment;
+    check(
+      this.index >= read.floor,
+      'read freshness',
+      () =>
+        `${id} answers a read at index ${this.index}, but a client had observed index ${read.floor} before the read began`,
+    );
+    if (!isLeader()) coverage.reach('read answered by a follower');
+    invariant(workload.read !== undefined, 'a workload with read-only requests must have read()');
+    const output = workload.read(this.machine, read.input);
+    const late = describeAsyncValue(output);
+    check(late === undefined, contract, () => `${id}: a read returned ${late}`);
+    read.end({ type: 'answered', output, index: this.index });
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Simulated clients. Each sends one request at a time to the node that it believes to be the leader, retries on
+ * another node after a refusal, and treats the outcome as unknown after a timeout (Raft dissertation §6.3).
+ */
+import type { EngineMessage, NodeId, Random, StateMachine } from '@synod/core';
+import type { SafetyLedger } from '../checks/safety-ledger.js';
+import type { Coverage } from '../coverage.js';
+import { exponential } from '../drawing.js';
+import type { EventQueue } from '../event-queue.js';
+import type { Conditions } from '../scripts/script.js';
+import type { ClientOperation, Subject } from '../subject.js';
+import type { CallResult } from './applied-machine.js';
+import type { SimulatedNode } from './simulated-node.js';
+
+/** Dependencies of {@link SimulatedClient}. */
+export interface ClientEnvironment<
+  Message extends EngineMessage,
+  Machine extends StateMachine<Output>,
+  Input,
+  Output,
+> {
+  readonly queue: EventQueue;
+  readonly conditions: Conditions;
+  readonly coverage: Coverage;
+  readonly ledger: SafetyLedger;
+  readonly subject: Subject<Message, Machine, Input, Output>;
+  readonly nodes: readonly SimulatedNode<Message, Machine, Input, Output>[];
+  readonly history: ClientOperation<Input, Output>[];
+  /** Returns an unused client number. */
+  readonly newNumber: () => number;
+  /** Whether another request may be sent. */
+  readonly maySend: () => boolean;
+}
+
+interface Request<Input, Output> {
+  readonly position: number;
+  readonly operation: ClientOperation<Input, Output>;
+  readonly command: Uint8Array | undefined;
+  attempt: number;
+  /** Number of timeouts so far. */
+  timeouts: number;
+}
+
+/** A client. */
+export class SimulatedClient<
+  Message extends EngineMessage,
+  Machine extends StateMachine<Output>,
+  Input,
+  Output,
+> {
+  readonly #environment: ClientEnvironment<Message, Machine, Input, Output>;
+  readonly #random: Random;
+  #number: number;
+  #sequence = 0;
+  #request: Request<Input, Output> | undefined;
+  #leaderHint: NodeId | undefined;
+
+  constructor(environment: ClientEnvironment<Message, Machine, Input, Output>, random: Random) {
+    this.#environment = environment;
+    this.#random = random;
+    this.#number = environment.newNumber();
+  }
+
+  /** Whether a request is pending. */
+  get isWaiting(): boolean {
+    return this.#request !== undefined;
+  }
+
+  /** Sends the next request after the think time. */
+  think(): void {
+    const { queue, conditions } = this.#environment;
+    queue.after(exponential(this.#random, conditions.thinkUs), () => {
+      if (this.#environment.maySend()) this.#send();
+      else this.think();
+    });
+  }
+
+  #send(): void {
+    const { subject, history, queue } = this.#environment;
+    const turn = { client: this.#number, sequence: ++this.#sequence, random: this.#random };
+    const input = subject.workload.next(turn);
+    const operation: ClientOperation<Input, Output> = {
+      process: this.#number,
+      input,
+      output: undefined,
+      calledAt: queue.nowUs,
+      returnedAt: Number.POSITIVE_INFINITY,
+    };
+    const position = history.push(operation) - 1;
+    this.#request = { position, operation, command: subject.workload.encode(input), attempt: 0, timeouts: 0 };
+    this.#attempt(this.#request);
+  }
+
+  #attempt(request: Request<Input, Output>): void {
+    const { queue, conditions, nodes } = this.#environment;
+    const attempt = ++request.attempt;
+    const hinted = nodes.find((node) => node.id === this.#leaderHint);
+    const node =
+      hinted !== undefined && !this.#random.chance(conditions.strayChance)
+        ? hinted
+        : nodes[this.#random.integer(0, nodes.length)];
+    const isCurrent = () => this.#request === request && request.attempt === attempt;
+    const arrive = () => {
+      if (!isCurrent() || node === undefined) return;
+      if (node.state !== 'up') return this.#retry(request, undefined);
+      // A paused process does not refuse connections: it handles the request when it continues.
+      if (!node.isResponsive) return node.pause.delay(arrive);
+      const end = (result: CallResult<Output>) => {
+        if (isCurrent()) this.#end(request, result, node.id);
+      };
+      if (request.command === undefined) node.read(request.operation.input, end);
+      else node.propose(request.command, end);
+    };
+    queue.after(this.#random.integer(50, 1_000), arrive);
+    queue.after(conditions.patienceUs * backoff(request), () => {
+      if (isCurrent()) this.#end(request, { type: 'unknown' }, undefined);
+    });
+  }
+
+  #end(request: Request<Input, Output>, result: CallResult<Output>, node: NodeId | undefined): void {
+    switch (result.type) {
+      case 'answered':
+        this.#leaderHint = node;
+        return this.#answered(request, result.output, result.index);
+      case 'refused':
+        return this.#retry(request, result.leader);
+      case 'unknown':
+        return this.#withoutAnswer(request);
+    }
+  }
+
+  #answered(request: Request<Input, Output>, output: Output, index: number): void {
+    const { history, queue, ledger } = this.#environment;
+    if (index > ledger.acknowledged) ledger.acknowledged = index;
+    history[request.position] = { ...request.operation, output, returnedAt: queue.nowUs };
+    this.#request = undefined;
+    this.think();
+  }
+
+  /** Retries on another node after a delay. The previous attempt had no effect. */
+  #retry(request: Request<Input, Output>, leader: NodeId | undefined): void {
+    this.#leaderHint = leader;
+    const attempt = ++request.attempt;
+    this.#environment.queue.after(this.#random.integer(1_000, 200_000) * backoff(request), () => {
+      if (this.#request === request && request.attempt === attempt) this.#attempt(request);
+    });
+  }
+
+  /** Handles an unknown outcome: the command may have taken effect. A read has no effect. */
+  #withoutAnswer(request: Request<Input, Output>): void {
+    const { subject, coverage } = this.#environment;
+    request.timeouts++;
+    const repeats = request.command === undefined || subject.workload.withoutAnswer === 'repeat';
+    if (repeats) {
+      coverage.reach('request retried');
+      return this.#retry(request, undefined);
+    }
+    coverage.reach('request abandoned');
+    this.#request = undefined;
+    this.#number = this.#environment.newNumber();
+    this.#sequence = 0;
+    this.think();
+  }
+}
+
+/** Exponential backoff. Without it, retries would keep a slow cluster overloaded. */
+function backoff({ timeouts }: { readonly timeouts: number }): number {
+  return 2 ** Math.min(timeouts, 6);
+}

@@ -1,0 +1,351 @@
+/** Injects the faults of a script into a cluster. */
+import type { EngineEvent, EngineMessage, NodeId, StateMachine } from '@synod/core';
+import type { Fault, PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from '../scripts/script.js';
+import { Operator } from './operator.js';
+import type { SimulatedCluster } from './simulated-cluster.js';
+import type { SimulatedNode } from './simulated-node.js';
+
+/** A triggered fault that is active. */
+interface ArmedFault {
+  readonly fault: TriggeredFault;
+  /** Number of times that its trigger occurred. */
+  triggered: number;
+  /** Number of times that it was injected. */
+  injected: number;
+}
+
+/** Injects the faults of a script at their times, and counts those that took effect. */
+export class Faults<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output> {
+  readonly #cluster: SimulatedCluster<Message, Machine, Input, Output>;
+  readonly #injected = new Map<string, number>();
+  readonly #armed = new Set<ArmedFault>();
+  readonly #operator: Operator<Message, Machine, Input, Output>;
+  #isOver = false;
+
+  constructor(cluster: SimulatedCluster<Message, Machine, Input, Output>) {
+    this.#cluster = cluster;
+    this.#operator = new Operator(cluster);
+    cluster.requestedMemberships = () => this.#operator.targets();
+  }
+
+  /** Whether a membership change is pending on one of these nodes. */
+  hasPendingChange(nodes: readonly NodeId[]): boolean {
+    return this.#operator.hasPendingChange(nodes);
+  }
+
+  /** Number of faults that took effect, by kind. */
+  get injected(): Readonly<Record<string, number>> {
+    return Object.fromEntries(this.#injected);
+  }
+
+  /** Schedules all steps. */
+  plan(steps: readonly ScriptStep[]): void {
+    for (const { atUs, fault } of steps) {
+      this.#cluster.queue.after(atUs - this.#cluster.queue.nowUs, () => {
+        if (fault.type === 'triggered') this.#arm(fault);
+        else this.#injectAndCount(fault);
+      });
+    }
+  }
+
+  /** Injects the faults that an engine event triggers. */
+  onEngineEvent(node: NodeId, isLeader: boolean, event: EngineEvent): void {
+    if (this.#armed.size === 0 || this.#isOver) return;
+    const trigger = triggerOf(event, isLeader);
+    if (trigger !== undefined) this.#trigger(node, trigger);
+  }
+
+  #arm(fault: TriggeredFault): void {
+    const armed = { fault, triggered: 0, injected: 0 };
+    this.#armed.add(armed);
+    this.#during(fault.forUs, () => this.#armed.delete(armed));
+  }
+
+  #trigger(node: NodeId, trigger: Trigger): void {
+    for (const armed of this.#armed) {
+      const { when, each, times, afterUs, fault } = armed.fault;
+      if (when !== trigger || ++armed.triggered % each !== 0) continue;
+      if (++armed.injected >= times) this.#armed.delete(armed);
+      // Deferred to a separate event, because a node must not change while it executes its effects.
+      this.#cluster.queue.after(afterUs, () => {
+        if (this.#injectAndCount(withTarget(fault, node))) this.#count('triggered');
+      });
+    }
+  }
+
+  #injectAndCount(fault: PlainFault): boolean {
+    if (this.#isOver || !this.#inject(fault)) return false;
+    this.#count(fault.type);
+    return true;
+  }
+
+  #count(kind: string): void {
+    this.#injected.set(kind, (this.#injected.get(kind) ?? 0) + 1);
+  }
+
+  /** Ends all faults permanently. Stopped nodes remain stopped. */
+  end(): void {
+    this.#isOver = true;
+    this.#operator.end();
+    this.#cluster.links.heal();
+    for (const node of this.#cluster.nodes) {
+      node.pause.end();
+      node.slowTurnUs = 0;
+      node.slowSyncUs = 0;
+      node.tickRate = 1;
+      node.store.nextSync = 'succeeds';
+    }
+  }
+
+  #inject(fault: PlainFault): boolean {
+    const { links } = this.#cluster;
+    switch (fault.type) {
+      case 'cut':
+        return fault.from !== fault.to && this.#links([[fault.from, fault.to]], fault.forUs);
+      case 'partition':
+        return this.#links(this.#across(fault.side, undefined), fault.forUs);
+      case 'bridge':
+        return this.#links(this.#across(fault.side, fault.hub), fault.forUs);
+      case 'chain':
+        return this.#links(this.#notNeighbours(), fault.forUs);
+      case 'flap':
+        return this.#flap(fault);
+      case 'clog': {
+        const { from, to } = fault;
+        return this.#during(fault.forUs, links.clog(this.#position(from), this.#position(to)));
+      }
+      case 'loss':
+      case 'duplicate':
+      case 'corrupt':
+        return this.#during(fault.forUs, links.rate(fault.type, fault.chance));
+      case 'echo':
+        return this.#during(fault.forUs, links.echo(fault.chance, fault.lateUs));
+      case 'delay':
+        return this.#during(fault.forUs, links.rate('delay', fault.meanUs));
+      case 'retime': {
+        const { type: _, ...timing } = fault;
+        this.#cluster.timing = timing;
+        for (const node of this.#cluster.nodes) if (node.state === 'up') node.retime(timing);
+        return true;
+      }
+      default:
+        return this.#injectInto(fault);
+    }
+  }
+
+  #injectInto(fault: Extract<Fault, { readonly node: unknown }>): boolean {
+    const node = this.#cluster.nodeAt(fault.node);
+    if (node?.state !== 'up') return false;
+    switch (fault.type) {
+      case 'crash':
+        this.#cluster.planDowntime(node.id, fault.downUs);
+        // A crash during a sync is the interesting case, because the node must not have acknowledged the pending writes
+        // yet.
+        if (fault.whileSaving && node.store.saving === 0) node.store.nextSync = 'crashes';
+        else node.stop('crashed');
+        return true;
+      case 'shutdown':
+        this.#cluster.planDowntime(node.id, fault.downUs);
+        node.shutDown();
+        return true;
+      case 'failedSync':
+        this.#cluster.planDowntime(node.id, fault.downUs);
+        node.store.nextSync = 'fails';
+        return true;
+      case 'fullDisk':
+        this.#cluster.planDowntime(node.id, fault.downUs);
+        node.store.nextSync = 'disk full';
+        return true;
+      case 'bitRot':
+        return false;
+      case 'pause':
+        node.pause.begin(fault.forUs);
+        return true;
+      case 'slowNode':
+        node.slowTurnUs = fault.turnUs;
+        return this.#during(fault.forUs, () => {
+          node.slowTurnUs = 0;
+        });
+      case 'slowDisk':
+        node.slowSyncUs = fault.syncUs;
+        return this.#during(fault.forUs, () => {
+          node.slowSyncUs = 0;
+        });
+      case 'drift':
+        node.tickRate = fault.rate;
+        return this.#during(fault.forUs, () => {
+          node.tickRate = 1;
+        });
+      case 'clockJump':
+        return this.#jumpClock(node, fault.ticks);
+      case 'isolate':
+        return this.#isolate(node, fault.direction, fault.forUs);
+      case 'wipe':
+        return this.#wipe(node);
+      case 'campaign':
+      case 'forgetLeader':
+      case 'requestSnapshot':
+        if (node.isResponsive) node.step({ type: fault.type });
+        return true;
+      case 'transfer':
+        if (node.isResponsive)
+          node.step(
+            fault.to === undefined
+              ? { type: 'transferLeadership' }
+              : { type: 'transferLeadership', to: fault.to },
+          );
+        return true;
+      case 'changeMembers':
+        return this.#operator.change(node, fault.plan);
+      case 'replace':
+        if (node.id === fault.by || !this.#wipe(node)) return false;
+        this.#operator.replace(node.id, fault.by);
+        return true;
+      case 'snapshot':
+        node.snapshots.take();
+        return true;
+    }
+  }
+
+  /**
+   * Moves the clock of a node forward. If clock drift is bounded, this simulates a suspended machine whose process
+   * reports the missed ticks. Otherwise all ticks occur at once.
+   */
+  #jumpClock(node: SimulatedNode<Message, Machine, Input, Output>, ticks: number): boolean {
+    if (!node.isResponsive) return false;
+    if (this.#cluster.conditions.clockDriftMax !== undefined) node.clock.addTicks(ticks);
+    else for (let tick = 0; tick < ticks; tick++) node.tick();
+    return true;
+  }
+
+  /**
+   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. Does nothing if no quorum would
+   * remain.
+   */
+  #wipe(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
+    if (!this.#canLose(node)) return false;
+    node.stop('crashed');
+    node.state = 'lost';
+    this.#cluster.ledger.lost(node.id);
+    this.#cluster.coverage.reach('disk wiped');
+    return true;
+  }
+
+  /**
+   * Whether this node can lose its disk: every membership that may still be in effect must keep a quorum of intact
+   * disks.
+   */
+  #canLose(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
+    return node.state !== 'lost' && this.#cluster.hasQuorum((other) => other !== node && other.isIntact);
+  }
+
+  #isolate(
+    node: SimulatedNode<Message, Machine, Input, Output>,
+    direction: 'both' | 'in' | 'out',
+    forUs: number,
+  ): boolean {
+    const others = this.#cluster.nodes.filter((other) => other !== node);
+    const outward = others.map((other): readonly [NodeId, NodeId] => [node.id, other.id]);
+    const inward = others.map((other): readonly [NodeId, NodeId] => [other.id, node.id]);
+    const links = [...(direction === 'in' ? [] : outward), ...(direction === 'out' ? [] : inward)];
+    return this.#links(links, forUs);
+  }
+
+  #flap(fault: Extract<Fault, { type: 'flap' }>): boolean {
+    const { queue } = this.#cluster;
+    const untilUs = queue.nowUs + fault.forUs;
+    const again = () => {
+      if (this.#isOver || queue.nowUs >= untilUs) return;
+      this.#links([[fault.from, fault.to]], fault.periodUs);
+      queue.after(2 * fault.periodUs, again);
+    };
+    again();
+    return true;
+  }
+
+  /** Returns the links between two sides of a partition. A hub keeps its links to both sides. */
+  #across(side: readonly NodeId[], hub: NodeId | undefined): readonly (readonly [NodeId, NodeId])[] {
+    const ids = this.#cluster.nodes.map(({ id }) => id).filter((id) => id !== hub);
+    return ids.flatMap((from) =>
+      ids.filter((to) => side.includes(from) !== side.includes(to)).map((to) => [from, to] as const),
+    );
+  }
+
+  #notNeighbours(): readonly (readonly [NodeId, NodeId])[] {
+    const ids = this.#cluster.nodes.map(({ id }) => id);
+    return ids.flatMap((from, left) =>
+      ids.filter((_, right) => Math.abs(left - right) > 1).map((to) => [from, to] as const),
+    );
+  }
+
+  #links(links: readonly (readonly [NodeId, NodeId])[], forUs: number): boolean {
+    for (const [from, to] of links) {
+      this.#during(forUs, this.#cluster.links.cut(this.#position(from), this.#position(to)));
+    }
+    return links.length > 0;
+  }
+
+  #during(forUs: number, end: () => void): true {
+    this.#cluster.queue.after(forUs, () => {
+      if (!this.#isOver) end();
+    });
+    return true;
+  }
+
+  #position(id: NodeId): number {
+    return this.#cluster.position(id);
+  }
+}
+
+/** Replaces the target `it` by the node that triggered the fault. */
+function withTarget(fault: PlainFault, it: NodeId): PlainFault {
+  if (fault.type === 'changeMembers') {
+    const { plan } = fault;
+    const resolved = (targets: readonly Target[]) => targets.map((target) => (target === 'it' ? it : target));
+    const { voters, learners, leave } = plan;
+    const resolvedPlan = {
+      ...plan,
+      voters: resolved(voters),
+      learners: resolved(learners),
+      leave: resolved(leave),
+    };
+    return { ...fault, node: fault.node === 'it' ? it : fault.node, plan: resolvedPlan };
+  }
+  if ('node' in fault) return fault.node === 'it' ? { ...fault, node: it } : fault;
+  if ('side' in fault) return { ...fault, side: fault.side.map((id) => (id === 'it' ? it : id)) };
+  if (!('from' in fault)) return fault;
+  return { ...fault, from: fault.from === 'it' ? it : fault.from, to: fault.to === 'it' ? it : fault.to };
+}
+
+/**
+ * Returns the trigger that an event matches, if any. A trigger is a situation in which a failure is likely to reveal a
+ * bug. Faults at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit
+ * that window every time.
+ *
+ * @param event - An event of an engine.
+ * @param isLeader - Whether the node of this engine is the leader.
+ */
+function triggerOf(event: EngineEvent, isLeader: boolean): Trigger | undefined {
+  switch (event.type) {
+    case 'roleChanged':
+      return event.to === 'leader' ? 'leads' : undefined;
+    case 'entriesAppended':
+      return isLeader ? 'proposes' : 'appends';
+    case 'commitAdvanced':
+      return 'commits';
+    case 'campaignStarted':
+      return event.preVote ? 'canvasses' : 'campaigns';
+    case 'voteAnswered':
+      return event.granted && !event.preVote ? 'votes' : undefined;
+    case 'logTruncated':
+      return 'truncates';
+    case 'snapshotInstalled':
+      return 'installs';
+    case 'membershipChanged':
+      return 'changesMembers';
+    case 'logDiscarded':
+      return 'discards';
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,241 @@
+/**
+ * The simulated network: frames that are lost, duplicated, reordered, delayed and damaged. Each link has its own
+ * random stream. A setting decides whether links preserve message order. A single connection preserves the order, but
+ * a reconnect can reorder messages while the old connection still delivers.
+ */
+import type { Random } from '@synod/core';
+import { openFrame } from '@synod/integrity';
+import { check } from '../checks/violation.js';
+import type { Coverage } from '../coverage.js';
+import { exponential } from '../drawing.js';
+import type { EventQueue } from '../event-queue.js';
+import type { Conditions } from '../scripts/script.js';
+
+const expectation = { frameBytesMax: 1 << 26 };
+const slabBytes = 1 << 16;
+
+interface Link {
+  readonly random: Random;
+  /** Number of active faults that cut the link. */
+  cuts: number;
+  /** Number of active faults that hold back messages. */
+  clogs: number;
+  /** Frames that are held back. */
+  held: Uint8Array[];
+  /** Arrival time of the latest frame, on a link that preserves order. */
+  latestUs: number;
+}
+
+/** Fault rates for all links. If several faults set the same rate, the highest one is used. */
+export type Rate = 'loss' | 'duplicate' | 'echo' | 'corrupt' | 'delay';
+
+/** All links between the nodes of a cluster. Nodes are numbered from 0. */
+export class Links {
+  readonly #queue: EventQueue;
+  readonly #conditions: Conditions;
+  readonly #coverage: Coverage;
+  readonly #links: Link[] = [];
+  readonly #damagedFrames = new WeakSet<Uint8Array>();
+  #healings = 0;
+  readonly #nodes: number;
+  readonly #rates: Readonly<Record<Rate, number[]>> = {
+    loss: [],
+    duplicate: [],
+    echo: [],
+    corrupt: [],
+    delay: [],
+  };
+  #echoLateUs = 0;
+  #slab = new ArrayBuffer(slabBytes);
+  #slabUsed = 0;
+  readonly #deliver: (from: number, to: number, payload: Uint8Array) => void;
+
+  constructor(
+    parts: {
+      readonly queue: EventQueue;
+      readonly conditions: Conditions;
+      readonly coverage: Coverage;
+      readonly random: Random;
+      readonly nodes: number;
+    },
+    deliver: (from: number, to: number, payload: Uint8Array) => void,
+  ) {
+    this.#queue = parts.queue;
+    this.#conditions = parts.conditions;
+    this.#coverage = parts.coverage;
+    this.#nodes = parts.nodes;
+    this.#deliver = deliver;
+    for (let link = 0; link < parts.nodes * parts.nodes; link++) {
+      const random = parts.random.fork(`link ${link}`);
+      this.#links.push({ random, cuts: 0, clogs: 0, held: [], latestUs: 0 });
+    }
+  }
+
+  /** Whether the link from one node to another is cut. */
+  isCut(from: number, to: number): boolean {
+    return this.#link(from, to).cuts > 0;
+  }
+
+  /** Cuts a link. Returns a function that ends this cut. */
+  cut(from: number, to: number): () => void {
+    const link = this.#link(from, to);
+    link.cuts++;
+    return this.#endOnce(() => link.cuts--);
+  }
+
+  /** Holds back all messages of a link. Returns a function that delivers them all together. */
+  clog(from: number, to: number): () => void {
+    const link = this.#link(from, to);
+    link.clogs++;
+    return this.#endOnce(() => {
+      link.clogs--;
+      if (link.clogs > 0) return;
+      const { held } = link;
+      link.held = [];
+      for (const frame of held) this.#arrive(link, from, to, frame, link.random.integer(0, 1_000));
+    });
+  }
+
+  /** Sets a fault rate. Returns a function that ends this fault. */
+  rate(name: Rate, value: number): () => void {
+    const rates = this.#rates[name];
+    rates.push(value);
+    return this.#endOnce(() => rates.splice(rates.indexOf(value), 1));
+  }
+
+  /** Delivers some messages a second time, up to `lateUs` later. Returns a function that ends this fault. */
+  echo(chance: number, lateUs: number): () => void {
+    this.#echoLateUs = lateUs;
+    return this.rate('echo', chance);
+  }
+
+  /** Draws the delay of a message on a link. */
+  delayUs(from: number, to: number): number {
+    return this.#delayUs(this.#link(from, to));
+  }
+
+  /**
+   * Sends a frame.
+   *
+   * @param bytes - The frame, which is copied.
+   * @returns `false` when the sender can detect that the link is cut.
+   */
+  send(from: number, to: number, bytes: Uint8Array): boolean {
+    const link = this.#link(from, to);
+    this.#queue.trace(bytes.length * 4096 + from * 64 + to);
+    if (link.cuts > 0) {
+      this.#coverage.reach('message dropped on a cut link');
+      return false;
+    }
+    const { random } = link;
+    if (happens(random, this.#rates.loss)) {
+      this.#coverage.reach('message lost');
+      return true;
+    }
+    const frame = this.#copyToSlab(bytes);
+    if (happens(random, this.#rates.duplicate)) {
+      this.#coverage.reach('message duplicated');
+      this.#arrive(link, from, to, frame, this.#delayUs(link) * random.integer(1, 20));
+    }
+    if (happens(random, this.#rates.echo)) {
+      this.#coverage.reach('message delivered again late');
+      this.#plan(random.float() * this.#echoLateUs, from, to, frame);
+    }
+    const sent = happens(random, this.#rates.corrupt) ? this.#damaged(random, frame) : frame;
+    if (link.clogs > 0) link.held.push(sent);
+    else this.#arrive(link, from, to, sent, this.#delayUs(link));
+    return true;
+  }
+
+  /** Ends all faults of the network. Messages that are held back are lost. */
+  heal(): void {
+    this.#healings++;
+    for (const link of this.#links) {
+      link.cuts = 0;
+      link.clogs = 0;
+      // Healed links count as new connections, so new frames need not wait for those in flight.
+      link.latestUs = 0;
+      link.held = [];
+    }
+    for (const rates of Object.values(this.#rates)) rates.length = 0;
+  }
+
+  /** Wraps a function that ends one fault, so that the function does nothing after `heal`. */
+  #endOnce(end: () => void): () => void {
+    const healings = this.#healings;
+    return () => {
+      if (healings === this.#healings) end();
+    };
+  }
+
+  /** Copies a frame into a shared buffer, because allocating a small array for each frame is slow. */
+  #copyToSlab(bytes: Uint8Array): Uint8Array {
+    if (this.#slabUsed + bytes.length > this.#slab.byteLength) {
+      this.#slab = new ArrayBuffer(Math.max(slabBytes, bytes.length));
+      this.#slabUsed = 0;
+    }
+    const frame = new Uint8Array(this.#slab, this.#slabUsed, bytes.length);
+    frame.set(bytes);
+    this.#slabUsed += bytes.length;
+    return frame;
+  }
+
+  #link(from: number, to: number): Link {
+    const link = this.#links[from * this.#nodes + to];
+    if (link === undefined) throw new RangeError(`node ${from} or node ${to} does not exist`);
+    return link;
+  }
+
+  #delayUs(link: Link): number {
+    const { random } = link;
+    const { delayLeastUs, delayMeanUs } = this.#conditions;
+    const meanUs = Math.max(delayMeanUs, greatest(this.#rates.delay));
+    // One in a hundred messages is much slower, because a heavy tail reveals bugs that exponential delays hide.
+    const tail = random.chance(0.01) ? random.integer(2, 30) : 1;
+    return delayLeastUs + exponential(random, meanUs) * tail;
+  }
+
+  #arrive(link: Link, from: number, to: number, frame: Uint8Array, delayUs: number): void {
+    let atUs = this.#queue.nowUs + Math.floor(delayUs);
+    if (this.#conditions.inOrder) {
+      atUs = Math.max(atUs, link.latestUs);
+      link.latestUs = atUs;
+    }
+    this.#plan(atUs - this.#queue.nowUs, from, to, frame);
+  }
+
+  #plan(delayUs: number, from: number, to: number, frame: Uint8Array): void {
+    this.#queue.after(delayUs, () => this.#open(from, to, frame));
+  }
+
+  #open(from: number, to: number, frame: Uint8Array): void {
+    if (this.isCut(from, to)) return this.#coverage.reach('message dropped on a cut link');
+    const opened = openFrame(frame, 0, expectation);
+    if (opened.type === 'whole') {
+      check(!this.#damagedFrames.has(frame), 'frame integrity', () => 'a damaged frame passed its checksum');
+      return this.#deliver(from, to, opened.payload);
+    }
+    this.#coverage.reach('damaged frame rejected');
+  }
+
+  #damaged(random: Random, frame: Uint8Array): Uint8Array {
+    const bytes = random.chance(0.2) ? frame.slice(0, random.integer(0, frame.length)) : frame.slice();
+    if (bytes.length === frame.length) {
+      const at = random.integer(0, bytes.length);
+      bytes[at] = (bytes[at] ?? 0) ^ (1 << random.integer(0, 8));
+    }
+    this.#damagedFrames.add(bytes);
+    return bytes;
+  }
+}
+
+function greatest(values: readonly number[]): number {
+  let most = 0;
+  for (let position = 0; position < values.length; position++) most = Math.max(most, values[position] ?? 0);
+  return most;
+}
+
+/** Decides at random whether a fault with these rates occurs. Consumes no random number if the list is empty. */
+function happens(random: Random, rates: readonly number[]): boolean {
+  return rates.length > 0 && random.chance(greatest(rates));
+}

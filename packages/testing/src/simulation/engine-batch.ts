@@ -1,0 +1,144 @@
+/**
+ * Runs many seeds of the engine-only simulation, which models the runtime, the storage and the network. It is faster than
+ * `simulate` of `@synod/simulator`, which runs the same subjects on the real runtime.
+ */
+
+import { type EngineMessage, InvalidArgumentError, parseInteger, type StateMachine } from '@synod/core';
+import { Coverage } from './coverage.js';
+import { type RunReport, runScript } from './run-script.js';
+import { drawScript, type ScriptOptions } from './scripts/draw-script.js';
+import { describeScript } from './scripts/script.js';
+import { shrink } from './shrink.js';
+import type { Subject } from './subject.js';
+
+/** Options of an engine-only simulation. */
+export interface EngineSimulationOptions<
+  Message extends EngineMessage,
+  Machine extends StateMachine<Output>,
+  Input,
+  Output,
+> extends Subject<Message, Machine, Input, Output>,
+    ScriptOptions {
+  /** First and last seed. Default: 1 to 20. */
+  readonly seeds?: readonly [first: number, last: number];
+  /** Whether to shrink the script of a failed seed. Default: yes. */
+  readonly shrinks?: boolean;
+}
+
+/** Sums over the runs of a batch of seeds. */
+export interface BatchTotals {
+  /** Number of seeds that were run. The batch ends at the first failure. */
+  readonly seeds: number;
+  /** Virtual time of all runs in seconds. */
+  readonly virtualSeconds: number;
+  /** Number of events in all runs. */
+  readonly events: number;
+  /** Number of answered requests in all runs. */
+  readonly answered: number;
+  /** Number of faults that took effect, by kind. */
+  readonly faults: Readonly<Record<string, number>>;
+  /** Number of times that each situation was reached, by name. */
+  readonly coverage: Readonly<Record<string, number>>;
+}
+
+/** Result of an engine-only simulation. */
+export interface EngineSimulationReport extends BatchTotals {
+  /** The smallest run that shows the failure; `undefined` when no rule was violated. */
+  readonly failure: RunReport | undefined;
+  /** Description of the failure with its script; empty when there is none. */
+  readonly explanation: string;
+}
+
+/**
+ * Runs an engine and a state machine with a fast model of the runtime, one run for each seed, and stops at the first
+ * run that violates a rule.
+ *
+ * @param options - Engine, state machine, seeds, duration and faults.
+ * @throws InvalidArgumentError when the range of seeds is invalid.
+ *
+ * @example
+ * ```ts
+ * const report = simulateEngine({ engine, workload, seeds: [1, 100], ticks: 2000 });
+ * if (report.failure !== undefined) throw new Error(report.explanation);
+ * ```
+ */
+export function simulateEngine<
+  Message extends EngineMessage,
+  Machine extends StateMachine<Output>,
+  Input,
+  Output,
+>(options: EngineSimulationOptions<Message, Machine, Input, Output>): EngineSimulationReport {
+  const tally = new Tally();
+  for (const seed of seedsIn(options.seeds)) {
+    const report = runScript(drawScript(seed, options), options);
+    tally.add(report);
+    if (report.finding === undefined) continue;
+    const failure = options.shrinks === false ? report : shrink(report, options).smallest;
+    return { ...tally.totals(), failure, explanation: explain(failure) };
+  }
+  return { ...tally.totals(), failure: undefined, explanation: '' };
+}
+
+/**
+ * Yields the seeds of a range. Default: 1 to 20.
+ *
+ * @throws InvalidArgumentError when the range is invalid.
+ */
+export function* seedsIn([first, last]: readonly [number, number] = [1, 20]): Iterable<number> {
+  parseInteger(first, 'first seed', 0);
+  if (parseInteger(last, 'last seed', 0) < first)
+    throw new InvalidArgumentError(`last seed ${last} is below the first, ${first}`);
+  for (let seed = first; seed <= last; seed++) yield seed;
+}
+
+/** The fields of a run's report that are summed up over a batch. */
+export type RunCounts = Pick<RunReport, 'virtualUs' | 'events' | 'answered' | 'faults' | 'coverage'>;
+
+/** Sums up the reports of a batch. */
+export class Tally {
+  readonly #faults = new Coverage();
+  readonly #coverage = new Coverage();
+  #seeds = 0;
+  #virtualUs = 0;
+  #events = 0;
+  #answered = 0;
+
+  /** Adds a run. */
+  add(run: RunCounts): void {
+    this.#seeds++;
+    this.#virtualUs += run.virtualUs;
+    this.#events += run.events;
+    this.#answered += run.answered;
+    for (const [kind, count] of Object.entries(run.faults)) this.#faults.reach(kind, count);
+    for (const [name, count] of Object.entries(run.coverage)) this.#coverage.reach(name, count);
+  }
+
+  /** Returns the sums so far. */
+  totals(): BatchTotals {
+    return {
+      seeds: this.#seeds,
+      virtualSeconds: this.#virtualUs / 1_000_000,
+      events: this.#events,
+      answered: this.#answered,
+      faults: this.#faults.counts(),
+      coverage: this.#coverage.counts(),
+    };
+  }
+}
+
+/**
+ * Describes a failure.
+ *
+ * @param run - A run with a violation.
+ * @returns The violated rule with its time, and the script with one line for each fault.
+ */
+export function explain(run: RunReport): string {
+  const { finding, script } = run;
+  if (finding === undefined) return `seed ${script.seed}: no violation`;
+  const atSeconds = (finding.atUs / 1_000_000).toFixed(3);
+  return [
+    `seed ${script.seed} violates a rule after ${atSeconds} s of virtual time and ${run.requests} requests:`,
+    `  ${finding.message}`,
+    ...describeScript(script).map((line) => `  ${line}`),
+  ].join('\n');
+}

@@ -1,0 +1,68 @@
+/**
+ * Deterministic simulation of a consensus engine in one thread and in virtual time, on a fast model of the runtime, the
+ * storage and the network. Injects crashes, lost writes, disk errors, partitions, damaged frames, pauses and clock drift.
+ * Checks safety after every step and liveness after the faults end, and reduces a failure to a short script. The same
+ * seed always gives the same run. To run a state machine on the real runtime, use `@synod/simulator`.
+ *
+ * @packageDocumentation
+ */
+export type { EngineStep } from '@synod/core/recording';
+export { InspectedMachine, type InspectionParts, stateDigest } from './checks/inspected-machine.js';
+export { type InvariantName, SimulationViolation } from './checks/violation.js';
+export type { InputListener } from './cluster/simulated-cluster.js';
+export { Coverage, expectedSituations } from './coverage.js';
+export { exponential, pick } from './drawing.js';
+export {
+  type BatchTotals,
+  type EngineSimulationOptions,
+  type EngineSimulationReport,
+  explain,
+  type RunCounts,
+  seedsIn,
+  simulateEngine,
+  Tally,
+} from './engine-batch.js';
+export { EventQueue } from './event-queue.js';
+export {
+  type RegisterAnswer,
+  RegisterMachine,
+  type RegisterRequest,
+  registerWorkload,
+  valueCharactersMax,
+} from './register-workload.js';
+export {
+  type Finding,
+  type RecordingOptions,
+  type RunOptions,
+  type RunReport,
+  recordScript,
+  runScript,
+} from './run-script.js';
+export { drawScript, type ScriptOptions } from './scripts/draw-script.js';
+export {
+  type Conditions,
+  describeScript,
+  type Fault,
+  type FaultKind,
+  faultKinds,
+  type MembershipPlan,
+  type PlainFault,
+  parseScript,
+  type Script,
+  type ScriptStep,
+  type Target,
+  type Trigger,
+  type TriggeredFault,
+} from './scripts/script.js';
+export { type ShrinkOptions, type ShrinkReport, shrink } from './shrink.js';
+export type {
+  CheckedEngine,
+  Claim,
+  ClientOperation,
+  ClientTurn,
+  ClockGuarantee,
+  DurableVote,
+  EngineUnderTest,
+  Subject,
+  Workload,
+} from './subject.js';
