@@ -39,7 +39,7 @@ const allowedInPure = {
   'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
   // The transport interface returns promises.
   'packages/testing/src/conformance/transport-': ['async', 'await', 'Promise'],
-  'packages/core/src/transport-callbacks.ts': ['async', 'await'],
+  'packages/core/src/checks/transport-checks.ts': ['async', 'await'],
   // Test cases for the storage interface, which returns promises.
   'packages/testing/src/conformance/storage-': ['async', 'await', 'Promise'],
   // Runs the real runtime, whose interface returns promises.

@@ -30,18 +30,17 @@ export {
   parseKnown,
   parseNumber,
   parseObject,
-} from './arguments.js';
-export { BytePool } from './byte-pool.js';
-export { ByteReader, ByteWriter, compareBytes } from './bytes.js';
-export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './callback-guard.js';
+} from './checks/arguments.js';
+export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './checks/callback-guard.js';
 export {
   CheckedStateMachine,
   StateMachineError,
   type StateMachineErrorInit,
   type StateMachineMethod,
-} from './checked-state-machine.js';
-export { type Clock, type Defer, timerDelayMs, timerDelayMsMax } from './clock.js';
-export { describeContent, describeThrown, describeValue } from './describe-value.js';
+} from './checks/checked-state-machine.js';
+export { describeContent, describeThrown, describeValue } from './checks/describe-value.js';
+export { checkLane, checkPayload, guardHandler } from './checks/transport-checks.js';
+export { type Clock, type Defer, MonotonicClock, timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
 export type {
   DurableWrite,
   GroupIdentity,
@@ -55,12 +54,25 @@ export type {
   SnapshotReader,
   SnapshotWriter,
   StorageSpace,
-} from './durable.js';
+} from './contracts/durable.js';
+export type { FileHandle, FileSystem } from './contracts/file-system.js';
+export type { StateMachine, StateMachineRestore } from './contracts/state-machine.js';
+export type {
+  HelloRefusal,
+  HelloRefusalCode,
+  Lane,
+  PeerAddress,
+  PeerHello,
+  Transport,
+  TransportHandler,
+} from './contracts/transport.js';
+export { BytePool, ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from './encoding/bytes.js';
+export { type Fingerprint, FingerprintBuilder, type FingerprintView } from './encoding/fingerprint.js';
 export {
   EffectExecutor,
   type EffectHandlers,
   type PendingSave,
-} from './effect-executor.js';
+} from './engine/effect-executor.js';
 export type {
   ConsensusEngine,
   Effects,
@@ -78,9 +90,33 @@ export type {
   RefusalCode,
   SnapshotOffer,
   SnapshotWork,
-} from './engine.js';
-export { type EngineLimits, type EngineSizes, entryDataBytesMax, resolveSizes } from './engine-limits.js';
-export { type Entry, type EntryKind, entryBytes, entryKinds, type ProposalId } from './entry.js';
+} from './engine/engine.js';
+export { wrapEngine } from './engine/engine.js';
+export {
+  type EngineLimits,
+  type EngineSizes,
+  entryDataBytesMax,
+  resolveSizes,
+} from './engine/engine-limits.js';
+export { type Entry, type EntryKind, entryBytes, entryKinds, type ProposalId } from './engine/entry.js';
+export type { EngineEvent, EngineEventType, Role } from './engine/events.js';
+export {
+  checkMembership,
+  createMembership,
+  type Member,
+  type Membership,
+  memberAddressLengthMax,
+  membersMax,
+  nextMembership,
+  nextOrdinal,
+  readMembership,
+  readNodeId,
+  sameMembership,
+  votersOf,
+  writeMembership,
+} from './engine/membership.js';
+export { MajorityQuorum, majority, type VoteResult } from './engine/quorum.js';
+export type { EngineStatus, LeaseTerms, PeerProgress } from './engine/status.js';
 export {
   DecodeError,
   type Effect,
@@ -93,9 +129,6 @@ export {
   type SynodErrorInit,
   unreachable,
 } from './errors.js';
-export type { EngineEvent, EngineEventType, Role } from './events.js';
-export type { FileHandle, FileSystem } from './file-system.js';
-export { type Fingerprint, FingerprintBuilder, type FingerprintView } from './fingerprint.js';
 export {
   type EngineKind,
   type GroupId,
@@ -112,37 +145,4 @@ export {
   parseNodeId,
   type Term,
 } from './ids.js';
-export {
-  checkMembership,
-  createMembership,
-  type Member,
-  type Membership,
-  memberAddressLengthMax,
-  membersMax,
-  nextMembership,
-  nextOrdinal,
-  readMembership,
-  readNodeId,
-  sameMembership,
-  votersOf,
-  writeMembership,
-} from './membership.js';
-export { MonotonicClock } from './monotonic-clock.js';
-export { naturalLogarithm } from './portable-logarithm.js';
-export { MajorityQuorum, majority, type VoteResult } from './quorum.js';
-export { Random } from './random.js';
-export type { StateMachine, StateMachineRestore } from './state-machine.js';
-export type { EngineStatus, LeaseTerms, PeerProgress } from './status.js';
-export type {
-  HelloRefusal,
-  HelloRefusalCode,
-  Lane,
-  PeerAddress,
-  PeerHello,
-  Transport,
-  TransportHandler,
-} from './transport.js';
-export { guardHandler } from './transport-callbacks.js';
-export { checkLane, checkPayload } from './transport-payload.js';
-export { decodeUtf8, encodeUtf8 } from './utf8.js';
-export { wrapEngine } from './wrap-engine.js';
+export { naturalLogarithm, Random } from './random.js';

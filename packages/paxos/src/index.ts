@@ -40,8 +40,7 @@ export { createMultiPaxosEngine, restoreMultiPaxosEngine } from './multi-paxos/m
 export type { MultiPaxosLimits, MultiPaxosOptions } from './multi-paxos/options.js';
 export type { SlotRange } from './multi-paxos/slot-ranges.js';
 export { DisjointQuorumsError, type QuorumRule, QuorumSystem, weightMax } from './quorum-system.js';
-export { synodMessageCodec } from './synod/codec.js';
-export type { SynodEffects, SynodInput, SynodOutcome, SynodSave, SynodStatus } from './synod/effects.js';
+export { decodeSynodRecord, type SynodRecord, synodMessageCodec } from './synod/codec.js';
 export type {
   SynodAccept,
   SynodAccepted,
@@ -52,6 +51,13 @@ export type {
   SynodRefused,
   SynodVote,
 } from './synod/messages.js';
-export type { SynodLimits, SynodOptions } from './synod/options.js';
+export type {
+  SynodEffects,
+  SynodInput,
+  SynodLimits,
+  SynodOptions,
+  SynodOutcome,
+  SynodSave,
+  SynodStatus,
+} from './synod/synod-node.js';
 export { SynodNode } from './synod/synod-node.js';
-export { decodeSynodRecord, type SynodRecord } from './synod/synod-record.js';

@@ -14,8 +14,7 @@ import {
   SynodError,
   type VoteResult,
 } from '@synod/core';
-import { disjointByWeight } from './disjoint-weights.js';
-import { type QuorumShape, reached, voteResult } from './quorum-shape.js';
+import { disjointByWeight, type QuorumShape, reached, voteResult } from './quorum-shape.js';
 
 /** A rule that defines the quorums of a group. */
 export type QuorumRule =

@@ -163,26 +163,26 @@ const etcdSmallSuites: Suite = {
       'confchange/update',
       'raft/test/membership.test.ts: a leader rejects a membership change that reassigns node numbers',
     ],
-    ['confchange/zero', 'core/src/membership.test.ts: validation rejects an empty or malformed member list'],
+    ['confchange/zero', 'core/src/engine/membership.test.ts: validation rejects an empty or malformed member list'],
     [
       'confchange/quick_test',
       'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
     ],
     [
       'quorum/joint_commit',
-      'core/src/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
+      'core/src/engine/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
     ],
     [
       'quorum/joint_vote',
-      'core/src/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
+      'core/src/engine/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
     ],
     [
       'quorum/majority_commit',
-      'core/src/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
+      'core/src/engine/quorum.prop.test.ts: reachedByMajority returns the highest index that a quorum has reached',
     ],
     [
       'quorum/majority_vote',
-      'core/src/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
+      'core/src/engine/quorum.prop.test.ts: an election stays undecided only while the missing votes can change the result',
     ],
   ],
 };

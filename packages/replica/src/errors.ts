@@ -2,7 +2,16 @@
  * Errors of calls on a replica. Callers must distinguish two kinds. After a definite error, the command never takes
  * effect. After an unknown outcome, it may have taken effect.
  */
-import { type Effect, type EngineKind, type LogIndex, type NodeId, SynodError } from '@synod/core';
+import {
+  type Effect,
+  type EngineKind,
+  InvalidArgumentError,
+  type LogIndex,
+  type NodeId,
+  type Refusal,
+  SynodError,
+  unreachable,
+} from '@synod/core';
 
 /** This node is not the leader. Try the leader if one is known, or try again soon. Definite error. */
 export class NotLeaderError extends SynodError {
@@ -296,5 +305,39 @@ export class GradualChangeError extends SynodError {
     this.step = step;
     this.added = added;
     this.membershipIndex = membershipIndex;
+  }
+}
+
+/**
+ * Creates the error for a refusal.
+ *
+ * @param refusal - Refusal of the engine.
+ */
+export function refusalError(refusal: Refusal): SynodError {
+  if (refusal.effect === 'unknown') return new OutcomeUnknownError(refusal.reason);
+  switch (refusal.code) {
+    case 'NOT_LEADER':
+    case 'NO_LEADER':
+      return new NotLeaderError(refusal.reason, refusal.leader);
+    case 'OVERLOADED':
+      return new OverloadedError(refusal.reason);
+    case 'TOO_LARGE':
+      return new CommandTooLargeError(refusal.reason);
+    case 'SUPERSEDED':
+      return new SupersededError(refusal.reason);
+    case 'OUTCOME_UNKNOWN':
+      return new OutcomeUnknownError(refusal.reason);
+    case 'NOT_READY':
+      return new NotReadyError(refusal.reason);
+    case 'CONFLICT':
+      return new ConflictError(refusal.reason);
+    case 'INVALID':
+      return new InvalidArgumentError(refusal.reason);
+    case 'ABORTED':
+      return new TimedOutError(refusal.reason);
+    case 'UNSUPPORTED':
+      return new UnsupportedError(refusal.reason);
+    default:
+      return unreachable(refusal.code);
   }
 }

@@ -26,12 +26,6 @@ export {
   UnsupportedError,
 } from './errors.js';
 export type { HostEvent, HostEventListener, RuntimeEvent } from './events.js';
-export { changeMembershipWhenCaughtUp, type GradualChangeOptions } from './gradual-change.js';
-export type { AdmissionStatus, HostOptions, HostStatus, ReplicaHost } from './host.js';
-export type { ReplicaLimits } from './limits.js';
-export { changeMembers, type MemberChangeOptions } from './member-change.js';
-export { type MemberPlan, type MemberUpdate, planMember, planRemoval } from './member-plan.js';
-export type { PeerMismatch } from './peer-identities.js';
 export type {
   Applied,
   BoundedAnswer,
@@ -45,6 +39,12 @@ export type {
   ReplicaMetrics,
   ReplicaState,
   ReplicaStatus,
-} from './replica.js';
-export { openReplicaHost } from './replica-host.js';
-export { systemClock, systemDefer } from './system-clock.js';
+} from './group/replica.js';
+export type { AdmissionStatus, HostOptions, HostStatus, ReplicaHost } from './host/host.js';
+export type { PeerMismatch } from './host/peer-identities.js';
+export { openReplicaHost } from './host/replica-host.js';
+export type { ReplicaLimits } from './limits.js';
+export { changeMembershipWhenCaughtUp, type GradualChangeOptions } from './members/gradual-change.js';
+export { changeMembers, type MemberChangeOptions } from './members/member-change.js';
+export { type MemberPlan, type MemberUpdate, planMember, planRemoval } from './members/member-plan.js';
+export { systemClock, systemDefer } from './scheduling.js';

@@ -1,7 +1,7 @@
 /** Timing of the leadership transfers and snapshots that a full disk causes. */
 import { SynodError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { DiskSpaceWatch } from '../src/disk-space-watch.js';
+import { DiskSpaceWatch } from '../src/host/disk-space-watch.js';
 import { add } from './counter.js';
 import { settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { type HostMessage, hostGroup, readHostMessages, writeHostMessage } from '../src/host-payload.js';
+import { type HostMessage, hostGroup, readHostMessages, writeHostMessage } from '../src/host/host-payload.js';
 import { settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 

@@ -5,7 +5,7 @@
 import { isSynodError, type NodeId, Random } from '@synod/core';
 import { checkHistory, History, register } from '@synod/linearizability';
 import { describe, expect, it } from 'vitest';
-import { hostGroup } from '../src/host-payload.js';
+import { hostGroup } from '../src/host/host-payload.js';
 import { ManyGroups } from './many-groups.js';
 
 const groups = 3;

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { hostGroup } from '../src/host-payload.js';
+import { hostGroup } from '../src/host/host-payload.js';
 import { add } from './counter.js';
 import { ManyGroups, type ManyOptions } from './many-groups.js';
 

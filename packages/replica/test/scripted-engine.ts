@@ -21,7 +21,7 @@ import {
   type TransportHandler,
   writeMembership,
 } from '@synod/core';
-import { hostGroup } from '../src/host-payload.js';
+import { hostGroup } from '../src/host/host-payload.js';
 
 /** A message of the scripted engine. */
 export interface Note {

@@ -4,7 +4,6 @@
  */
 import { ByteReader, createMembership, type Lane, type SnapshotMeta, type Transport } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import { type ReplicaSettings, resolveLimits } from '../src/limits.js';
 import {
   payloadKinds,
   readSnapshotBegin,
@@ -13,11 +12,11 @@ import {
   readSnapshotRestart,
   readSnapshotResume,
   readSnapshotSeal,
-} from '../src/payload.js';
-import { SendRate } from '../src/send-rate.js';
-import { SnapshotReceiver } from '../src/snapshot-receiver.js';
-import { SnapshotSender } from '../src/snapshot-sender.js';
-import { SnapshotStore } from '../src/snapshot-store.js';
+} from '../src/group/payload.js';
+import { type ReplicaSettings, resolveLimits } from '../src/limits.js';
+import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';
+import { SendRate, SnapshotSender } from '../src/snapshots/snapshot-sender.js';
+import { SnapshotStore } from '../src/snapshots/snapshot-store.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
 
 const membership = createMembership(['a', 'b']);

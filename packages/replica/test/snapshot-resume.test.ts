@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { SendRate } from '../src/send-rate.js';
+import { SendRate } from '../src/snapshots/snapshot-sender.js';
 import { add } from './counter.js';
 import { eventually, TestCluster } from './raft-cluster.js';
 import { settled } from './scripted-engine.js';

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readSnapshotProgress } from '../src/payload.js';
+import { readSnapshotProgress } from '../src/group/payload.js';
 import { settled } from './scripted-engine.js';
 import { bytesOf, meta, openTransfer, settings, stored, storeWith } from './snapshot-line.js';
 

@@ -2,9 +2,9 @@
 
 import { ByteWriter, createMembership } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
-import { hostGroup, writeHostMessage } from '../src/host-payload.js';
+import { StateCheck } from '../src/group/state-check.js';
+import { hostGroup, writeHostMessage } from '../src/host/host-payload.js';
 import type { RuntimeEvent } from '../src/index.js';
-import { StateCheck } from '../src/state-check.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';

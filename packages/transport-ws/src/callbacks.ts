@@ -2,10 +2,24 @@
  * Calls the user's code. Every function that the user supplies is called through this guard, so that an exception in it
  * neither reaches the transport nor ends the process. A failure is reported as an event `callbackFailed`, or as a
  * process warning if there is no `onEvent` or `onEvent` itself failed.
+ *
+ * The user's clock and random source are guarded too: their exceptions and invalid return values cannot stop or speed
+ * up the transport. So are the listeners of the abort signals that handlers receive. If such a listener throws, Node.js
+ * rethrows the error as an uncaught exception and the process ends, and a peer can abort a call at any time.
  */
-import { type CallbackFailure, CallbackGuard, parseFunction } from '@synod/core';
+import {
+  type CallbackFailure,
+  CallbackGuard,
+  type Clock,
+  describeValue,
+  InvalidArgumentError,
+  parseFunction,
+  parseFunctions,
+  type Random,
+  timerDelayMs,
+} from '@synod/core';
 import type { TransportEvent } from './events.js';
-import { printable } from './handshake-frames.js';
+import { printable } from './handshake/handshake-frames.js';
 
 /**
  * Minimum time between two failure reports for the same callback. Without it, a callback could cause a report for every
@@ -65,4 +79,133 @@ function warn(message: string): void {
   if (typeof process === 'object' && typeof process.emitWarning === 'function')
     process.emitWarning(message, { type: 'SynodTransportWarning' });
   else console.warn(message);
+}
+
+/** Monotonic time in milliseconds, and timers of the platform. */
+export const platformClock: Clock = {
+  now: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, timerDelayMs(delayMs));
+    return () => clearTimeout(timer);
+  },
+};
+
+/**
+ * Guards the user's clock. If `now` goes backwards or does not return a finite number, its last valid result is used
+ * instead. If a timer cannot be set, it is set on the platform's clock.
+ *
+ * @param clock - The user's clock.
+ * @param callbacks - Receives the failures.
+ * @throws InvalidArgumentError when the clock lacks a function.
+ */
+export function guardClock(clock: Clock, { guard }: Callbacks): Clock {
+  parseFunctions(clock, 'clock', ['now', 'after']);
+  let latestMs = 0;
+  return {
+    now() {
+      const reading = guard.run('clock.now', () => clock.now());
+      if (!Number.isFinite(reading)) guard.report('clock.now', wrongAnswer('clock.now', reading, 'a number'));
+      else if (reading !== undefined && reading > latestMs) latestMs = reading;
+      return latestMs;
+    },
+    after(delayMs, callback) {
+      const delay = timerDelayMs(delayMs);
+      const cancel: unknown = guard.run('clock.after', () => clock.after(delay, callback));
+      if (typeof cancel === 'function') return () => void guard.run('clock.after', () => cancel());
+      guard.report('clock.after', wrongAnswer('clock.after', cancel, 'a function that cancels the timer'));
+      return platformClock.after(delay, callback);
+    },
+  };
+}
+
+/**
+ * Creates the jitter source for one purpose.
+ *
+ * @param random - The random source of the transport.
+ * @param label - Name of the purpose. Different names give different numbers.
+ * @param callbacks - Receives the failures.
+ * @returns A function that returns a number from 0 (included) to 1 (excluded). Uses `Math.random` if the source fails.
+ */
+export function jitterOf(random: Random, label: string, { guard }: Callbacks): () => number {
+  const source = guard.run('random.fork', () => random.fork(label));
+  return () => {
+    const draw: unknown = source && guard.run('random.float', () => source.float());
+    if (typeof draw === 'number' && draw >= 0 && draw < 1) return draw;
+    guard.report('random.float', wrongAnswer('random.float', draw, 'a number from 0 to below 1'));
+    return Math.random();
+  };
+}
+
+function wrongAnswer(callback: string, answer: unknown, allowed: string): InvalidArgumentError {
+  return new InvalidArgumentError(`${callback} returned ${describeValue(answer)}: it must return ${allowed}`);
+}
+
+type Listener = Parameters<AbortSignal['addEventListener']>[1];
+
+/**
+ * Creates a controller whose signal reports exceptions of its listeners.
+ *
+ * @param guard - Calls the listeners.
+ */
+export function createGuardedController(guard: CallbackGuard): AbortController {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const add = signal.addEventListener.bind(signal);
+  const remove = signal.removeEventListener.bind(signal);
+  /** Wrapper function of each listener, so that a listener can be removed and is not added twice. */
+  const wrappers = new WeakMap<object, (event: Event) => void>();
+  const wrapperOf = (listener: Listener): Listener => {
+    if ((typeof listener !== 'function' && typeof listener !== 'object') || listener === null)
+      return listener;
+    const known = wrappers.get(listener);
+    if (known !== undefined) return known;
+    const wrapper = (event: Event): void =>
+      void guard.run('abort listener', () =>
+        typeof listener === 'function' ? listener.call(signal, event) : listener.handleEvent(event),
+      );
+    wrappers.set(listener, wrapper);
+    return wrapper;
+  };
+  let onabort: AbortSignal['onabort'] = null;
+  Object.defineProperties(signal, {
+    addEventListener: {
+      value: (type: string, listener: Listener, options?: Parameters<typeof add>[2]) =>
+        add(type, wrapperOf(listener), options),
+    },
+    removeEventListener: {
+      value: (type: string, listener: Listener, options?: Parameters<typeof remove>[2]) =>
+        remove(type, wrapperOf(listener), options),
+    },
+    onabort: {
+      get: () => onabort,
+      set: (listener: AbortSignal['onabort']) => {
+        if (typeof onabort === 'function') remove('abort', wrapperOf(onabort));
+        onabort = typeof listener === 'function' ? listener : null;
+        if (onabort !== null) add('abort', wrapperOf(onabort));
+      },
+    },
+  });
+  return controller;
+}
+
+/**
+ * Checks that a caller's value is an abort signal, possibly from another realm.
+ *
+ * @param signal - The signal.
+ * @throws InvalidArgumentError when it is neither `undefined` nor an `AbortSignal`.
+ */
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal === undefined) return;
+  const given: unknown = signal;
+  const isSignal =
+    typeof given === 'object' &&
+    given !== null &&
+    'aborted' in given &&
+    typeof given.aborted === 'boolean' &&
+    'addEventListener' in given &&
+    typeof given.addEventListener === 'function' &&
+    'removeEventListener' in given &&
+    typeof given.removeEventListener === 'function';
+  if (!isSignal)
+    throw new InvalidArgumentError(`signal is ${describeValue(given)}: it must be an AbortSignal`);
 }

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { createAuthority, issueCertificate } from './certificates.js';
-import { certificateNames } from './transport-tls.js';
+import { certificateNames } from './handshake/transport-tls.js';
 
 const authority = createAuthority({ name: 'orders', days: 10 });
 

@@ -24,14 +24,15 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+
+export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js';
+export type { Failure } from './calls/exchange-items.js';
+export type { CallHandler, IncomingCall } from './calls/incoming-calls.js';
+export type { CallOptions } from './calls/outgoing-calls.js';
 export type { DropReason, RejectReason, TransportEvent } from './events.js';
-export { ExchangeError, type ExchangeErrorCode } from './exchange-error.js';
-export type { Failure } from './exchange-items.js';
-export type { ExchangeLimits } from './exchange-limits.js';
-export type { HandshakeRateLimits } from './handshake-rate.js';
-export type { CallHandler, IncomingCall } from './incoming-calls.js';
-export { TransportListenError } from './listen-error.js';
-export type { NodeExchange } from './node-exchange.js';
+export type { Pem, TransportTls } from './handshake/transport-tls.js';
+export { TransportListenError } from './listener/listener.js';
+export type { HandshakeRateLimits } from './listener/listener-limits.js';
 export { createWebSocketTransport } from './node-transport.js';
 export {
   defaultTransportLimits,
@@ -41,8 +42,5 @@ export {
   type TransportLimits,
   type WebSocketTransportOptions,
 } from './options.js';
-export type { CallOptions } from './outgoing-calls.js';
-export type { RefusalReason } from './refusals.js';
 export type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
-export type { PeerStats, TransportStats } from './transport-stats.js';
-export type { Pem, TransportTls } from './transport-tls.js';
+export type { PeerStats, RefusalReason, TransportStats } from './transport-stats.js';

@@ -1,10 +1,10 @@
 /** Transport for Node.js, based on the package `ws`. */
 import { WebSocket } from 'ws';
-import { Listener } from './listener.js';
+import { parseTokens, TokenProof } from './handshake/token-proof.js';
+import { TlsIdentity } from './handshake/transport-tls.js';
+import { Listener } from './listener/listener.js';
 import { parseOptions, socketOptions, type WebSocketTransportOptions } from './options.js';
-import { parseTokens, TokenProof } from './token-proof.js';
 import type { WebSocketTransport } from './transport-contract.js';
-import { TlsIdentity } from './transport-tls.js';
 import { SocketTransport } from './websocket-transport.js';
 
 /**

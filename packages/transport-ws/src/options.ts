@@ -16,16 +16,14 @@ import {
   Random,
   timerDelayMsMax,
 } from '@synod/core';
-import { Callbacks } from './callbacks.js';
+import { Callbacks, guardClock, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
-import { checkExchangeLimits, defaultExchangeLimits, type ExchangeLimits } from './exchange-limits.js';
-import { guardClock, platformClock } from './guarded-sources.js';
-import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake-frames.js';
-import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './handshake-rate.js';
-import type { TransportTls } from './transport-tls.js';
+import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
+import type { TransportTls } from './handshake/transport-tls.js';
+import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './listener/listener-limits.js';
 
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */
-export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
+export interface TransportLimits extends HandshakeRateLimits {
   /**
    * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. A peer that sends a larger frame is
    * disconnected, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
@@ -54,11 +52,18 @@ export interface TransportLimits extends ExchangeLimits, HandshakeRateLimits {
    * handshake. 1 to 2^31 - 1. Default 5000.
    */
   readonly handshakeTimeoutMs: number;
+  /** Maximum number of open calls between this node and a peer, in each direction. 1 to 2^20. Default 1024. */
+  readonly callsOpenMax: number;
+  /** Maximum total size of the payloads of a peer's open calls, in bytes; at least `frameBytesMax`. Default 16 MiB. */
+  readonly callBytesMax: number;
+  /** Default timeout of a call, in milliseconds. 1 to 2^31 - 1. Default 10000. */
+  readonly callTimeoutMs: number;
+  /** Maximum size of a peer's queue of calls and answers, in bytes; at least `frameBytesMax`. Default 8 MiB. */
+  readonly callLaneBytesMax: number;
 }
 
 /** Default limits. */
 export const defaultTransportLimits: TransportLimits = {
-  ...defaultExchangeLimits,
   ...defaultHandshakeRateLimits,
   frameBytesMax: 4 * 1024 * 1024,
   protocolLaneBytesMax: 16 * 1024 * 1024,
@@ -66,6 +71,10 @@ export const defaultTransportLimits: TransportLimits = {
   socketBytesMax: 1024 * 1024,
   pendingHandshakesMax: 64,
   handshakeTimeoutMs: 5000,
+  callsOpenMax: 1024,
+  callBytesMax: 16 * 1024 * 1024,
+  callTimeoutMs: 10_000,
+  callLaneBytesMax: 8 * 1024 * 1024,
 };
 
 /** Address on which the transport listens. */
@@ -271,7 +280,10 @@ function parseLimits(given: Partial<TransportLimits>): TransportLimits {
   parseInteger(limits.pendingHandshakesMax, 'limits.pendingHandshakesMax', 1, 65536);
   parseInteger(limits.handshakeTimeoutMs, 'limits.handshakeTimeoutMs', 1, timerDelayMsMax);
   for (const name of rateLimitNames) parseInteger(limits[name], `limits.${name}`, 1, 1_000_000);
-  checkExchangeLimits(limits, frameBytesMax);
+  parseInteger(limits.callsOpenMax, 'limits.callsOpenMax', 1, 2 ** 20);
+  parseInteger(limits.callBytesMax, 'limits.callBytesMax', frameBytesMax, 2 ** 40);
+  parseInteger(limits.callTimeoutMs, 'limits.callTimeoutMs', 1, timerDelayMsMax);
+  parseInteger(limits.callLaneBytesMax, 'limits.callLaneBytesMax', frameBytesMax, bytesMax);
   return limits;
 }
 

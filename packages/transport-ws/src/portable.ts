@@ -4,12 +4,12 @@
  * @packageDocumentation
  */
 import type { Defer, NodeId } from '@synod/core';
+import type { PeerSocket } from './connection/peer-socket.js';
 import { parseOptions, type WebSocketTransportOptions } from './options.js';
-import type { PeerSocket } from './peer-socket.js';
 import type { WebSocketTransport } from './transport-contract.js';
 import { SocketTransport } from './websocket-transport.js';
 
-export type { PeerSocket, PeerSocketEvents } from './peer-socket.js';
+export type { PeerSocket, PeerSocketEvents } from './connection/peer-socket.js';
 
 /** Opens and accepts the sockets of one node. */
 export interface SocketProvider {

@@ -3,9 +3,10 @@
  * graceful shutdown.
  */
 import type { Lane, NodeId, PeerAddress, Transport } from '@synod/core';
-import type { NodeExchange } from './node-exchange.js';
+import type { CallHandler } from './calls/incoming-calls.js';
+import type { CallOptions } from './calls/outgoing-calls.js';
+import type { TransportTls } from './handshake/transport-tls.js';
 import type { TransportStats } from './transport-stats.js';
-import type { TransportTls } from './transport-tls.js';
 
 /** Address on which a transport listens. */
 export interface ListenAddress {
@@ -30,9 +31,37 @@ export interface CloseOptions {
 }
 
 /** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */
-export interface WebSocketTransport extends Transport, NodeExchange {
+export interface WebSocketTransport extends Transport {
   /** The address on which it listens; `undefined` before it is started and after it is closed. */
   readonly address: ListenAddress | undefined;
+  /**
+   * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
+   * aborted, the connection is lost, or the transport is closed.
+   *
+   * @param peer - The peer to call.
+   * @param method - Name of the peer's handler, 1 to 128 bytes of UTF-8.
+   * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied.
+   * @param options - Timeout and abort signal.
+   * @returns The handler's answer.
+   * @throws ExchangeError (as a rejection), whose `effect` tells whether the handler may have run.
+   * @throws InvalidArgumentError (as a rejection) when the name or an option is invalid.
+   *
+   * @example
+   * ```ts
+   * b.handle('add', ({ payload }) => Uint8Array.of((payload[0] ?? 0) + (payload[1] ?? 0)));
+   * await a.call('b', 'add', Uint8Array.of(2, 3), { timeoutMs: 500 }); // Uint8Array [5]
+   * ```
+   */
+  call(peer: NodeId, method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Registers the handler for calls of a method from any peer.
+   *
+   * @param method - Its name, 1 to 128 bytes of UTF-8.
+   * @param handler - The handler.
+   * @returns A function that removes the handler.
+   * @throws InvalidArgumentError when the name is invalid or already has a handler.
+   */
+  handle(method: string, handler: CallHandler): () => void;
   /**
    * Replaces the list of peers. Connections to removed peers are closed. If the address of a peer changed and this node
    * is the one that connects, it reconnects. All other connections stay.

@@ -7,6 +7,7 @@ import {
   checkLane,
   checkPayload,
   describeValue,
+  encodeUtf8,
   type GroupId,
   guardHandler,
   type HelloRefusal,
@@ -17,27 +18,35 @@ import {
   type NodeId,
   type PeerAddress,
   type PeerHello,
+  parseBytes,
+  parseFunction,
   parseInteger,
+  parseNodeId,
   parseObject,
   type TransportHandler,
   timerDelayMsMax,
 } from '@synod/core';
-import { Connection, type ConnectionOwner } from './connection.js';
+import { checkSignal } from './callbacks.js';
+import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
+import { methodNameBytesMax } from './calls/exchange-items.js';
+import type { CallHandler } from './calls/incoming-calls.js';
+import { type CallOptions, deadlineOf, notConnected } from './calls/outgoing-calls.js';
+import { Connection, type ConnectionOwner } from './connection/connection.js';
+import { payloadBytesMaxOf } from './connection/lane-queue.js';
+import { PeerLink } from './connection/peer-link.js';
+import type { PeerSocket, Platform, RemoteEnd, TransportListener } from './connection/peer-socket.js';
 import type { DropReason } from './events.js';
-import { definiteFailure } from './exchange-error.js';
-import { Handshake, type HandshakeRole } from './handshake.js';
-import type { CallHandler } from './incoming-calls.js';
-import { payloadBytesMaxOf } from './lane-queue.js';
-import { TransportExchange } from './node-exchange.js';
+import { Handshake, type HandshakeRole } from './handshake/handshake.js';
+import type { TransportTls } from './handshake/transport-tls.js';
+import { PendingHandshakes } from './listener/listener-limits.js';
 import { parsePeers, type TransportSettings } from './options.js';
-import type { CallOptions } from './outgoing-calls.js';
-import { PeerLink } from './peer-link.js';
-import type { PeerSocket, Platform, RemoteEnd, TransportListener } from './peer-socket.js';
-import { PendingHandshakes } from './pending-handshakes.js';
-import { Refusals, removedDuringHandshake } from './refusals.js';
 import type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
-import { TransportCounters, type TransportStats } from './transport-stats.js';
-import type { TransportTls } from './transport-tls.js';
+import {
+  Refusals,
+  removedDuringHandshake,
+  TransportCounters,
+  type TransportStats,
+} from './transport-stats.js';
 
 interface Running {
   readonly handler: TransportHandler;
@@ -50,7 +59,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   readonly payloadBytesMax: number;
   readonly #settings: TransportSettings;
   readonly #platform: Platform;
-  readonly #exchange: TransportExchange;
+  /** Handlers of calls by method name. Stored in a map and not in an object, because `__proto__` is a valid name. */
+  readonly #handlers = new Map<string, CallHandler>();
   readonly #counters = new TransportCounters();
   readonly #refusals: Refusals;
   readonly #pendingHandshakes: PendingHandshakes;
@@ -76,12 +86,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.#platform = platform;
     const { clock, limits } = settings;
     this.payloadBytesMax = payloadBytesMaxOf(limits.frameBytesMax);
-    this.#exchange = new TransportExchange(clock, limits.callTimeoutMs, {
-      connectionTo: (peer) => this.#links.get(peer)?.connection,
-      lastFailure: (peer) => this.#links.get(peer)?.lastFailure,
-      refusal: () =>
-        this.#draining ? definiteFailure('CLOSED', `${this.local} is closed or shutting down`) : undefined,
-    });
     this.#refusals = new Refusals(clock, settings.onEvent);
     this.#pendingHandshakes = new PendingHandshakes(
       clock,
@@ -154,12 +158,27 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return this.#links.get(peer)?.connection?.room(lane) ?? false;
   }
 
-  call(peer: NodeId, method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
-    return this.#exchange.call(peer, method, payload, options);
+  async call(
+    peer: NodeId,
+    method: string,
+    payload: Uint8Array,
+    options: CallOptions = {},
+  ): Promise<Uint8Array> {
+    checkMethodName(method);
+    parseBytes(payload, 'payload');
+    const deadlineMs = this.#deadlineOf(options);
+    return this.#exchangeWith(peer, method).outgoing.call(method, payload, deadlineMs, options.signal);
   }
 
   handle(method: string, handler: CallHandler): () => void {
-    return this.#exchange.handle(method, handler);
+    checkMethodName(method);
+    parseFunction(handler, 'handler');
+    if (this.#handlers.has(method))
+      throw new InvalidArgumentError(`${JSON.stringify(method)} already has a handler: remove it first`);
+    this.#handlers.set(method, handler);
+    return () => {
+      if (this.#handlers.get(method) === handler) this.#handlers.delete(method);
+    };
   }
 
   updatePeers(peers: readonly PeerAddress[]): void {
@@ -209,6 +228,38 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     parseInteger(drainMs, 'drainMs', 0, timerDelayMsMax);
     this.#closing ??= this.#shutDown(drainMs);
     return this.#closing;
+  }
+
+  #deadlineOf(options: CallOptions): number {
+    const { timeoutMs, deadline, signal } = parseObject(options, 'options');
+    checkSignal(signal);
+    if (timeoutMs !== undefined) parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+    if (deadline !== undefined && (typeof deadline !== 'number' || Number.isNaN(deadline)))
+      throw new InvalidArgumentError(
+        `deadline is ${describeValue(deadline)}: it must be a time in milliseconds, as returned by the clock`,
+      );
+    return deadlineOf(options, this.#settings.clock.now(), this.#settings.limits.callTimeoutMs);
+  }
+
+  #exchangeWith(peer: NodeId, method: string) {
+    if (this.#draining) {
+      const failure = definiteFailure('CLOSED', `${this.local} is closed or shutting down`);
+      throw new ExchangeError(peer, method, failure);
+    }
+    const link = this.#links.get(peer);
+    const exchange = link?.connection?.exchange;
+    if (exchange === undefined) {
+      const failure = notConnected(parseNodeId(peer, 'the peer'), link?.lastFailure);
+      throw new ExchangeError(peer, method, failure);
+    }
+    if (exchange.isPeerDraining) {
+      const failure = definiteFailure(
+        'DRAINING',
+        `${peer} is shutting down and accepts no new calls: use another node`,
+      );
+      throw new ExchangeError(peer, method, failure);
+    }
+    return exchange;
   }
 
   async #listen(listener: TransportListener): Promise<void> {
@@ -294,7 +345,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       owner: this,
       settings: this.#settings,
       platform: this.#platform,
-      handlers: this.#exchange.handlers,
+      handlers: this.#handlers,
       counters: this.#counters,
     });
     this.#connections.set(connection, link);
@@ -389,6 +440,14 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   #notifyIfAllClosed(): void {
     if (this.#connections.size === 0) this.#onAllClosed?.();
   }
+}
+
+function checkMethodName(name: string): void {
+  const bytes = typeof name === 'string' && name.length <= methodNameBytesMax ? encodeUtf8(name).length : 0;
+  if (bytes >= 1 && bytes <= methodNameBytesMax) return;
+  throw new InvalidArgumentError(
+    `the method name has ${typeof name === 'string' ? `${name.length} characters` : `type ${typeof name}`}: it must be a string of 1 to ${methodNameBytesMax} bytes`,
+  );
 }
 
 async function settled(promise: Promise<void> | undefined): Promise<boolean> {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { sealHello, sealProof, sealWelcome } from '../src/handshake-frames.js';
-import { parseTokens, TokenProof } from '../src/token-proof.js';
+import { sealHello, sealProof, sealWelcome } from '../src/handshake/handshake-frames.js';
+import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import { bytesOf, closeNodes, startNode, untilUp, urlOf } from './test-node.js';
 

@@ -3,8 +3,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import type { Clock } from '@synod/core';
 import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { platformClock } from '../src/guarded-sources.js';
-import { sealHello, sealWelcome } from '../src/handshake-frames.js';
+import { platformClock } from '../src/callbacks.js';
+import { sealHello, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { NetworkProxy } from './network-proxy.js';
 import { helloOfA, listenAsRawPeer } from './raw-peer.js';
 import {

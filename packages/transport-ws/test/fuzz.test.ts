@@ -5,11 +5,11 @@
 import { ByteWriter, DecodeError, Random } from '@synod/core';
 import { sealFrame } from '@synod/integrity';
 import { describe, expect, it } from 'vitest';
-import { BatchReader } from '../src/batch.js';
-import { readItem } from '../src/exchange-items.js';
-import { Handshake } from '../src/handshake.js';
-import { sealHello, sealProof, sealRefusal, sealWelcome } from '../src/handshake-frames.js';
-import { parseTokens, TokenProof } from '../src/token-proof.js';
+import { readItem } from '../src/calls/exchange-items.js';
+import { BatchReader } from '../src/connection/batch.js';
+import { Handshake } from '../src/handshake/handshake.js';
+import { sealHello, sealProof, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
+import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
 import { helloOfA } from './raw-peer.js';
 
 const inputs = Number(process.env.SYNOD_FUZZ_INPUTS ?? 4_000);

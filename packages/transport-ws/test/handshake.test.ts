@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { sealHello, sealRefusal, sealWelcome } from '../src/handshake-frames.js';
+import { sealHello, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { helloOfA, listenAsRawPeer, RawPeer } from './raw-peer.js';
 import {
   bytesOf,

@@ -5,7 +5,7 @@ import { Random } from '@synod/core';
 import { sealFrame } from '@synod/integrity';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { sealHello, sealWelcome } from '../src/handshake-frames.js';
+import { sealHello, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {
   bytesOf,

@@ -8,7 +8,7 @@ import {
   openHandshakeFrame,
   sealHello,
   sealWelcome,
-} from '../src/handshake-frames.js';
+} from '../src/handshake/handshake-frames.js';
 import { incarnationOf } from './test-node.js';
 
 /** One end of a connection, with all messages that it received. */

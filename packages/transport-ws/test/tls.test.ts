@@ -5,7 +5,7 @@ import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
-import { sealHello } from '../src/handshake-frames.js';
+import { sealHello } from '../src/handshake/handshake-frames.js';
 import type { TransportTls } from '../src/index.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {

@@ -1,8 +1,8 @@
 /** Encodes the complete in-memory state of an engine, so that a recording can begin while the engine runs. */
-import { ByteReader, ByteWriter } from '../bytes.js';
+import { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import { type ValueClasses, ValueReader, ValueWriter } from '../encoding/plain-values.js';
 import { DecodeError } from '../errors.js';
 import type { EngineKind } from '../ids.js';
-import { type ValueClasses, ValueReader, ValueWriter } from '../plain-values.js';
 import { Random } from '../random.js';
 import { Lease } from './lease.js';
 import { Memberships } from './memberships.js';

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export type { FieldVisitor, ValueClasses } from '../plain-values.js';
+export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
 export { type CheckpointFormat, readCheckpoint, writeCheckpoint } from './checkpoint.js';
 export {
   isBoundByLease,
@@ -15,17 +15,15 @@ export {
   leaseTicksLeft,
 } from './lease.js';
 export {
+  type EffectiveMembership,
+  encodeMembership,
+  holdsMembership,
+  Memberships,
   type Reason,
   reasonBehind,
   reasonConflict,
   reasonInvalid,
   reasonTooLarge,
-} from './membership-checks.js';
-export {
-  type EffectiveMembership,
-  encodeMembership,
-  holdsMembership,
-  Memberships,
 } from './memberships.js';
 export {
   type ElectionTimer,
@@ -40,13 +38,16 @@ export {
 export { Outbox } from './outbox.js';
 export { type FollowerReader, ReadBarriers, type ReadBatch, type Reader } from './read-barriers.js';
 export {
+  type EngineView,
+  type LeaderView,
+  leaderHint,
   readByLeader,
+  reasonNotLeader,
   receiveReadAnswer,
   refuseExcessRead,
   refuseRead,
   tickForwardedReads,
-} from './reads.js';
-export { type EngineView, type LeaderView, leaderHint, reasonNotLeader } from './refusals.js';
+} from './requests.js';
 export {
   abortTransfer,
   endTransfer,

@@ -14,9 +14,9 @@
  * - ticks that the process missed while it was suspended count too (the field `missed` of a tick input).
  */
 
-import type { FingerprintBuilder, FingerprintView } from '../fingerprint.js';
-import type { FieldVisitor } from '../plain-values.js';
-import type { EngineStatus } from '../status.js';
+import type { FingerprintBuilder, FingerprintView } from '../encoding/fingerprint.js';
+import type { FieldVisitor } from '../encoding/plain-values.js';
+import type { EngineStatus } from '../engine/status.js';
 import type { LeaseBound } from './options.js';
 
 /** The part of an engine's state on which leases depend. */

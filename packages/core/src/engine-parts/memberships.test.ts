@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../entry.js';
+import type { Entry } from '../engine/entry.js';
+import { createMembership, type Membership, sameMembership } from '../engine/membership.js';
 import { DecodeError } from '../errors.js';
-import { createMembership, type Membership, sameMembership } from '../membership.js';
 import { decodeMembership, encodeMembership, Memberships } from './memberships.js';
 
 const first = createMembership(['n1', 'n2', 'n3']);

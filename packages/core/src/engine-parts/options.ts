@@ -1,5 +1,5 @@
 /** Options that all engines have: timing and limits, with their ranges, defaults and reasons. */
-import type { EngineTiming } from '../engine.js';
+import type { EngineTiming } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import { parseInteger } from '../ids.js';
 import type { Random } from '../random.js';

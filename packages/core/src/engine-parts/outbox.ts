@@ -1,9 +1,9 @@
 /** Collects effects until the runtime takes them. */
-import type { DurableWrite } from '../durable.js';
-import type { Effects, EngineMessage, ReadReady, Refusal, SnapshotWork } from '../engine.js';
-import type { Entry } from '../entry.js';
-import type { EngineEvent } from '../events.js';
-import type { FingerprintBuilder } from '../fingerprint.js';
+import type { DurableWrite } from '../contracts/durable.js';
+import type { FingerprintBuilder } from '../encoding/fingerprint.js';
+import type { Effects, EngineMessage, ReadReady, Refusal, SnapshotWork } from '../engine/engine.js';
+import type { Entry } from '../engine/entry.js';
+import type { EngineEvent } from '../engine/events.js';
 
 const nothing: readonly never[] = Object.freeze([]);
 

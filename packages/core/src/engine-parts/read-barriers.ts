@@ -6,11 +6,11 @@
  * also carries the follower's restart counter (`startNumber`).
  */
 
-import type { ReadContext } from '../engine.js';
+import type { FingerprintBuilder, FingerprintView } from '../encoding/fingerprint.js';
+import type { FieldVisitor } from '../encoding/plain-values.js';
+import type { ReadContext } from '../engine/engine.js';
 import { invariant } from '../errors.js';
-import type { FingerprintBuilder, FingerprintView } from '../fingerprint.js';
 import type { LogIndex, NodeId } from '../ids.js';
-import type { FieldVisitor } from '../plain-values.js';
 
 /** A follower that requested a barrier for the reads of its callers. */
 export interface FollowerReader {

@@ -1,8 +1,8 @@
 /** The steps of a leadership transfer that do not depend on the protocol (Ongaro's dissertation §3.10). */
-import type { Refusal } from '../engine.js';
+import type { Refusal } from '../engine/engine.js';
+import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
-import type { Membership } from '../membership.js';
-import { type EngineView, leaderHint, reasonNotLeader } from './refusals.js';
+import { type EngineView, leaderHint, reasonNotLeader } from './requests.js';
 
 /** A leadership transfer in progress. */
 export interface Transfer {

@@ -13,11 +13,11 @@
  *
  * @packageDocumentation
  */
-export { ManualClock } from './manual-clock.js';
+
 export { MemoryNetwork, type MemoryNetworkOptions, type MemoryNetworkStats } from './memory-network.js';
 export {
   MemoryNodeStorage,
   type MemoryNodeStorageOptions,
   type MemoryStorageStats,
 } from './memory-storage.js';
-export { Timetable } from './timetable.js';
+export { ManualClock, Timetable } from './scheduling.js';

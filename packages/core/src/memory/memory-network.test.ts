@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { HelloRefusal, PeerHello, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
 import type { NodeId } from '../ids.js';
-import type { HelloRefusal, PeerHello, Transport, TransportHandler } from '../transport.js';
 import { MemoryNetwork } from './memory-network.js';
 
 /** A handler that records its calls. */

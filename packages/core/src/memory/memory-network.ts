@@ -2,15 +2,14 @@
  * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before they
  * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
  */
-import { parseFunction } from '../arguments.js';
-import { CallbackGuard } from '../callback-guard.js';
-import type { Defer } from '../clock.js';
+import { parseFunction } from '../checks/arguments.js';
+import { CallbackGuard } from '../checks/callback-guard.js';
+import { checkPayload, guardHandler } from '../checks/transport-checks.js';
+import type { Defer } from '../contracts/clock.js';
+import type { HelloRefusal, Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
-import { type NodeId, parseInteger, parseNodeId } from '../ids.js';
-import type { Lane, Transport } from '../transport.js';
-import { deferMicrotask } from './defer-microtask.js';
-import { MemoryLink } from './memory-link.js';
-import { MemoryTransport } from './memory-transport.js';
+import { type GroupId, type Incarnation, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { deferMicrotask } from './scheduling.js';
 
 /** Options of a {@link MemoryNetwork}. */
 export interface MemoryNetworkOptions {
@@ -210,4 +209,224 @@ function pair(left: NodeId, right: NodeId): string {
 
 function direction(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
+}
+
+/** Functions that a network provides to its transports. */
+export interface MemoryExchange {
+  /** Reports callbacks that fail. */
+  readonly guard: CallbackGuard;
+  started(transport: MemoryTransport): void;
+  closed(transport: MemoryTransport): void;
+  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean;
+  connected(): readonly NodeId[];
+}
+
+/** Handler and incarnation of a started transport. */
+interface StartedTransport {
+  readonly handler: TransportHandler;
+  readonly incarnation: Incarnation;
+}
+
+/** A {@link Transport} of a memory network. */
+class MemoryTransport implements Transport {
+  readonly local: NodeId;
+  readonly payloadBytesMax: number;
+  readonly #exchange: MemoryExchange;
+  #started: StartedTransport | undefined;
+  #closed = false;
+
+  constructor(local: NodeId, payloadBytesMax: number, exchange: MemoryExchange) {
+    this.local = local;
+    this.payloadBytesMax = payloadBytesMax;
+    this.#exchange = exchange;
+  }
+
+  /** Handler and incarnation; `undefined` before the start and after the close. */
+  get open(): StartedTransport | undefined {
+    return this.#started;
+  }
+
+  start(handler: TransportHandler, incarnation: Incarnation): Promise<void> {
+    // An exception in the executor rejects the promise.
+    return new Promise((resolve) => {
+      this.#start(handler, incarnation);
+      resolve();
+    });
+  }
+
+  #start(handler: TransportHandler, incarnation: Incarnation): void {
+    if (this.#closed || this.#started !== undefined) {
+      const state = this.#closed ? 'closed' : 'already started';
+      throw new InvalidArgumentError(
+        `the transport of ${this.local} is ${state}: a transport can be started only once`,
+      );
+    }
+    this.#started = { handler: guardHandler(handler, this.#exchange.guard), incarnation };
+    this.#exchange.started(this);
+  }
+
+  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
+    checkPayload(to, group, payload, lane, this.payloadBytesMax);
+    return this.#started !== undefined && this.#exchange.send(to, group, payload, lane);
+  }
+
+  connected(): readonly NodeId[] {
+    return this.#started === undefined ? [] : this.#exchange.connected();
+  }
+
+  close(): Promise<void> {
+    this.#started = undefined;
+    if (!this.#closed) {
+      this.#closed = true;
+      this.#exchange.closed(this);
+    }
+    return Promise.resolve();
+  }
+}
+
+/** A payload in flight. */
+export interface MemoryPayload {
+  readonly group: GroupId;
+  readonly bytes: Uint8Array;
+}
+
+interface Queued {
+  readonly payload: MemoryPayload;
+  readonly settle: (delivered: boolean) => void;
+}
+
+/** Payloads in flight to one of the two transports. */
+class Inbox {
+  readonly protocol: Queued[] = [];
+  readonly snapshot: Queued[] = [];
+  readonly bytes = { protocol: 0, snapshot: 0 };
+  isScheduled = false;
+
+  takeAll(): Queued[] {
+    this.bytes.protocol = 0;
+    this.bytes.snapshot = 0;
+    return [...this.protocol.splice(0), ...this.snapshot.splice(0)];
+  }
+}
+
+/**
+ * The connection between two memory transports: both sides send a hello message, and payloads then arrive in order.
+ * After a restart a node has a new transport, and so a new link.
+ */
+class MemoryLink {
+  readonly left: MemoryTransport;
+  readonly right: MemoryTransport;
+  readonly #defer: Defer;
+  readonly #toLeft = new Inbox();
+  readonly #toRight = new Inbox();
+  #state: 'down' | 'opening' | 'up' = 'down';
+  /** Number of the current connection attempt. Callbacks of earlier attempts see that it has changed and do nothing. */
+  #attempt = 0;
+  /** Settles when no call of `admit` is pending: the contract says that calls for one peer must not overlap. */
+  #admissions: Promise<unknown> = Promise.resolve();
+
+  constructor(left: MemoryTransport, right: MemoryTransport, defer: Defer) {
+    this.left = left;
+    this.right = right;
+    this.#defer = defer;
+  }
+
+  /** Whether both sides have accepted each other and the link was not cut since. */
+  get isUp(): boolean {
+    return this.#state === 'up';
+  }
+
+  /** Exchanges hellos, unless the link is up or being established. */
+  connect(): void {
+    if (this.#state !== 'down' || this.left.open === undefined || this.right.open === undefined) return;
+    this.#state = 'opening';
+    const attempt = ++this.#attempt;
+    const earlier = this.#admissions;
+    this.#defer(() => {
+      void earlier.then(() => this.#sendHello(attempt));
+    });
+  }
+
+  /** Cuts the link and drops all payloads in flight. Notifies the transports that are still open. */
+  disconnect(reason: string): void {
+    const wasUp = this.#state === 'up';
+    this.#state = 'down';
+    this.#attempt++;
+    for (const inbox of [this.#toLeft, this.#toRight]) {
+      for (const { settle } of inbox.takeAll()) settle(false);
+    }
+    if (!wasUp) return;
+    this.#defer(() => {
+      this.left.open?.handler.onPeerDown(this.right.local, reason);
+      this.right.open?.handler.onPeerDown(this.left.local, reason);
+    });
+  }
+
+  /** Returns the number of bytes in flight to one node in one lane. */
+  waitingBytes(to: NodeId, lane: Lane): number {
+    return this.#inbox(to).bytes[lane];
+  }
+
+  /** Sends a payload. The argument passed to `settle` tells whether the payload was delivered. */
+  send(to: NodeId, payload: MemoryPayload, lane: Lane, settle: (delivered: boolean) => void): void {
+    const inbox = this.#inbox(to);
+    inbox[lane].push({ payload, settle });
+    inbox.bytes[lane] += payload.bytes.length;
+    if (inbox.isScheduled) return;
+    inbox.isScheduled = true;
+    this.#defer(() => {
+      inbox.isScheduled = false;
+      this.#deliver(inbox);
+    });
+  }
+
+  #inbox(to: NodeId): Inbox {
+    return to === this.left.local ? this.#toLeft : this.#toRight;
+  }
+
+  #deliver(inbox: Inbox): void {
+    const [receiver, sender] = inbox === this.#toLeft ? [this.left, this.right] : [this.right, this.left];
+    for (const { payload, settle } of inbox.takeAll()) {
+      const handler = this.#state === 'up' ? receiver.open?.handler : undefined;
+      settle(handler !== undefined);
+      handler?.onPayload(sender.local, payload.group, payload.bytes);
+    }
+  }
+
+  #sendHello(attempt: number): void {
+    const { left, right } = this;
+    const [atLeft, atRight] = [left.open, right.open];
+    if (attempt !== this.#attempt || atLeft === undefined || atRight === undefined) return;
+    const answers = Promise.all([
+      atLeft.handler.admit({ id: right.local, incarnation: atRight.incarnation }),
+      atRight.handler.admit({ id: left.local, incarnation: atLeft.incarnation }),
+    ]);
+    this.#admissions = answers.catch(() => undefined);
+    void answers.then(
+      ([byLeft, byRight]) => {
+        if (attempt === this.#attempt) this.#answered(atLeft, byLeft, atRight, byRight);
+      },
+      () => {
+        // An `admit` handler failed, and the failure was already reported. As after a refusal, the connection is
+        // retried when a transport starts or the network heals.
+        if (attempt === this.#attempt) this.#state = 'down';
+      },
+    );
+  }
+
+  #answered(
+    atLeft: StartedTransport,
+    byLeft: HelloRefusal | undefined,
+    atRight: StartedTransport,
+    byRight: HelloRefusal | undefined,
+  ): void {
+    const accepted = byLeft === undefined && byRight === undefined;
+    this.#state = accepted ? 'up' : 'down';
+    if (byLeft !== undefined) atRight.handler.onRefused(this.left.local, byLeft);
+    if (byRight !== undefined) atLeft.handler.onRefused(this.right.local, byRight);
+    if (!accepted) return;
+    atLeft.handler.onPeerUp(this.right.local);
+    // The first handler may have closed the link during the call.
+    if (this.#state === 'up') atRight.handler.onPeerUp(this.left.local);
+  }
 }

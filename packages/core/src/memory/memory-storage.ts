@@ -2,8 +2,9 @@
  * In-memory storage that follows the contract of durable storage: writes become durable in order, writes that are
  * pending at the same time share one sync, and a crash loses everything that was not synced.
  */
-import type { Defer } from '../clock.js';
-import { describeValue } from '../describe-value.js';
+
+import { describeValue } from '../checks/describe-value.js';
+import type { Defer } from '../contracts/clock.js';
 import type {
   DurableWrite,
   GroupIdentity,
@@ -15,8 +16,8 @@ import type {
   SnapshotMeta,
   SnapshotReader,
   SnapshotWriter,
-} from '../durable.js';
-import { type Entry, entryBytes } from '../entry.js';
+} from '../contracts/durable.js';
+import { type Entry, entryBytes } from '../engine/entry.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
 import {
   type GroupId,
@@ -27,7 +28,7 @@ import {
   logStart,
   type NodeId,
 } from '../ids.js';
-import { deferMicrotask } from './defer-microtask.js';
+import { deferMicrotask } from './scheduling.js';
 
 /** Size of a write in addition to its entries and hard state. */
 const fixedBytes = 64;

@@ -3,10 +3,10 @@
  * length and checksum cover the header and body that follow. Every header names its engine and its position in the
  * recording, so files can be concatenated in any order.
  */
-import { ByteReader, type ByteWriter } from '../bytes.js';
+import { ByteReader, type ByteWriter } from '../encoding/bytes.js';
+import { readNodeId } from '../engine/membership.js';
 import { DecodeError } from '../errors.js';
 import type { EngineKind, NodeId } from '../ids.js';
-import { readNodeId } from '../membership.js';
 
 /** Origin and position of a block. */
 export interface BlockHeader {

@@ -1,9 +1,15 @@
 /** Records every step of an engine without changing its behaviour. */
-import { ByteWriter } from '../bytes.js';
-import type { ConsensusEngine, Effects, EngineInput, EngineMessage, MessageCodec } from '../engine.js';
+import { ByteWriter } from '../encoding/bytes.js';
+import {
+  type ConsensusEngine,
+  type Effects,
+  type EngineInput,
+  type EngineMessage,
+  type MessageCodec,
+  wrapEngine,
+} from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type LogIndex, parseInteger } from '../ids.js';
-import { wrapEngine } from '../wrap-engine.js';
 import { beginBlock, endBlock } from './blocks.js';
 import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 

@@ -6,9 +6,15 @@
  * @packageDocumentation
  */
 export type { SkippedBytes } from './blocks.js';
-export { type Divergence, findDivergence, type ReplicaHash } from './divergence.js';
 export { EngineRecorder, type RecorderOptions } from './engine-recorder.js';
-export { groupByCluster, type RecordedRun, readRecording } from './recorded-run.js';
+export {
+  type Divergence,
+  findDivergence,
+  groupByCluster,
+  type RecordedRun,
+  type ReplicaHash,
+  readRecording,
+} from './recorded-run.js';
 export {
   type ReplayDifference,
   type ReplayedRun,

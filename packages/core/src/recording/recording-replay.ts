@@ -1,7 +1,8 @@
 /** Replays a recorded run, and compares the engine's effects and fingerprints with the recorded ones. */
-import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine.js';
+
+import type { Fingerprint } from '../encoding/fingerprint.js';
+import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
-import type { Fingerprint } from '../fingerprint.js';
 import type { RecordedRun } from './recorded-run.js';
 import { hashEffects, type RunRecord } from './records.js';
 

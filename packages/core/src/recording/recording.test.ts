@@ -1,10 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { ByteReader, ByteWriter } from '../bytes.js';
-import type { ConsensusEngine, EngineMessage, MessageCodec } from '../engine.js';
+import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding/bytes.js';
+import { FingerprintBuilder } from '../encoding/fingerprint.js';
+import type { ConsensusEngine, EngineMessage, MessageCodec } from '../engine/engine.js';
+import { createMembership } from '../engine/membership.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
-import { FingerprintBuilder } from '../fingerprint.js';
-import { createMembership } from '../membership.js';
-import { decodeUtf8, encodeUtf8 } from '../utf8.js';
 import {
   EngineRecorder,
   type EngineStep,

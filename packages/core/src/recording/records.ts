@@ -2,12 +2,12 @@
  * The records in a block of a recording. Each record starts with the time since the previous record (in microseconds),
  * followed by a tag that gives its type.
  */
-import { ByteReader, type ByteWriter } from '../bytes.js';
-import type { Effects, EngineInput, EngineMessage, MessageCodec } from '../engine.js';
+import { ByteReader, type ByteWriter } from '../encoding/bytes.js';
+import type { Fingerprint } from '../encoding/fingerprint.js';
+import { ValueReader, ValueWriter } from '../encoding/plain-values.js';
+import type { Effects, EngineInput, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { DecodeError, unreachable } from '../errors.js';
-import type { Fingerprint } from '../fingerprint.js';
 import type { LogIndex } from '../ids.js';
-import { ValueReader, ValueWriter } from '../plain-values.js';
 import { type Block, mix } from './blocks.js';
 
 /**

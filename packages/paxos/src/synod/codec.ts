@@ -1,10 +1,11 @@
 /**
- * Binary encoding of Synod messages. Each message begins with its type number. Sender and receiver are known from the
- * connection.
+ * Binary encoding of Synod messages and of the durable record of a node. Each message begins with its type number.
+ * Sender and receiver are known from the connection. A record consists of format version, promised ballot, last vote
+ * and decision.
  */
 import {
-  type ByteReader,
-  type ByteWriter,
+  ByteReader,
+  ByteWriter,
   DecodeError,
   type MessageCodec,
   type NodeId,
@@ -76,13 +77,13 @@ export const synodMessageCodec: Pick<MessageCodec<SynodMessage>, 'encode' | 'dec
 };
 
 /** Writes a vote or its absence. */
-export function writeVote(writer: ByteWriter, vote: SynodVote | undefined): void {
+function writeVote(writer: ByteWriter, vote: SynodVote | undefined): void {
   writer.varint(vote?.ballot ?? 0);
   if (vote !== undefined) writer.bytes(vote.value);
 }
 
 /** Reads a vote written by {@link writeVote}. */
-export function readVote(reader: ByteReader): SynodVote | undefined {
+function readVote(reader: ByteReader): SynodVote | undefined {
   const ballot = reader.varint();
   if (ballot === 0) return undefined;
   return { ballot: checkedBallot(ballot), value: reader.bytes() };
@@ -100,4 +101,49 @@ function readBallot(reader: ByteReader): Term {
 function checkedBallot(number: number): Term {
   if (!isBallot(number)) throw new DecodeError(`${number} is not a ballot`);
   return number;
+}
+
+/** The durable record of a Synod node. */
+export interface SynodRecord {
+  /** Highest ballot promised, including this node's own ballots; 0 for none. */
+  readonly promised: Term;
+  /** The last vote. */
+  readonly vote: SynodVote | undefined;
+  /** The chosen value, if this node knows it. */
+  readonly decided: Uint8Array | undefined;
+}
+
+const formatVersion = 1;
+
+/** Encodes a record. */
+export function encodeSynodRecord({ promised, vote, decided }: SynodRecord): Uint8Array {
+  const writer = new ByteWriter(64);
+  writer.u8(formatVersion);
+  writer.varint(promised);
+  writeVote(writer, vote);
+  writer.boolean(decided !== undefined);
+  if (decided !== undefined) writer.bytes(decided);
+  return writer.copy();
+}
+
+/**
+ * Decodes the durable record of a Synod node.
+ *
+ * @param bytes - The record of a {@link SynodSave}.
+ * @returns The decoded record. Its byte arrays are views into `bytes`.
+ * @throws DecodeError when the bytes are not a record of a known version.
+ */
+export function decodeSynodRecord(bytes: Uint8Array): SynodRecord {
+  const reader = new ByteReader(bytes);
+  const version = reader.u8();
+  if (version !== formatVersion) {
+    throw new DecodeError(
+      `synod record has format version ${version}: this release reads version ${formatVersion}`,
+    );
+  }
+  const promised = reader.varint();
+  const vote = readVote(reader);
+  const decided = reader.boolean() ? reader.bytes() : undefined;
+  reader.end();
+  return { promised, vote, decided };
 }

@@ -5,6 +5,7 @@
  * A node's acceptor answers the local proposer directly. These answers do not use the network, but like all answers
  * they are delivered only once the acceptor's state is durable.
  */
+
 import {
   type Fingerprint,
   FingerprintBuilder,
@@ -12,21 +13,144 @@ import {
   InvalidArgumentError,
   invariant,
   type Member,
+  type Membership,
   type NodeId,
+  parseInteger,
+  parseNodeId,
   Random,
   type Term,
   unreachable,
   votersOf,
 } from '@synod/core';
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
-import { QuorumSystem } from '../quorum-system.js';
+import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';
-import type { SynodEffects, SynodInput, SynodOutcome, SynodSave, SynodStatus } from './effects.js';
+import { decodeSynodRecord, encodeSynodRecord } from './codec.js';
 import { Learner } from './learner.js';
 import type { SynodAccept, SynodMessage, SynodPrepare, SynodPromise, SynodRefused } from './messages.js';
-import { resolveOptions, type SynodOptions, type SynodSettings } from './options.js';
 import { Proposer } from './proposer.js';
-import { decodeSynodRecord, encodeSynodRecord } from './synod-record.js';
+
+/** An input of a Synod node. */
+export type SynodInput =
+  /** Propose a value. If this node has already proposed one, the first is kept. */
+  | { readonly type: 'propose'; readonly value: Uint8Array }
+  /**
+   * Learn the chosen value without proposing one. Concurrent requests share one outcome, which is at least as recent as
+   * the last request. Each further request can delay the outcome `nothing` by one round trip.
+   */
+  | { readonly type: 'learn' }
+  /**
+   * A message arrived. The transport has authenticated its sender as `message.from`, and it is addressed to this node.
+   */
+  | { readonly type: 'receive'; readonly message: SynodMessage }
+  /** A {@link SynodSave} and all earlier ones are durable. */
+  | { readonly type: 'saved'; readonly sequence: number }
+  /** One tick has passed. The caller chooses its length. */
+  | { readonly type: 'tick' }
+  /**
+   * Try a higher ballot immediately, without backoff; for operators and tests. Has no effect while the proposer is
+   * idle.
+   */
+  | { readonly type: 'retry' };
+
+/** A write that must become durable. It replaces the previous record. */
+export interface SynodSave {
+  /** Sequence number: 1, 2, 3 and so on since the node was started. */
+  readonly sequence: number;
+  /** The complete record of the node. */
+  readonly record: Uint8Array;
+}
+
+/** The outcome of `propose` or `learn`. */
+export type SynodOutcome =
+  /** This value is chosen and will never change. Reported once, and again for each later `propose` or `learn`. */
+  | { readonly type: 'decided'; readonly value: Uint8Array }
+  /** No value was chosen at the time of the latest `learn`. One may have been chosen since. */
+  | { readonly type: 'nothing' };
+
+/**
+ * The effects since they were last taken. The order is mandatory: make `save` durable and send `sendNow` in parallel.
+ * Once this save and all earlier ones are durable, pass the input `saved` to the node and send `sendAfterSave`. If
+ * there is no `save`, `sendAfterSave` must still wait for all earlier saves.
+ */
+export interface SynodEffects {
+  /** The write to make durable. */
+  readonly save: SynodSave | undefined;
+  /** Messages that may be sent while the save is in progress. */
+  readonly sendNow: readonly SynodMessage[];
+  /** Messages that depend on durable state, such as promises and votes. */
+  readonly sendAfterSave: readonly SynodMessage[];
+  /** Outcomes of this node's `propose` and `learn` inputs. */
+  readonly outcomes: readonly SynodOutcome[];
+}
+
+/** Status of a Synod node. */
+export interface SynodStatus {
+  /** Phase of the proposer. */
+  readonly phase: 'idle' | 'prepare' | 'accept' | 'waiting';
+  /** Current or last ballot of the proposer; 0 before the first. */
+  readonly ballot: number;
+  /** Highest ballot that the acceptor has promised; 0 for none. */
+  readonly promised: number;
+  /** The chosen value, if the node knows it. */
+  readonly decided: Uint8Array | undefined;
+}
+
+/** Limits of a Synod node. All have defaults. */
+export interface SynodLimits {
+  /** Ticks after which an unanswered request is retransmitted, at least 1. Default 4. */
+  readonly resendTicks?: number;
+  /**
+   * Maximum backoff after the proposer's first preemption by a higher ballot, in ticks. At least 1. The backoff is
+   * random, and its maximum doubles with each further preemption. Default 2.
+   */
+  readonly backOffTicks?: number;
+  /** Upper limit of the backoff in ticks, at least `backOffTicks`. Default 64. */
+  readonly backOffTicksMax?: number;
+  /**
+   * Maximum size of a value in bytes. Larger values are refused, and this node does not vote for them when others
+   * propose them. Default 1 MiB.
+   */
+  readonly valueBytesMax?: number;
+}
+
+/** Options of a Synod node: its id, members, recovered state and limits. */
+export interface SynodOptions extends SynodLimits {
+  /** Id of this node. It must be a member. */
+  readonly id: NodeId;
+  /** The members, the same on every node. Voters are acceptors; every member may propose and learn. */
+  readonly membership: Membership;
+  /** The quorum rule, the same on every node. Default: majorities in both phases. */
+  readonly quorums?: QuorumRule;
+  /** The last durable record of this node. Omit it only for a node that has never saved one. */
+  readonly recovered?: Uint8Array;
+  /** Random seed for this node's backoff. It must differ between nodes. */
+  readonly seed: number | string;
+}
+
+/** Validated limits with all defaults applied. */
+type SynodSettings = Required<SynodLimits>;
+
+/**
+ * Validates options and applies defaults.
+ *
+ * @throws InvalidArgumentError naming the first option that is out of range.
+ */
+function resolveOptions(options: Omit<SynodOptions, 'recovered'>): SynodSettings {
+  parseNodeId(options.id, 'id');
+  const backOffTicks = parseInteger(options.backOffTicks ?? 2, 'backOffTicks', 1, 100_000);
+  return {
+    resendTicks: parseInteger(options.resendTicks ?? 4, 'resendTicks', 1, 100_000),
+    backOffTicks,
+    backOffTicksMax: parseInteger(
+      options.backOffTicksMax ?? Math.max(64, backOffTicks),
+      'backOffTicksMax',
+      backOffTicks,
+      100_000,
+    ),
+    valueBytesMax: parseInteger(options.valueBytesMax ?? 1024 * 1024, 'valueBytesMax', 0, 1024 ** 3),
+  };
+}
 
 /** An answer from this node's own acceptor. It is held back until the acceptor's state is durable. */
 interface OwnAnswer {

@@ -239,12 +239,12 @@ export const bugBank: readonly PlantedBug[] = [
     },
   ),
   inRaft('unsorted-match', 'uses the middle of unsorted match indexes as the median (openraft #1802)', {
-    file: 'core/quorum.ts',
+    file: 'core/engine/quorum.ts',
     from: 'if (before <= value) break;',
     to: 'break;',
   }),
   inRaft('small-majority', 'accepts half of the voters as a majority (openraft d60f1e85)', {
-    file: 'core/quorum.ts',
+    file: 'core/engine/quorum.ts',
     from: 'return Math.floor(voters / 2) + 1;',
     to: 'return Math.max(1, Math.floor(voters / 2));',
   }),

@@ -4,12 +4,12 @@ import { inRaft, type PlantedBug } from './planted-bug.js';
 /** Planted bugs in membership changes: whose votes count, when a change takes effect, and which nodes are informed. */
 export const memberBugs: readonly PlantedBug[] = [
   inRaft('joint-by-new-voters', 'counts only the new voters during a membership change (Raft §6)', {
-    file: 'core/quorum.ts',
+    file: 'core/engine/quorum.ts',
     from: '[incoming, membership.outgoingVoters];',
     to: '[incoming];',
   }),
   inRaft('joint-by-old-voters', 'counts only the old voters during a membership change (Raft §6)', {
-    file: 'core/quorum.ts',
+    file: 'core/engine/quorum.ts',
     from: '[incoming, membership.outgoingVoters];',
     to: '[membership.outgoingVoters];',
   }),
@@ -17,13 +17,13 @@ export const memberBugs: readonly PlantedBug[] = [
     'joint-by-all',
     'requires one majority of all voters instead of separate majorities of the old and the new voters (Raft §6)',
     {
-      file: 'core/quorum.ts',
+      file: 'core/engine/quorum.ts',
       from: '[incoming, membership.outgoingVoters];',
       to: '[[...new Set([...incoming, ...membership.outgoingVoters])]];',
     },
   ),
   inRaft('learner-counted', 'counts learners as voters (dissertation §4.2.1)', {
-    file: 'core/quorum.ts',
+    file: 'core/engine/quorum.ts',
     from: 'const incoming = votersOf(membership);',
     to: 'const incoming = membership.members.map(({ id }) => id);',
   }),
@@ -70,7 +70,7 @@ export const memberBugs: readonly PlantedBug[] = [
     to: 'if (state.membership.outgoingVoters.length > 0) {\n    if (state.changeProposal === undefined) return;\n    if (state.log',
   }),
   inRaft('ordinal-reused', 'gives a new member the ordinal of another one', {
-    file: 'core/engine-parts/membership-checks.ts',
+    file: 'core/engine-parts/memberships.ts',
     from: 'if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;',
     to: 'continue;',
   }),

@@ -26,30 +26,30 @@ const inStore = bugsIn<typeof import('@synod/kv')>('@synod/kv', 'index.ts', (cha
 /** All planted bugs. */
 export const runtimeBugs: readonly PlantedBug[] = [
   inRuntime('send-before-save', 'sends messages before the save that they rely on is durable', {
-    file: 'core/effect-executor.ts',
+    file: 'core/engine/effect-executor.ts',
     from: 'const save: PendingSave<Message> = { write, messages };',
     to: 'this.#handlers.send(messages); const save: PendingSave<Message> = { write, messages: [] };',
   }),
   inRuntime('read-before-apply', 'answers reads before the state machine has reached the barrier', {
-    file: 'replica/reads.ts',
+    file: 'replica/calls/reads.ts',
     from: 'if (index === undefined || index > appliedIndex) continue;',
     to: 'if (index === undefined) continue;',
   }),
   inRuntime('read-without-barrier', 'answers reads without waiting for their barrier', {
-    file: 'replica/reads.ts',
+    file: 'replica/calls/reads.ts',
     from: 'if (index === undefined || index > appliedIndex) continue;',
     to: '',
   }),
   {
     ...inRuntime('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
-      file: 'replica/group-replica.ts',
+      file: 'replica/group/group-replica.ts',
       from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
       to: '',
     }),
     options: { faults: ['pause'] },
   },
   inRuntime('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
-    file: 'replica/proposals.ts',
+    file: 'replica/calls/proposals.ts',
     from: 'if (submitted) return new OutcomeUnknownError(`',
     to: 'if (submitted && !submitted) return new OutcomeUnknownError(`',
   }),
@@ -57,28 +57,28 @@ export const runtimeBugs: readonly PlantedBug[] = [
     'close-called-definite',
     'reports on close that commands had no effect although the engine has them',
     {
-      file: 'replica/proposals.ts',
+      file: 'replica/calls/proposals.ts',
       from: 'reject(submitted ? unknownEnd(error) : error);',
       to: 'reject(submitted ? error : error);',
     },
   ),
   inRuntime('snapshot-index-ahead', 'labels a snapshot with an index that it does not cover yet', {
-    file: 'replica/apply-loop.ts',
+    file: 'replica/group/apply-loop.ts',
     from: 'return { index: this.#index, term: this.#term, membership: this.#membership };',
     to: 'return { index: Math.min(this.#queuedIndex, this.#index + 1), term: this.#term, membership: this.#membership };',
   }),
   inRuntime('reads-left-open', 'does not end reads when the replica is closed', {
-    file: 'replica/reads.ts',
+    file: 'replica/calls/reads.ts',
     from: 'for (const { reject } of this.#calls.takeAll()) reject(error);',
     to: 'this.#calls.takeAll(); void error;',
   }),
   inRuntime('fresh-by-answer', 'measures staleness from the answer of a read barrier, not from its request', {
-    file: 'replica/reads.ts',
+    file: 'replica/calls/reads.ts',
     from: 'if (askedMs > this.#freshMs) this.#freshMs = askedMs;',
     to: 'if (askedMs > this.#freshMs) this.#freshMs = this.#clock.now() + 50;',
   }),
   inRuntime('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
-    file: 'replica/admission.ts',
+    file: 'replica/host/admission.ts',
     from: "if (known === hello.incarnation) return 'accept';",
     to: "if (known !== '') return 'accept';",
   }),
@@ -88,86 +88,86 @@ export const runtimeBugs: readonly PlantedBug[] = [
       'snapshot-failure-unreported',
       'does not tell the sender that there was no disk space for its snapshot',
       {
-        file: 'replica/snapshot-receiver.ts',
+        file: 'replica/snapshots/snapshot-receiver.ts',
         from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
         to: 'this.#emitEnd(incoming.peer, cause.message);',
       },
       {
-        file: 'replica/snapshot-sender.ts',
+        file: 'replica/snapshots/snapshot-sender.ts',
         from: 'transfer.retries > 0 && offset < transfer.acknowledged',
         to: 'false',
       },
     ),
   ),
   inRuntime('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
-    file: 'replica/snapshot-sender.ts',
+    file: 'replica/snapshots/snapshot-sender.ts',
     from: 'this.#hooks.ended(peer, delivered);',
     to: 'if (delivered) this.#hooks.ended(peer, delivered);',
   }),
   inRuntime('restored-after-close', 'finishes a restore although the replica was closed', {
-    file: 'replica/snapshot-store.ts',
+    file: 'replica/snapshots/snapshot-store.ts',
     from: 'if (isWanted()) restore.finish();',
     to: 'restore.finish();',
   }),
   inRuntime('receipt-lost', 'removes an applied proposal without answering its caller', {
-    file: 'replica/proposals.ts',
+    file: 'replica/calls/proposals.ts',
     from: 'call.resolve({ index, term, result });',
     to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
   }),
   inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
-    file: 'replica/skip-agreement.ts',
+    file: 'replica/group/skip-agreement.ts',
     from: "if (vote !== 'won') return;",
     to: "if (vote === 'lost') return;",
   }),
   inRuntime('query-error-escapes', 'lets the exception of a query end the process', {
-    file: 'replica/reads.ts',
+    file: 'replica/calls/reads.ts',
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
     to: 'resolve(answerOf(query));\n        } catch (error) {\n          throw error;',
   }),
   inRuntime('free-space-not-checked', 'does not notice that a full disk has space again', {
-    file: 'replica/disk-space-watch.ts',
+    file: 'replica/host/disk-space-watch.ts',
     from: 'space.retry().catch(this.#failed);',
     to: '',
   }),
   inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {
-    file: 'replica/peer-outbox.ts',
+    file: 'replica/group/payload.ts',
     from: 'if (writer.length > this.#transport.payloadBytesMax && start > 1)',
     to: 'if (writer.length > 2 * this.#transport.payloadBytesMax && start > 1)',
   }),
   inRuntime('payload-not-copied', "keeps references to the transport's buffer in log entries", {
-    file: 'replica/payload-intake.ts',
+    file: 'replica/group/payload-intake.ts',
     from: 'const reader = new ByteReader(new Uint8Array(payload));\n    reader.u8();\n    while',
     to: 'const reader = new ByteReader(payload);\n    reader.u8();\n    while',
   }),
   inRuntime('introduction-sent-once', 'does not request a lost identity message again', {
-    file: 'replica/peer-identities.ts',
+    file: 'replica/host/peer-identities.ts',
     from: 'if (++this.#ticks % askTicks !== 0) return;',
     to: 'if (++this.#ticks > 0) return;',
   }),
   atWrongStarts(
     inRuntime('other-members-accepted', 'starts with other founding members than recorded', {
-      file: 'replica/replica-host.ts',
+      file: 'replica/host/replica-host.ts',
       from: 'if (given !== undefined && given.join() !== recorded.founders.join())',
       to: 'if (given !== undefined) return given; if (given !== undefined)',
     }),
   ),
   atWrongStarts(
     inRuntime('other-disk-accepted', 'starts on the disk of another node', {
-      file: 'replica/replica-host.ts',
+      file: 'replica/host/replica-host.ts',
       from: "if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);",
       to: '',
     }),
   ),
   atWrongStarts(
     inRuntime('other-engine-accepted', 'opens a log with another engine than the one that wrote it', {
-      file: 'replica/group-identity.ts',
+      file: 'replica/host/group-identity.ts',
       from: 'if (recorded === undefined || engine === undefined || recorded.engine === engine) return;',
       to: 'if (recorded === undefined || engine !== undefined || recorded.engine === engine) return;',
     }),
   ),
   atWrongStarts(
     inRuntime('founders-not-compared', 'lets nodes of separately founded clusters work together', {
-      file: 'replica/peer-identities.ts',
+      file: 'replica/host/peer-identities.ts',
       from: 'if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;',
       to: 'if (own === undefined || theirs.length >= 0 || own.join() === theirs.join()) return undefined;',
     }),
@@ -182,7 +182,7 @@ export const runtimeBugs: readonly PlantedBug[] = [
   ),
   ...storageBugs,
   inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
-    file: 'transport-ws/handshake.ts',
+    file: 'transport-ws/handshake/handshake.ts',
     from: 'decide(refusal: HelloRefusal | undefined): HandshakeStep {',
     to: 'decide(refusal: HelloRefusal | undefined): HandshakeStep { refusal = undefined;',
   }),
@@ -192,12 +192,12 @@ export const runtimeBugs: readonly PlantedBug[] = [
     to: 'handler.onPeerDown(link.peer, reason); return;',
   }),
   inTransport('frame-too-long', 'adds a payload to a frame that has no space for it', {
-    file: 'transport-ws/lane-queue.ts',
+    file: 'transport-ws/connection/lane-queue.ts',
     from: 'open.length + itemBytes <= this.#frameBytesMax;',
     to: 'open.length <= this.#frameBytesMax;',
   }),
   inTransport('groups-mixed', 'delivers all payloads of a frame to the same group', {
-    file: 'transport-ws/batch.ts',
+    file: 'transport-ws/connection/batch.ts',
     from: 'this.group = group;',
     to: 'this.group ||= group;',
   }),
@@ -205,14 +205,18 @@ export const runtimeBugs: readonly PlantedBug[] = [
     'checksum-ignored',
     'delivers the payloads of a damaged frame',
     {
-      file: 'transport-ws/batch.ts',
+      file: 'transport-ws/connection/batch.ts',
       from: 'const opened = openFrame(bytes, 0, { frameBytesMax });',
       to: 'const opened = { payload: bytes.subarray(frameOverheadBytes), end: bytes.length };',
     },
-    { file: 'transport-ws/batch.ts', from: 'import { openFrame }', to: 'import { frameOverheadBytes }' },
+    {
+      file: 'transport-ws/connection/batch.ts',
+      from: 'import { openFrame }',
+      to: 'import { frameOverheadBytes }',
+    },
   ),
   inTransport('damage-ends-process', 'lets the error about a damaged frame end the process', {
-    file: 'transport-ws/connection.ts',
+    file: 'transport-ws/connection/connection.ts',
     from: 'if (!(error instanceof DecodeError)) throw error;',
     to: 'throw error;',
   }),

@@ -1,0 +1,156 @@
+/** Argument checks for callers that do not use TypeScript. Error messages contain the invalid value. */
+
+import { InvalidArgumentError } from '../errors.js';
+import { describeValue } from './describe-value.js';
+
+/**
+ * Returns whether a value is a `Uint8Array`, even one from another realm (a worker, a `vm` context, jsdom).
+ *
+ * @param value - Anything. A `Buffer` is a `Uint8Array`; an `ArrayBuffer`, a `DataView` and other typed arrays are not.
+ */
+export function isBytes(value: unknown): value is Uint8Array {
+  return typedArrayNameOf(value) === 'Uint8Array';
+}
+
+/**
+ * Checks that a value is a `Uint8Array`. It may come from another realm.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseBytes(value: unknown, subject: string): Uint8Array {
+  if (isBytes(value)) return value;
+  const remedy =
+    typeof value === 'string'
+      ? '. Use new TextEncoder().encode(text) to convert a string'
+      : typeof value === 'object' && value !== null
+        ? '. Use new Uint8Array(buffer) to convert an ArrayBuffer'
+        : '';
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be a Uint8Array${remedy}`);
+}
+
+/**
+ * Checks that a value is an object with certain methods, such as a handler or a clock.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @param names - Names of the required methods.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} that names the first missing method.
+ */
+export function parseFunctions<Value extends object>(
+  value: Value,
+  subject: string,
+  names: readonly string[],
+): Value {
+  parseObject(value, subject);
+  for (const name of names) parseFunction(Reflect.get(value, name), `${subject}.${name}`);
+  return value;
+}
+
+/**
+ * Checks that a value is an object, such as an options object.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseObject<Value>(value: Value, subject: string): Value {
+  if (typeof value === 'object' && value !== null) return value;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be an object`);
+}
+
+/**
+ * Checks that a value is an array. It may come from another realm.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseArray<Value>(value: Value, subject: string): Value {
+  if (Array.isArray(value)) return value;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be an array`);
+}
+
+/**
+ * Checks that a value is a function.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseFunction<Value>(value: Value, subject: string): Value {
+  if (typeof value === 'function') return value;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be a function`);
+}
+
+/**
+ * Checks that a value is one of a few allowed values.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @param choices - The allowed values.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseChoice<const Choice extends string | boolean>(
+  value: unknown,
+  subject: string,
+  choices: readonly Choice[],
+): Choice {
+  for (const choice of choices) if (choice === value) return choice;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${choices.join(' or ')}`);
+}
+
+/**
+ * Checks that a value is a finite number within a range.
+ *
+ * @param value - The value to check.
+ * @param subject - Name of the value, for the message.
+ * @param least - Smallest allowed value.
+ * @param most - Largest allowed value. Default: no limit.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseNumber(value: unknown, subject: string, least: number, most?: number): number {
+  if (typeof value === 'number' && value >= least && value <= (most ?? Number.MAX_VALUE)) return value;
+  const allowed = most === undefined ? `a number, ${least} or greater` : `a number from ${least} to ${most}`;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${allowed}`);
+}
+
+const typedArrayPrototype: unknown = Object.getPrototypeOf(Uint8Array.prototype);
+const typedArrayName = Object.getOwnPropertyDescriptor(typedArrayPrototype, Symbol.toStringTag)?.get;
+
+/**
+ * Returns the name of a typed array's constructor, read from an internal slot that callers cannot forge (ECMA-262
+ * §23.2.3.38).
+ */
+function typedArrayNameOf(value: unknown): unknown {
+  return typedArrayName?.call(value);
+}
+
+/**
+ * Checks that an object has only known keys, so that a misspelled option is not ignored.
+ *
+ * @param options - The object.
+ * @param subject - Its name in the error.
+ * @param names - The allowed keys.
+ * @throws InvalidArgumentError when it is not an object or has an unknown key.
+ */
+export function parseKnown<Options extends object>(
+  options: Options,
+  subject: string,
+  names: readonly string[],
+): Options {
+  for (const name of Object.keys(parseObject(options, subject)))
+    if (!names.includes(name))
+      throw new InvalidArgumentError(
+        `${describeValue(name)} in ${subject} is not known: use ${names.join(', ')}`,
+      );
+  return options;
+}

@@ -1,0 +1,119 @@
+/**
+ * Checks that every transport makes: of the arguments of a payload before it is queued, and of the results of its
+ * handler.
+ */
+
+import type { HelloRefusal, HelloRefusalCode, Lane, TransportHandler } from '../contracts/transport.js';
+import { InvalidArgumentError, SynodError } from '../errors.js';
+import { type GroupId, groupIdMax, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { parseBytes, parseFunctions } from './arguments.js';
+import type { CallbackGuard } from './callback-guard.js';
+import { describeThrown, describeValue } from './describe-value.js';
+
+/**
+ * Checks the arguments of `Transport.send`.
+ *
+ * @param to - The peer.
+ * @param group - The group.
+ * @param payload - The bytes.
+ * @param lane - Priority class.
+ * @param payloadBytesMax - Maximum length in bytes that the transport accepts.
+ * @throws InvalidArgumentError when an argument is of the wrong type or out of range.
+ * @throws SynodError with the code `TOO_LARGE` when the payload is too long.
+ */
+export function checkPayload(
+  to: NodeId,
+  group: GroupId,
+  payload: Uint8Array,
+  lane: Lane,
+  payloadBytesMax: number,
+): void {
+  if (typeof to !== 'string') parseNodeId(to, 'the peer');
+  if (!(Number.isInteger(group) && group >= 0 && group <= groupIdMax))
+    parseInteger(group, 'group', 0, groupIdMax);
+  if (!(payload instanceof Uint8Array)) parseBytes(payload, 'payload');
+  checkLane(lane);
+  if (payload.length > payloadBytesMax)
+    throw new SynodError({
+      code: 'TOO_LARGE',
+      message: `payload has ${payload.length} bytes: this transport accepts at most ${payloadBytesMax}`,
+    });
+}
+
+/**
+ * Checks a lane.
+ *
+ * @param lane - The value to check.
+ * @throws InvalidArgumentError when it is not a {@link Lane}.
+ */
+export function checkLane(lane: Lane): void {
+  if (lane === 'protocol' || lane === 'snapshot') return;
+  throw new InvalidArgumentError(`lane is ${describeValue(lane)}: it must be "protocol" or "snapshot"`);
+}
+
+const refusalCodes: Readonly<Record<HelloRefusalCode, true>> = {
+  VERSION_MISMATCH: true,
+  WRONG_CLUSTER: true,
+  UNKNOWN_NODE: true,
+  WRONG_NODE: true,
+  WRONG_CERTIFICATE: true,
+  UNAUTHENTICATED: true,
+  INCARNATION_LOST: true,
+  IDENTITY_MISMATCH: true,
+  MALFORMED: true,
+};
+
+/**
+ * Checks a handler and wraps it, so that its invalid results and exceptions never reach the transport's code.
+ *
+ * @param handler - Handler provided by the user.
+ * @param guard - Reports failures.
+ * @returns A handler whose functions never throw. Only `admit` can reject. It rejects with the code `ADMISSION_FAILED`
+ *   if the user's function fails or returns neither `undefined` nor a refusal. The peer must then not be admitted.
+ * @throws {@link InvalidArgumentError} when a function is missing.
+ */
+export function guardHandler(handler: TransportHandler, guard: CallbackGuard): TransportHandler {
+  const guarded: TransportHandler = {
+    async admit(hello) {
+      try {
+        return parseRefusal(await handler.admit(hello));
+      } catch (error) {
+        guard.report('admit', error);
+        const message = `the handler's admit() failed: ${describeThrown(error)}`;
+        throw new SynodError({ code: 'ADMISSION_FAILED', message, retryable: true, cause: error });
+      }
+    },
+    onPeerUp: (peer) => void guard.run('onPeerUp', () => handler.onPeerUp(peer)),
+    onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown(peer, reason)),
+    onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused(peer, refusal)),
+    onPayload: (from, group, payload) =>
+      void guard.run('onPayload', () => handler.onPayload(from, group, payload)),
+  };
+  parseFunctions(handler, 'handler', Object.keys(guarded));
+  return guarded;
+}
+
+/**
+ * Checks the result of `admit`.
+ *
+ * @param answer - Anything.
+ * @throws {@link InvalidArgumentError} when it is neither `undefined` nor a refusal.
+ */
+function parseRefusal(answer: unknown): HelloRefusal | undefined {
+  if (answer === undefined || isRefusal(answer)) return answer;
+  throw new InvalidArgumentError(
+    `admit() returned ${describeValue(answer)}: it must return undefined to accept the peer, or { code, reason } with a code of HelloRefusalCode`,
+  );
+}
+
+function isRefusal(value: unknown): value is HelloRefusal {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    'code' in value &&
+    typeof value.code === 'string' &&
+    Object.hasOwn(refusalCodes, value.code) &&
+    'reason' in value &&
+    typeof value.reason === 'string'
+  );
+}

@@ -1,0 +1,243 @@
+/**
+ * The contract between engines and storage. An engine requests a {@link DurableWrite}; the storage makes it durable
+ * atomically, and the engine then gets the write's receipt as confirmation. Messages that depend on a write are sent
+ * only after that. One format serves both protocols: a Raft log is contiguous and is truncated on conflict, while
+ * Multi-Paxos accepts slots out of order and may accept a slot again under a higher ballot. Therefore writing an entry
+ * replaces only the entry stored at that index, and truncation is always explicit.
+ */
+import type { Entry } from '../engine/entry.js';
+import type { Membership } from '../engine/membership.js';
+import type { EngineKind, GroupId, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
+
+/** Identifies one {@link DurableWrite}, so that an engine can match a completed write to its request. */
+export interface SaveReceipt {
+  /** Number of the write, counted from 1 since the engine was created. */
+  readonly sequence: number;
+  /**
+   * Last entry of the write, or `undefined` when it has none. If this entry was overwritten in the meantime, the
+   * receipt does not prove that the new entry at its index is durable (the ABA problem of asynchronous storage).
+   */
+  readonly last: LogPosition | undefined;
+}
+
+/**
+ * Records which engine wrote a group's log, and with which settings. The record is written with the group's first save
+ * and whenever it changes. A restarted node compares the record with its configuration.
+ */
+export interface GroupIdentity {
+  /** Protocol that wrote the log. Never changes. */
+  readonly engine: EngineKind;
+  /**
+   * How long this node refuses to vote after it hears from a leader, in milliseconds. This protects the leader's lease;
+   * 0 without leases. If the node restarts with a shorter duration, it waits for the recorded duration before it takes
+   * part.
+   */
+  readonly promisedMs: number;
+  /** Settings of the state machine that applies the log, as text; absent if it has none. */
+  readonly settings?: string;
+}
+
+/**
+ * One atomic change of a group's durable state. The fields are applied in the order below; either all of them survive a
+ * crash or none does.
+ */
+export interface DurableWrite {
+  /** Returned to the engine in a `saved` input when the write is durable. */
+  readonly receipt: SaveReceipt;
+  /**
+   * Deletes all entries up to and including this position, because a snapshot covers them. The log then starts after
+   * this position, unless it already starts later.
+   */
+  readonly discardThrough?: LogPosition | undefined;
+  /** Deletes all entries from this index on. */
+  readonly truncateFrom?: LogIndex | undefined;
+  /** Entries to store, in ascending order; each replaces any entry stored at the same index. */
+  readonly entries: readonly Entry[];
+  /**
+   * The engine's hard state (Raft: term, vote, commit index; Paxos: promise, decided index); replaces the previous one.
+   */
+  readonly hardState?: Uint8Array | undefined;
+  /** Identity of the log; replaces the previous one. Added by the runtime, not by engines. */
+  readonly identity?: GroupIdentity | undefined;
+}
+
+/** Describes a snapshot: the state after applying all entries up to and including one position. */
+export interface SnapshotMeta {
+  /** Last index that the snapshot covers. */
+  readonly index: LogIndex;
+  /** Term or ballot of the entry at that index. */
+  readonly term: LogPosition['term'];
+  /** Membership in effect immediately after that index. */
+  readonly membership: Membership;
+}
+
+/** State that a storage recovered for one group when it was opened. */
+export interface RecoveredState {
+  /** The last durable hard state; absent for a group that never saved one. */
+  readonly hardState?: Uint8Array;
+  /** Position up to which the log was discarded; {@link logStart} when the log begins at 1. */
+  readonly discarded: LogPosition;
+  /** The durable entries after `discarded`, in ascending order. Contiguous for Raft. */
+  readonly entries: readonly Entry[];
+  /** The newest complete snapshot. */
+  readonly snapshot?: SnapshotMeta;
+  /**
+   * Identity of the log; absent for a group that was never saved, or was last saved by a version without this record.
+   */
+  readonly identity?: GroupIdentity;
+}
+
+/** Writes a snapshot sequentially. The snapshot becomes visible only with {@link SnapshotWriter.commit}. */
+export interface SnapshotWriter {
+  /**
+   * Appends bytes.
+   *
+   * @param chunk - The next bytes. The caller may reuse the array once the promise has resolved.
+   */
+  write(chunk: Uint8Array): Promise<void>;
+  /**
+   * Makes the snapshot durable and visible, and deletes older ones. Resolves when the snapshot would survive a crash.
+   */
+  commit(): Promise<void>;
+  /** Deletes what was written. */
+  abort(): Promise<void>;
+}
+
+/** Reads one stored snapshot. */
+export interface SnapshotReader {
+  /** Description of the snapshot. */
+  readonly meta: SnapshotMeta;
+  /** Length of the serialized state in bytes. */
+  readonly bytesTotal: number;
+  /**
+   * Reads a range of bytes.
+   *
+   * @param offset - First byte, counted from 0.
+   * @param length - Maximum number of bytes; the result is shorter at the end of the snapshot.
+   * @throws a {@link SynodError} with code `STORAGE_CORRUPT` when the bytes do not match their checksum.
+   */
+  read(offset: number, length: number): Promise<Uint8Array>;
+  /** Closes the file. */
+  close(): Promise<void>;
+}
+
+/** Durable state of one group. */
+export interface GroupStorage {
+  /** The group. */
+  readonly group: GroupId;
+  /** Returns what was durable when the storage was opened. Call it once, before the first {@link GroupStorage.save}. */
+  recover(): RecoveredState;
+  /**
+   * Makes a write durable.
+   *
+   * @remarks Calls may overlap: writes become durable in the order of the calls. Writes that are pending at the same
+   * time share one sync of the disk, across all groups of the storage.
+   * @returns Resolves when the write is durable. If the disk is full, the write waits for free space. A rejection is
+   * final: the storage has failed and the node must stop, because the content of the disk is unknown.
+   */
+  save(write: DurableWrite): Promise<void>;
+  /**
+   * Starts storing a snapshot.
+   *
+   * @param meta - Describes the snapshot.
+   */
+  beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
+  /** Opens the newest complete snapshot, or returns `undefined` when there is none. */
+  openSnapshot(): Promise<SnapshotReader | undefined>;
+}
+
+/**
+ * Records which node owns a storage, and which nodes founded its cluster. Written once, when the node is first admitted
+ * to vote. Every later start must match this record, because the log is valid only for this node id and these founding
+ * members.
+ */
+export interface NodeIdentity {
+  /** The node's id. */
+  readonly id: NodeId;
+  /**
+   * Voters that the cluster was founded with, in ascending order. The same on every node, and never changed: members
+   * that join later are not added, and members that leave are not removed.
+   */
+  readonly founders: readonly NodeId[];
+  /** Name of the cluster, if the transport has one. */
+  readonly clusterId?: string;
+}
+
+/**
+ * Durable record of the incarnations of this node and its peers. A storage gets a random {@link Incarnation} when it is
+ * created, and peers record it. A node that returns with another incarnation has lost its disk, and with it the votes
+ * and promises it gave, so it must not vote again (paxos-made-live §5.1 calls it a corrupted replica).
+ */
+export interface IncarnationRegister {
+  /** Incarnation of this storage. */
+  readonly own: Incarnation;
+  /** Whether this node was ever admitted to vote. Durable. */
+  readonly admitted: boolean;
+  /**
+   * Identity of the node that owns this storage; `undefined` until the node is admitted, and in storages created before
+   * this record existed. Durable.
+   */
+  readonly identity: NodeIdentity | undefined;
+  /**
+   * Returns the recorded incarnation of a peer, if any.
+   *
+   * @param peer - The peer.
+   */
+  known(peer: NodeId): Incarnation | undefined;
+  /**
+   * Records a peer's incarnation; resolves when the record is durable.
+   *
+   * @param peer - The peer.
+   * @param incarnation - The peer's incarnation.
+   * @param replaces - The recorded incarnation to overwrite. Without it, the peer must not have a record yet.
+   */
+  record(peer: NodeId, incarnation: Incarnation, replaces?: Incarnation): Promise<void>;
+  /**
+   * Records, in one atomic change, this node's identity and its admission as a voter. Resolves when the change is
+   * durable.
+   *
+   * @param identity - Identity of the node. Replaces the recorded one, so the caller must first check that they match.
+   */
+  admit(identity: NodeIdentity): Promise<void>;
+}
+
+/**
+ * Reports whether the disk is full. Provided by storages that keep working on a full disk. A save that an engine has
+ * requested cannot be withdrawn, so it waits for space. The caller must refuse new requests, such as proposals, while
+ * {@link StorageSpace.isFull} is true.
+ */
+export interface StorageSpace {
+  /** Whether the disk is full. Saves may still succeed by using the space that the storage has reserved. */
+  readonly isFull: boolean;
+  /**
+   * While the disk is full, the remaining share of the reserved space, from 0 to 1. An absent value counts as 0, which
+   * allows only essential writes, such as votes.
+   */
+  readonly reserveLeft?: number;
+  /**
+   * Checks whether there is space again, and resumes pending saves if so. Call it periodically while the disk is full.
+   * Rejects if the storage has failed.
+   */
+  retry(): Promise<void>;
+}
+
+/** Durable state of one node: its incarnation register and the logs of its groups. */
+export interface NodeStorage {
+  /** Incarnations of this node and its peers. */
+  readonly incarnations: IncarnationRegister;
+  /**
+   * Returns the storage of one group, creating it on first use.
+   *
+   * @param group - The group.
+   */
+  group(group: GroupId): GroupStorage;
+  /** Free space on the disk; absent in a storage that fails permanently when the disk is full. */
+  readonly space?: StorageSpace;
+  /**
+   * Maximum length in bytes of one write that {@link GroupStorage.save} accepts. The length of a write is the sum of
+   * `entryBytes` over its entries, plus its hard state, plus 64 bytes. Absent in a storage without this limit.
+   */
+  readonly writeBytesMax?: number;
+  /** Completes pending writes and closes the files. */
+  close(): Promise<void>;
+}

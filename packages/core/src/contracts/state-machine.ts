@@ -1,0 +1,91 @@
+/** The contract of a replicated state machine, which the application implements. */
+import type { LogIndex } from '../ids.js';
+
+/**
+ * Receives a snapshot's bytes in order and then replaces the state. If the node closes in the meantime, neither method
+ * is called again.
+ */
+export interface StateMachineRestore {
+  /**
+   * Receives the next bytes. Not called for an empty snapshot.
+   *
+   * @param chunk - A copy, which the state machine may keep.
+   */
+  write(chunk: Uint8Array): void;
+  /** Replaces the state with the snapshot. Until this call the old state must remain in place. */
+  finish(): void;
+}
+
+/**
+ * A deterministic state machine. Every node applies the same commands in the same order and must reach the same state.
+ * Do not use clocks, random numbers or collections without a defined order.
+ *
+ * @remarks All methods are synchronous. Their results are checked: see {@link CheckedStateMachine}.
+ *
+ * @example A counter.
+ * ```ts
+ * class Counter implements StateMachine<number> {
+ *   #total = 0;
+ *   apply(_index: number, command: Uint8Array): number {
+ *     this.#total += command[0] ?? 0;
+ *     return this.#total;
+ *   }
+ *   snapshot(): Iterable<Uint8Array> {
+ *     return [new Uint8Array(new Float64Array([this.#total]).buffer)];
+ *   }
+ *   restore(): StateMachineRestore {
+ *     const bytes: number[] = [];
+ *     return {
+ *       write: (chunk) => bytes.push(...chunk),
+ *       finish: () => (this.#total = new Float64Array(new Uint8Array(bytes).buffer)[0] ?? 0),
+ *     };
+ *   }
+ * }
+ * ```
+ */
+export interface StateMachine<Result> {
+  /**
+   * Set this if `apply` neither modifies a command's bytes nor keeps a reference to them. `apply` then receives the
+   * log's own bytes, which saves one copy per command. By default, it receives a copy.
+   */
+  readonly readsCommandsInPlace?: boolean;
+  /**
+   * Whether a snapshot is unaffected by commands that are applied after the call to `snapshot`, as with copy-on-write
+   * data. If so, its chunks are read and stored gradually. Default `false`: all chunks are read and copied during the
+   * call, which takes memory and time in proportion to the state.
+   */
+  readonly hasLazySnapshots?: boolean;
+  /**
+   * Applies one committed command.
+   *
+   * @remarks Must not throw. If a command is invalid, report that in the result. An exception stops this node, and
+   *   every other node will stop when it applies the same command.
+   * @param index - Index of the command in the log; ascending, possibly with gaps.
+   * @param command - The command's bytes.
+   * @returns The result for the proposer, passed by reference: do not change it afterwards. Returning a promise or an
+   *   iterator stops the node, just as throwing does.
+   */
+  apply(index: LogIndex, command: Uint8Array): Result;
+  /**
+   * Returns the whole state as bytes, in chunks of any size.
+   *
+   * @returns An array, a generator or another iterable of `Uint8Array`.
+   */
+  snapshot(): Iterable<Uint8Array>;
+  /** Starts to replace the whole state with a snapshot. */
+  restore(): StateMachineRestore;
+  /**
+   * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
+   * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
+   * group opens. Once a log contains commands, it cannot be opened with different settings, because the commands could
+   * then produce results that differ from the acknowledged ones. If a value must be changeable, store it in the state
+   * and change it with a command.
+   */
+  readonly settings?: Readonly<Record<string, number | string>>;
+  /**
+   * Returns a digest of the whole state. Equal states must have equal digests; different states should have different
+   * ones. Replicas compare digests periodically, and a replica that differs from the majority stops serving. Called
+   * between two commands, so it must be cheap: update the digest while applying commands, or omit this method.
+   */
+  digest?(): number | bigint | string;
+}

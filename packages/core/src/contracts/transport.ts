@@ -1,0 +1,138 @@
+/**
+ * The contract of a transport, which carries bytes between the nodes of one cluster. It may lose, duplicate, reorder or
+ * delay payloads. Every payload that it delivers is intact and comes from the stated sender. The consensus protocols
+ * need no further guarantees.
+ */
+import type { GroupId, Incarnation, NodeId } from '../ids.js';
+
+/** A node and its network address. */
+export interface PeerAddress {
+  /** The node. */
+  readonly id: NodeId;
+  /** Address in the transport's own format, such as `ws://127.0.0.1:7001`. */
+  readonly address: string;
+}
+
+/**
+ * Priority class of a payload. Each lane has its own queue, and a full queue never delays the lanes listed before it.
+ *
+ * - `protocol`: engine messages.
+ * - `snapshot`: bulk data.
+ */
+export type Lane = 'protocol' | 'snapshot';
+
+/** Introduction that a peer sends when a connection opens, before any payload. */
+export interface PeerHello {
+  /** The id that the peer claims. */
+  readonly id: NodeId;
+  /** Incarnation of its storage. */
+  readonly incarnation: Incarnation;
+}
+
+/** Machine-readable reasons for refusing a peer. */
+export type HelloRefusalCode =
+  /** The two nodes support no common protocol version. */
+  | 'VERSION_MISMATCH'
+  /** The peer belongs to another cluster. */
+  | 'WRONG_CLUSTER'
+  /** The peer is not a known member. */
+  | 'UNKNOWN_NODE'
+  /** The peer expected another node at this address. */
+  | 'WRONG_NODE'
+  /** The peer's certificate does not match the node id that the peer claims. */
+  | 'WRONG_CERTIFICATE'
+  /** The peer did not prove that it knows the cluster's token, or only one of the two sides has a token. */
+  | 'UNAUTHENTICATED'
+  /** The peer's incarnation differs from the recorded one, so the peer has lost its disk. */
+  | 'INCARNATION_LOST'
+  /** The peer has a different list of founding members, or differs in settings that must be the same on all nodes. */
+  | 'IDENTITY_MISMATCH'
+  /** The peer's first frame was not a hello. */
+  | 'MALFORMED';
+
+/** Explains why one node refused another. */
+export interface HelloRefusal {
+  /** Machine-readable reason. */
+  readonly code: HelloRefusalCode;
+  /** Human-readable reason: what was wrong, and what is expected. */
+  readonly reason: string;
+}
+
+/**
+ * Callbacks of a transport. Calls for one peer never overlap. Exceptions are caught by the transport and reported as
+ * failed callbacks.
+ */
+export interface TransportHandler {
+  /**
+   * Decides whether to accept a peer that sent its hello. The transport answers the peer only after this promise
+   * settles. Resolving with `undefined` tells the peer that its incarnation is durably recorded here.
+   *
+   * @param hello - The peer's introduction.
+   * @returns `undefined` to accept the peer, or the reason to refuse it. If the promise rejects or resolves with
+   *   anything else, the connection attempt fails and the peer retries.
+   */
+  admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
+  /**
+   * Called when both sides have accepted each other and the connection is open.
+   *
+   * @param peer - The peer.
+   */
+  onPeerUp(peer: NodeId): void;
+  /**
+   * Called when the connection to a peer was lost. Messages in flight may be lost.
+   *
+   * @param peer - The peer.
+   * @param reason - Human-readable reason.
+   */
+  onPeerDown(peer: NodeId, reason: string): void;
+  /**
+   * Called when a peer refused our hello. The transport still retries later.
+   *
+   * @param peer - The peer.
+   * @param refusal - The reason.
+   */
+  onRefused(peer: NodeId, refusal: HelloRefusal): void;
+  /**
+   * Called for each payload that arrives.
+   *
+   * @param from - The peer, as authenticated by its hello.
+   * @param group - The group that the payload belongs to.
+   * @param payload - The bytes: a view that is valid only during the call, so copy what you keep.
+   */
+  onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void;
+}
+
+/** Carries payloads between the nodes of one cluster. */
+export interface Transport {
+  /** This node. */
+  readonly local: NodeId;
+  /** Maximum length in bytes of a payload that `send` accepts; `Infinity` when there is no limit. Constant. */
+  readonly payloadBytesMax: number;
+  /** Name of the cluster, if the transport checks one. Recorded in the node's storage and compared at each start. */
+  readonly clusterId?: string;
+  /**
+   * Starts listening and connecting.
+   *
+   * @param handler - Receives payloads and connection events.
+   * @param incarnation - This node's incarnation, sent in every hello.
+   * @throws InvalidArgumentError (as a rejection) when a function is missing in the handler.
+   */
+  start(handler: TransportHandler, incarnation: Incarnation): Promise<void>;
+  /**
+   * Sends a payload or drops it. Never waits, and throws only for invalid arguments, before anything is queued.
+   * Payloads sent in the same turn of the event loop are batched.
+   *
+   * @param to - The peer.
+   * @param group - The group that the payload belongs to.
+   * @param payload - The bytes. The caller may change or reuse them after the call.
+   * @param lane - Priority class. Default `protocol`.
+   * @returns `false` when it was dropped immediately, because there is no connection or the lane's queue is full.
+   * @throws SynodError with the code `TOO_LARGE` when the payload is longer than `payloadBytesMax`.
+   * @throws InvalidArgumentError when the payload is not a `Uint8Array`, or group or lane are out of range.
+   */
+  send(to: NodeId, group: GroupId, payload: Uint8Array, lane?: Lane): boolean;
+  /** Returns the peers with an open connection. */
+  connected(): readonly NodeId[];
+  /** Stops listening and closes all connections. Resolves when no callback will be called any more. */
+  close(): Promise<void>;
+}

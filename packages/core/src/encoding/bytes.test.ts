@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { BytePool, ByteWriter } from './bytes.js';
+
+it('returns copies that do not overlap', () => {
+  const pool = new BytePool();
+  const lengths = [0, 1, 4_096, 4_096, 4_096, 4_095, 1, 4_097, 20_000, 7];
+  const copies = lengths.map((length, at) => pool.copy(new Uint8Array(length).fill(at)));
+  expect(copies.map((copy, at) => copy.filter((byte) => byte === at).length)).toEqual(lengths);
+});
+
+it('lets a writer grow beyond its array without overwriting the next one', () => {
+  const pool = new BytePool();
+  const writer = new ByteWriter(pool.allocate(2));
+  const next = pool.allocate(2);
+  for (const byte of [1, 2, 3]) writer.u8(byte);
+  expect([...writer.take(), ...next]).toEqual([1, 2, 3, 0, 0]);
+});

@@ -1,0 +1,380 @@
+/**
+ * The contract of a consensus engine: one method for input, one for output. Inputs are plain values, so they can be
+ * recorded, replayed, enumerated by a model checker and sent over a network. Effects are plain values too, and their
+ * fields state the order in which to execute them. An engine never waits, and uses no clock, socket, file or random
+ * source other than what it is given.
+ *
+ * Raft and Multi-Paxos both implement this contract. A term is a Raft term or a packed Paxos ballot; an index is a Raft
+ * index or a Paxos slot.
+ */
+
+import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
+import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import type { Fingerprint, FingerprintView } from '../encoding/fingerprint.js';
+import type { Effect } from '../errors.js';
+import type { EngineKind, GroupId, LogIndex, NodeId } from '../ids.js';
+import type { EngineLimits } from './engine-limits.js';
+import type { Entry, ProposalId } from './entry.js';
+import type { EngineEvent } from './events.js';
+import type { Membership } from './membership.js';
+import type { EngineStatus } from './status.js';
+
+/** Fields that the messages of every engine have. */
+export interface EngineMessage {
+  /** The sender. */
+  readonly from: NodeId;
+  /** The receiver. */
+  readonly to: NodeId;
+}
+
+/** A command that a caller proposes for the log. */
+export interface ProposedCommand {
+  /**
+   * Number that the caller chose, unique among pending proposals. The resulting committed entry or refusal carries the
+   * same number.
+   */
+  readonly proposal: ProposalId;
+  /** The command's bytes. Not copied: the caller must not change them afterwards. */
+  readonly data: Uint8Array;
+}
+
+/** Number by which a caller identifies its read; unique among pending reads. */
+export type ReadContext = number;
+
+/**
+ * How a read is made linearizable.
+ *
+ * - `index`: a quorum confirms, after the read arrived, that the leader is still the leader (Raft §8; dissertation
+ *   §6.4).
+ * - `lease`: the leader relies on a bound on clock drift instead of asking a quorum. An engine without leases treats it
+ *   as `index`.
+ * - `quorum`: the node asks a quorum itself, without the leader (Paxos quorum reads, HotStorage 2019). An engine
+ *   without such reads treats it as `index`.
+ */
+export type ReadMode = 'index' | 'lease' | 'quorum';
+
+/** A request to change the members of a group. */
+export interface MembershipChange {
+  /**
+   * Members after the change, with no outgoing voters. One change can add, remove, promote and demote any number of
+   * nodes. Remaining members keep their ordinal; each new member gets an unused one.
+   */
+  readonly target: Membership;
+  /**
+   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until the node has
+   * caught up. Default `false`: such a change is refused with `NOT_READY`; add the node as a learner first.
+   */
+  readonly admitLagging?: boolean;
+  /**
+   * Makes the change conditional: it is refused with `CONFLICT` unless the current membership was written at this log
+   * index (`membershipIndex` in the status; 0 for the founding members). This way two operators who change members at
+   * the same time cannot undo each other's change. Use a `membershipIndex` that is already committed.
+   */
+  readonly ifMembershipIndex?: LogIndex;
+}
+
+/** Protocol timing that can be changed while an engine runs. */
+export interface EngineTiming {
+  /** Minimum election timeout in ticks. */
+  readonly electionTicks?: number;
+  /** Ticks between a leader's heartbeats. */
+  readonly heartbeatTicks?: number;
+}
+
+/** All inputs of an engine. */
+export type EngineInput<Message extends EngineMessage> =
+  /**
+   * One unit of logical time passed. The caller decides how long a tick is. `missed` is the number of further ticks
+   * that passed before this one while the process was suspended. They do not advance timeouts, so a pause starts no
+   * election, but they do end a leader's lease.
+   */
+  | { readonly type: 'tick'; readonly missed?: number }
+  /**
+   * A message arrived. The caller has authenticated its sender as `message.from`, and checked that it is addressed to
+   * this node. If the message offers a snapshot, the caller must first store that snapshot durably.
+   */
+  | { readonly type: 'receive'; readonly message: Message }
+  /** Proposes commands for the log. */
+  | { readonly type: 'propose'; readonly commands: readonly ProposedCommand[] }
+  /**
+   * Requests a barrier for a linearizable read. Before a read of mode `lease`, the caller must report all elapsed time
+   * with a `tick`, because the engine measures leases only in ticks.
+   */
+  | { readonly type: 'read'; readonly context: ReadContext; readonly mode: ReadMode }
+  /** A {@link DurableWrite} is on disk. Receipts come in the order of the writes. */
+  | { readonly type: 'saved'; readonly receipt: SaveReceipt }
+  /** The state machine has applied all entries up to and including this index. */
+  | { readonly type: 'applied'; readonly through: LogIndex }
+  /** This node has durably stored a snapshot of its own state machine. The entries that it covers may be discarded. */
+  | { readonly type: 'snapshotSaved'; readonly meta: SnapshotMeta }
+  /** A transfer requested by a `send` effect has ended. `delivered` tells whether the peer stored the snapshot. */
+  | { readonly type: 'snapshotSent'; readonly peer: NodeId; readonly delivered: boolean }
+  /** Changes the members of the group. */
+  | { readonly type: 'changeMembership'; readonly change: MembershipChange; readonly proposal: ProposalId }
+  /**
+   * Transfers the leadership to another voter, by default to the one with the most advanced log. Commands are refused
+   * meanwhile. On success, an event names the new leader. If the transfer takes longer than an election timeout, the
+   * engine returns a refusal.
+   */
+  | { readonly type: 'transferLeadership'; readonly to?: NodeId }
+  /** Starts an election now, without waiting for the election timeout. For operators and tests. */
+  | { readonly type: 'campaign' }
+  /**
+   * The caller knows that the leader has failed, although the election timeout has not expired yet. The node stays in
+   * its term and its election timeout continues, but it may now vote for another candidate. Leaders, candidates and
+   * nodes that are bound by a lease ignore this input. Use this input when a quorum knows of the failure, for example
+   * from a failure detector. The election then does not have to wait for each voter's timeout.
+   */
+  | { readonly type: 'forgetLeader' }
+  /**
+   * The state machine of this node is damaged and must be replaced by a peer's snapshot, even though the log would be
+   * sufficient to catch up. The engine stops returning committed entries and waits for a snapshot beyond the last entry
+   * that it returned. It then returns an `install` effect. Meanwhile the node still appends entries, votes and sends
+   * acknowledgements. A leader ignores this input. A node that becomes leader cancels the request and resumes returning
+   * committed entries. In both cases, transfer the leadership and then repeat the request. Engines without this feature
+   * ignore the input.
+   */
+  | { readonly type: 'requestSnapshot' }
+  /** The transport lost the connection to a peer, or dropped messages to it. */
+  | { readonly type: 'peerUnreachable'; readonly peer: NodeId }
+  /** Changes the timing from now on. A value out of range throws {@link InvalidArgumentError} and changes nothing. */
+  | { readonly type: 'retime'; readonly timing: EngineTiming };
+
+/** Why an engine refused a request. */
+export type RefusalCode =
+  /** Another node leads; `leader` names it. */
+  | 'NOT_LEADER'
+  /** No leader is known. */
+  | 'NO_LEADER'
+  /** Too many requests are pending. */
+  | 'OVERLOADED'
+  /** The command is too large for one entry. */
+  | 'TOO_LARGE'
+  /** Not possible now, but possible later: `reason` says what to wait for. */
+  | 'NOT_READY'
+  /** The request is invalid: `reason` says what is allowed. */
+  | 'INVALID'
+  /** The condition of the request does not hold: `reason` gives the current state. */
+  | 'CONFLICT'
+  /** Started and then cancelled. */
+  | 'ABORTED'
+  /** Another entry was committed at the index of this proposal, so the proposal never takes effect. */
+  | 'SUPERSEDED'
+  /** A snapshot covers the index of the proposal, so this node cannot tell whether the proposal was committed. */
+  | 'OUTCOME_UNKNOWN'
+  /** This engine does not have this feature. */
+  | 'UNSUPPORTED';
+
+/** Reports that a request did not succeed, and whether it may still have had an effect. */
+export interface Refusal {
+  /** The request that was refused. */
+  readonly subject:
+    | { readonly type: 'proposal'; readonly proposal: ProposalId }
+    | { readonly type: 'read'; readonly context: ReadContext }
+    | { readonly type: 'transfer' };
+  /** Machine-readable reason. */
+  readonly code: RefusalCode;
+  /** Whether the request may have taken effect. */
+  readonly effect: Effect;
+  /** The leader to try instead, if known. */
+  readonly leader?: NodeId;
+  /** Human-readable reason. */
+  readonly reason: string;
+}
+
+/** A read barrier that is confirmed. */
+export interface ReadReady {
+  /** The read. */
+  readonly context: ReadContext;
+  /** The read may be answered once all entries up to and including this index are applied. */
+  readonly index: LogIndex;
+}
+
+/** Snapshot work for the runtime. */
+export type SnapshotWork<Message extends EngineMessage> =
+  /**
+   * Transfer the stored snapshot to a peer. Once the peer has stored it durably, pass `message` to the peer's engine as
+   * a `receive` input. Finally pass `snapshotSent` to this engine, whether the transfer succeeded or not. `meta` is the
+   * minimum that the snapshot must cover: a newer one may be sent instead, with a `message` adapted by
+   * {@link MessageCodec.withSnapshot}.
+   */
+  | { readonly type: 'send'; readonly to: NodeId; readonly meta: SnapshotMeta; readonly message: Message }
+  /**
+   * Restore the state machine from the stored snapshot. Later committed entries continue from it. An engine that starts
+   * from a recovered snapshot requests this first.
+   */
+  | { readonly type: 'install'; readonly meta: SnapshotMeta };
+
+/** A request to transfer the stored snapshot to a peer. */
+export type SnapshotOffer<Message extends EngineMessage> = Extract<
+  SnapshotWork<Message>,
+  { readonly type: 'send' }
+>;
+
+/**
+ * The work that the engine has requested since the last call of `takeEffects`. The runtime must keep this order:
+ * 1. `save`, and in parallel `sendNow`;
+ * 2. when this save and all earlier ones are durable: pass the input `saved` to the engine, then send `sendAfterSave`.
+ *    Effects without a `save` also wait for the earlier saves;
+ * 3. execute the `snapshots` of type `install`, then apply `committed`, then answer `reads` that wait for the applied
+ *    index.
+ *
+ * {@link EffectExecutor} implements this order. `refused` and `events` may be processed at any time.
+ *
+ * `committed` contains only entries that are durable on this node. An engine that starts from a recovered snapshot
+ * returns an `install` in its first effects, so the runtime needs only one way to restore a state machine.
+ */
+export interface Effects<Message extends EngineMessage> {
+  /** What must become durable. */
+  readonly save?: DurableWrite | undefined;
+  /**
+   * Whether the unsaved data is too large for one save. The next effects contain the next part and can be taken
+   * immediately. Messages that wait for the save appear in `sendAfterSave` only with the last part.
+   */
+  readonly hasMore?: boolean | undefined;
+  /** Messages that may be sent in parallel with the save, such as a leader's appends (Raft dissertation §10.2.1). */
+  readonly sendNow: readonly Message[];
+  /** Votes, promises and acknowledgements: to be sent only once `save` and all earlier saves are durable. */
+  readonly sendAfterSave: readonly Message[];
+  /** Entries to apply: contiguous, ascending, each exactly once. */
+  readonly committed: readonly Entry[];
+  /** Reads whose barrier is confirmed. */
+  readonly reads: readonly ReadReady[];
+  /** Requests that were refused. */
+  readonly refused: readonly Refusal[];
+  /** Snapshots to send or install. */
+  readonly snapshots: readonly SnapshotWork<Message>[];
+  /** Events for logs and metrics, each with its reason. */
+  readonly events: readonly EngineEvent[];
+}
+
+/**
+ * A consensus protocol as a pure, deterministic state machine. The caller may pass several inputs to `step` before it
+ * takes the effects. This batches the work into one save and one message per peer.
+ */
+export interface ConsensusEngine<Message extends EngineMessage> {
+  /** The protocol. */
+  readonly kind: EngineKind;
+  /** This node. */
+  readonly id: NodeId;
+  /** The group that this engine replicates. */
+  readonly group: GroupId;
+  /**
+   * Processes one input. The engine has no other source of input. Never blocks, and never throws because of a peer's
+   * message.
+   *
+   * @param input - The input.
+   * @throws {@link InvariantViolation} when the caller broke the contract or the engine has a bug: the node must stop.
+   */
+  step(input: EngineInput<Message>): void;
+  /** Takes all pending effects, or returns `undefined` when there are none. */
+  takeEffects(): Effects<Message> | undefined;
+  /** Returns the engine's view of itself and its peers, for people and programs. */
+  status(): EngineStatus;
+  /**
+   * Returns an independent copy, for model checkers and time-travel debugging. Effects that were not taken are copied
+   * too.
+   */
+  clone(): ConsensusEngine<Message>;
+  /**
+   * Encodes the complete in-memory state, so that a recording can be replayed from this step on. Only engines with this
+   * method can be recorded. The encoding can change between versions.
+   */
+  checkpoint?(): Uint8Array;
+  /** Returns the size of the in-memory log in bytes. The cost of checkpoints and fingerprints is proportional to it. */
+  logBytes?(): number;
+  /**
+   * Returns a digest of everything that can influence the engine's future behaviour, including effects that were not
+   * taken. Engines with equal digests behave the same for the same inputs.
+   *
+   * @param view - Parts to leave out and node ids to rename. Default: includes everything, under the original ids.
+   */
+  fingerprint(view?: FingerprintView): Fingerprint;
+}
+
+/** Encodes and decodes an engine's messages. Provided by each engine package. */
+export interface MessageCodec<Message extends EngineMessage> {
+  /** The engine that these messages belong to. Allows the runtime to refuse another engine's log before reading it. */
+  readonly kind?: EngineKind;
+  /**
+   * Writes one message, without `from` and `to`, which are known from the connection.
+   *
+   * @param message - The message.
+   * @param writer - Receives the bytes.
+   */
+  encode(message: Message, writer: ByteWriter): void;
+  /**
+   * Reads one message. Byte arrays in the result are views into the source.
+   *
+   * @param reader - Source of the bytes.
+   * @param from - The authenticated sender.
+   * @param to - This node.
+   * @throws {@link DecodeError} when the bytes are not a valid message.
+   */
+  decode(reader: ByteReader, from: NodeId, to: NodeId): Message;
+  /**
+   * Returns a copy of a snapshot offer that describes a different snapshot. Used when the stored snapshot is newer than
+   * the one that the engine asked to send.
+   *
+   * @param message - The `message` field of a `send` effect.
+   * @param meta - The snapshot that is actually sent.
+   */
+  withSnapshot(message: Message, meta: SnapshotMeta): Message;
+  /**
+   * Returns the snapshot that a message offers, or `undefined` when it offers none. The snapshot must be durable at the
+   * receiver before the message is passed to the engine.
+   *
+   * @param message - Any message.
+   */
+  offeredSnapshot(message: Message): SnapshotMeta | undefined;
+  /**
+   * Returns whether a message carries entries to be saved. A node whose disk is full drops such messages, as if the
+   * network had lost them, to keep the remaining space for votes. Without this method it drops none.
+   *
+   * @param message - Any message.
+   */
+  carriesEntries?(message: Message): boolean;
+}
+
+/** Options that every engine is created with. */
+export interface EngineStart {
+  /** This node. */
+  readonly id: NodeId;
+  /** The group. */
+  readonly group: GroupId;
+  /**
+   * Founding members of a new group, the same on every node. Ignored once the log or a snapshot contains a membership.
+   */
+  readonly membership: Membership;
+  /** State that the storage recovered. */
+  readonly recovered: RecoveredState;
+  /** Seed of the engine's random numbers; different on each node. */
+  readonly seed: number | string;
+  /** Limits of storage, transport and runtime. Default: none. */
+  readonly limits?: EngineLimits;
+}
+
+/**
+ * Returns an engine that forwards all calls to `engine`, except for those that `overrides` replaces. Wrappers can be
+ * nested in any order. `clone` returns a copy without the wrapper.
+ *
+ * @param engine - The engine to wrap.
+ * @param overrides - Replacement methods. Each must call the method of `engine` that it replaces.
+ */
+export function wrapEngine<Message extends EngineMessage>(
+  engine: ConsensusEngine<Message>,
+  overrides: Partial<Pick<ConsensusEngine<Message>, 'step' | 'takeEffects'>>,
+): ConsensusEngine<Message> {
+  return {
+    kind: engine.kind,
+    id: engine.id,
+    group: engine.group,
+    step: overrides.step ?? engine.step.bind(engine),
+    takeEffects: overrides.takeEffects ?? engine.takeEffects.bind(engine),
+    status: engine.status.bind(engine),
+    clone: engine.clone.bind(engine),
+    fingerprint: engine.fingerprint.bind(engine),
+    ...(engine.checkpoint && { checkpoint: engine.checkpoint.bind(engine) }),
+    ...(engine.logBytes && { logBytes: engine.logBytes.bind(engine) }),
+  };
+}

@@ -1,0 +1,259 @@
+/** The members of a group: voters decide, learners only receive the log. Stored in entries and snapshots. */
+import { parseArray, parseObject } from '../checks/arguments.js';
+import { describeValue } from '../checks/describe-value.js';
+import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import { DecodeError, InvalidArgumentError } from '../errors.js';
+import { isNodeId, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+
+/** One member of a group. */
+export interface Member {
+  /** The node. */
+  readonly id: NodeId;
+  /**
+   * Number of this member in its group, 1 to 1023, never given to another node of the group. Paxos ballots contain it.
+   */
+  readonly ordinal: number;
+  /** `voter` counts in quorums; `learner` receives the log but has no vote. */
+  readonly role: 'voter' | 'learner';
+  /**
+   * Address of the member, in the form that the application chooses: at most {@link memberAddressLengthMax} characters.
+   * Engines store it with the member and do not read it. Absent when the application keeps addresses elsewhere.
+   */
+  readonly address?: string;
+}
+
+/** Membership that is in effect for a range of the log. */
+export interface Membership {
+  /** Members in ascending order of ordinal. */
+  readonly members: readonly Member[];
+  /**
+   * Voters of the previous configuration while a change is in progress (joint consensus, Raft §6): decisions then need
+   * a majority of these too. Empty otherwise.
+   */
+  readonly outgoingVoters: readonly NodeId[];
+  /** Greatest ordinal that a removed member had: see {@link nextOrdinal}. Must be copied to the next membership. */
+  readonly ordinalMax?: number;
+}
+
+/** Maximum number of characters of a {@link Member.address}. */
+export const memberAddressLengthMax = 1_000;
+
+/** Maximum number of members of a group. */
+export const membersMax = 1023;
+
+/**
+ * Creates the membership of a new group: all voters, numbered in the given order.
+ *
+ * @param voters - Ids of the voters, without duplicates, at least one. Every node of the group must give the same list.
+ * @returns The membership, with ordinals 1, 2, 3 and so on.
+ * @throws {@link InvalidArgumentError} for an empty list, a repeated or malformed id, or more than {@link membersMax}.
+ *
+ * @example
+ * ```ts
+ * const membership = createMembership(['n1', 'n2', 'n3']);
+ * ```
+ */
+export function createMembership(voters: readonly NodeId[]): Membership {
+  const members = voters.map(
+    (id, position): Member => ({ id: parseNodeId(id, 'voter'), ordinal: position + 1, role: 'voter' }),
+  );
+  return checkMembership({ members, outgoingVoters: [] });
+}
+
+/**
+ * Returns the ids of the voters, in the order of the members.
+ *
+ * @param membership - The membership.
+ */
+export function votersOf(membership: Membership): readonly NodeId[] {
+  return membership.members.filter((member) => member.role === 'voter').map((member) => member.id);
+}
+
+/**
+ * Returns an ordinal for a new member. The ordinal has never been used in the group.
+ *
+ * @param membership - The latest membership of the group.
+ * @returns 1 to {@link membersMax}.
+ * @throws {@link InvalidArgumentError} when all ordinals are used up.
+ */
+export function nextOrdinal(membership: Membership): number {
+  const ordinal = greatestOrdinal(membership) + 1;
+  if (ordinal <= membersMax) return ordinal;
+  throw new InvalidArgumentError(
+    `the group has had ${membersMax} members, so no ordinal is left for a new one: copy its state to a new group`,
+  );
+}
+
+/**
+ * Creates the next membership of a group. It keeps track of the ordinals used so far, so that none is reused.
+ *
+ * @param present - The current membership.
+ * @param members - The new members, in any order.
+ * @throws {@link InvalidArgumentError} when they break a rule of {@link checkMembership}.
+ *
+ * @example n4 takes the place of n3.
+ * ```ts
+ * const staying = present.members.filter(({ id }) => id !== 'n3');
+ * const target = nextMembership(present, [...staying, { id: 'n4', ordinal: nextOrdinal(present), role: 'voter' }]);
+ * ```
+ */
+export function nextMembership(present: Membership, members: readonly Member[]): Membership {
+  const next = {
+    members: [...members].sort((left, right) => left.ordinal - right.ordinal),
+    outgoingVoters: [],
+  };
+  const ordinalMax = greatestOrdinal(present);
+  return checkMembership(greatestOrdinal(next) >= ordinalMax ? next : { ...next, ordinalMax });
+}
+
+function greatestOrdinal({ members, ordinalMax = 0 }: Membership): number {
+  return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal));
+}
+
+/**
+ * Returns whether two memberships are equal.
+ *
+ * @param left - First membership.
+ * @param right - Second membership.
+ */
+export function sameMembership(left: Membership, right: Membership): boolean {
+  return (
+    left.members.length === right.members.length &&
+    left.outgoingVoters.length === right.outgoingVoters.length &&
+    left.ordinalMax === right.ordinalMax &&
+    left.outgoingVoters.every((id, position) => id === right.outgoingVoters[position]) &&
+    left.members.every((member, position) => {
+      const other = right.members[position];
+      return (
+        member.id === other?.id &&
+        member.ordinal === other.ordinal &&
+        member.role === other.role &&
+        member.address === other.address
+      );
+    })
+  );
+}
+
+/**
+ * Checks that a membership is valid.
+ *
+ * @param membership - The membership to check.
+ * @returns The same membership.
+ * @throws {@link InvalidArgumentError} when there is no voter, an id is malformed or duplicate, ordinals are not
+ * ascending, an address is too long, or there are too many members.
+ */
+export function checkMembership(membership: Membership): Membership {
+  const { members, outgoingVoters, ordinalMax } = parseObject(membership, 'membership');
+  parseArray(members, 'members of the membership');
+  parseArray(outgoingVoters, 'outgoingVoters of the membership');
+  if (ordinalMax !== undefined) parseInteger(ordinalMax, 'ordinalMax', 1, membersMax);
+  if (members.length > membersMax) {
+    throw new InvalidArgumentError(
+      `membership has ${members.length} members: at most ${membersMax} are possible`,
+    );
+  }
+  checkIds(
+    members.map((member) => parseObject(member, 'a member').id),
+    'member',
+  );
+  checkIds(outgoingVoters, 'outgoing voter');
+  let previous = 0;
+  for (const { id, ordinal, role, address = '' } of members) {
+    if (role !== 'voter' && role !== 'learner')
+      throw new InvalidArgumentError(
+        `role of member ${id} is ${describeValue(role)}: it must be "voter" or "learner"`,
+      );
+    if (typeof address !== 'string' || address.length > memberAddressLengthMax) {
+      throw new InvalidArgumentError(
+        `address of member ${id} must be a string of at most ${memberAddressLengthMax} characters`,
+      );
+    }
+    parseInteger(ordinal, `ordinal of member ${id}`, 1, membersMax);
+    if (ordinal <= previous) {
+      throw new InvalidArgumentError(
+        `ordinal ${ordinal} of member ${id} follows ${previous}: ordinals must ascend`,
+      );
+    }
+    previous = ordinal;
+  }
+  if (!members.some((member) => member.role === 'voter')) {
+    throw new InvalidArgumentError('membership has no voter: at least one is needed');
+  }
+  return membership;
+}
+
+function checkIds(ids: readonly NodeId[], what: string): void {
+  const seen = new Set<NodeId>();
+  for (const id of ids) {
+    parseNodeId(id, what);
+    if (seen.has(id)) throw new InvalidArgumentError(`${what} ${id} occurs twice in the membership`);
+    seen.add(id);
+  }
+}
+
+/**
+ * Writes a membership in the format of entries, snapshots and messages.
+ *
+ * @param writer - Receives the bytes.
+ * @param membership - The membership.
+ */
+export function writeMembership(writer: ByteWriter, membership: Membership): void {
+  const { members, ordinalMax } = membership;
+  const isExtended = ordinalMax !== undefined || members.some(({ address }) => address !== undefined);
+  // A membership is never empty, so a member count of 0 can mark the extended format, which has addresses and
+  // `ordinalMax`.
+  if (isExtended) {
+    writer.varint(0);
+    writer.varint(ordinalMax ?? 0);
+  }
+  writer.varint(members.length);
+  for (const member of members) {
+    writer.string(member.id);
+    writer.varint(member.ordinal);
+    writer.boolean(member.role === 'voter');
+    if (isExtended) writer.string(member.address ?? '');
+  }
+  writer.varint(membership.outgoingVoters.length);
+  for (const id of membership.outgoingVoters) writer.string(id);
+}
+
+/**
+ * Reads a membership that {@link writeMembership} wrote.
+ *
+ * @param reader - Source of the bytes.
+ * @throws {@link DecodeError} when the bytes are not a valid membership.
+ */
+export function readMembership(reader: ByteReader): Membership {
+  const members: Member[] = [];
+  let count = reader.count(membersMax, 'members');
+  const isExtended = count === 0;
+  const ordinalMax = isExtended ? reader.varint() : 0;
+  if (isExtended) count = reader.count(membersMax, 'members');
+  for (let position = 0; position < count; position++) {
+    const id = readNodeId(reader);
+    const ordinal = reader.varint();
+    const role = reader.boolean() ? 'voter' : 'learner';
+    const address = isExtended ? reader.string() : '';
+    members.push(address === '' ? { id, ordinal, role } : { id, ordinal, role, address });
+  }
+  const outgoingVoters: NodeId[] = [];
+  const outgoing = reader.count(membersMax, 'outgoing voters');
+  for (let position = 0; position < outgoing; position++) outgoingVoters.push(readNodeId(reader));
+  try {
+    return checkMembership({ members, outgoingVoters, ...(ordinalMax === 0 ? {} : { ordinalMax }) });
+  } catch (error) {
+    throw new DecodeError(error instanceof Error ? error.message : 'malformed membership');
+  }
+}
+
+/**
+ * Reads one node id.
+ *
+ * @param reader - Source of the bytes.
+ * @throws {@link DecodeError} when the string is not a valid node id.
+ */
+export function readNodeId(reader: ByteReader): NodeId {
+  const id = reader.string();
+  if (!isNodeId(id)) throw new DecodeError(`${JSON.stringify(id)} is not a node id`);
+  return id;
+}

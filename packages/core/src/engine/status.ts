@@ -1,0 +1,88 @@
+/** The status that an engine reports, for dashboards, metrics and people. */
+
+import type { EngineKind, GroupId, LogIndex, LogPosition, NodeId, Term } from '../ids.js';
+import type { Role } from './events.js';
+import type { Membership } from './membership.js';
+
+/** A leader's view of one peer's log. */
+export interface PeerProgress {
+  /** The peer. */
+  readonly id: NodeId;
+  /** Last index known to be durable on the peer. */
+  readonly matchIndex: LogIndex;
+  /** Index of the next entry to send. */
+  readonly nextIndex: LogIndex;
+  /**
+   * `probe`: searching for the last index at which the logs agree; `replicate`: sending entries continuously;
+   * `snapshot`: sending a snapshot.
+   */
+  readonly state: 'probe' | 'replicate' | 'snapshot';
+  /** Number of append messages in flight. */
+  readonly inFlight: number;
+  /** Bytes of the entries in flight. */
+  readonly inFlightBytes?: number;
+  /** Ticks since the last message from the peer. */
+  readonly silentTicks: number;
+}
+
+/** Settings that leases depend on; must be the same on every node of a group. */
+export interface LeaseTerms {
+  /** Number of ticks for which a voter refuses to vote for another node after it has heard from a leader. */
+  readonly electionTicks: number;
+  /** Maximum clock drift between two nodes during that time, in ticks. */
+  readonly driftTicks: number;
+}
+
+/** State of an engine at one moment. */
+export interface EngineStatus {
+  /** The engine's protocol. */
+  readonly kind: EngineKind;
+  /** This node. */
+  readonly id: NodeId;
+  /** The group. */
+  readonly group: GroupId;
+  /** Current role. */
+  readonly role: Role;
+  /** Its term (Raft) or the highest ballot it promised (Paxos). */
+  readonly term: Term;
+  /** Leader of that term, if known. */
+  readonly leader: NodeId | undefined;
+  /** Highest index known to be committed. */
+  readonly commitIndex: LogIndex;
+  /** Highest index that the state machine is known to have applied. */
+  readonly appliedIndex: LogIndex;
+  /** Highest index that is durable on this node. */
+  readonly durableIndex: LogIndex;
+  /** First index of the log that is held in memory. */
+  readonly firstIndex: LogIndex;
+  /** Last index of the log. */
+  readonly lastIndex: LogIndex;
+  /** Position of the newest snapshot; the start of the log when there is none. */
+  readonly snapshot: LogPosition;
+  /** Membership in effect: voters, learners and, during a change, outgoing voters. */
+  readonly membership: Membership;
+  /** Index of the entry that contains this membership; 0 for the founding members. */
+  readonly membershipIndex?: LogIndex;
+  /** Membership in effect at the applied index. A snapshot at that index stores this membership. */
+  readonly appliedMembership?: Membership;
+  /**
+   * Whether a leader cannot decide entries yet: the membership changed after its election, and too few of the new
+   * members have sent a promise for its ballot. Absent on other nodes, and in engines whose elections remain valid
+   * after a membership change.
+   */
+  readonly awaitsPromises?: boolean;
+  /** Target of a leadership transfer in progress. */
+  readonly transferTo?: NodeId;
+  /**
+   * Settings that leases depend on; absent without leases. Nodes with different values must not take part in one group.
+   */
+  readonly leaseTerms?: LeaseTerms;
+  /** Remaining ticks of the leader's lease; 0 when it has expired, absent without leases. */
+  readonly leaseTicksLeft?: number;
+  /** A leader's view of its peers; empty on other nodes. */
+  readonly peers: readonly PeerProgress[];
+  /** Number of reads that wait for their barrier. */
+  readonly pendingReads: number;
+  /** A human-readable sentence: what this node is waiting for, if anything. */
+  readonly explanation: string;
+}

@@ -1,0 +1,313 @@
+/**
+ * Applies committed entries to the state machine, in order and exactly once. It regularly yields to the event loop, so
+ * that a long backlog does not delay heartbeats.
+ */
+
+import {
+  ByteReader,
+  type CheckedStateMachine,
+  type Clock,
+  type Entry,
+  InvalidArgumentError,
+  invariant,
+  type LogIndex,
+  type LogPosition,
+  type Membership,
+  readMembership,
+  type SnapshotMeta,
+  type Term,
+} from '@synod/core';
+import type { Proposals } from '../calls/proposals.js';
+import type { ReplicaSettings, SnapshotInterval } from '../limits.js';
+import { copyMembership } from '../members/member-plan.js';
+import type { ReplicaStatus } from './replica.js';
+
+type ApplyItem =
+  | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
+  | { readonly type: 'install'; readonly meta: SnapshotMeta };
+
+/** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
+const cheapSnapshotBytes = 8 * 1024 * 1024;
+
+/** Estimated memory of a log entry without its command, in bytes. */
+const entryOverheadBytes = 256;
+
+/** Callbacks from the apply loop into the replica. */
+export interface ApplyHooks {
+  /**
+   * Restores the state machine from the stored snapshot, which may be newer than requested, and returns the snapshot's
+   * metadata.
+   */
+  readonly restore: (meta: SnapshotMeta) => Promise<SnapshotMeta>;
+  /** Returns the size in bytes of the last snapshot that was taken or restored. */
+  readonly snapshotBytes: () => number;
+  /** Called before each command is applied. */
+  readonly beforeCommand: (index: LogIndex, command: Uint8Array) => void;
+  /** Called after the entries `from` to `to` have been applied. */
+  readonly applied: (from: LogIndex, to: LogIndex) => void;
+  /** If the command at this index is on the skip list, returns the listed term; otherwise `undefined`. */
+  readonly skipAt: (index: LogIndex) => Term | undefined;
+  /** Asks the other nodes whether to skip a command. {@link ApplyLoop.skipAgreed} must be called when they agree. */
+  readonly requestSkip: (at: LogPosition, membership: Membership) => void;
+  /** Called after a command was skipped. */
+  readonly skipped: (entry: Entry) => void;
+  /** Called after a successful restore: the loop can continue. */
+  readonly resumed: () => void;
+  /** Called when a restore has failed. */
+  readonly failed: (cause: unknown) => void;
+}
+
+/** Apply loop of one replica. */
+export class ApplyLoop<Result> {
+  readonly #machine: CheckedStateMachine<Result>;
+  readonly #proposals: Proposals<Result>;
+  readonly #settings: ReplicaSettings;
+  readonly #clock: Clock;
+  readonly #hooks: ApplyHooks;
+  /** Index of the last restored snapshot; 0 if the state machine started empty. */
+  #restoredIndex: LogIndex = 0;
+  /** The next command to skip, and whether the other nodes agree. */
+  #skip: { readonly index: LogIndex; isAgreed: boolean } | undefined;
+  readonly #queue: ApplyItem[] = [];
+  #restoring: Promise<void> | undefined;
+  /**
+   * Whether a command is being applied. Functions that the state machine calls at this time must not read the state.
+   */
+  #isApplying = false;
+  #isStopped = false;
+  /** Last index in the queue. */
+  #queuedIndex: LogIndex = 0;
+  /** Position of the last applied entry, and the membership after it. */
+  #index: LogIndex = 0;
+  #term: Term = 0;
+  #membership: Membership;
+  /** Number of processed entries, including those without a command. */
+  entries = 0;
+  /** Number of entries applied since the last snapshot. */
+  #entriesSinceSnapshot = 0;
+  /** Bytes of commands since the last snapshot. */
+  #bytesSinceSnapshot = 0;
+  /** Values of `#entriesSinceSnapshot` and `#bytesSinceSnapshot` when the current snapshot was started. */
+  #entriesInSnapshot = 0;
+  #bytesInSnapshot = 0;
+
+  constructor(
+    machine: CheckedStateMachine<Result>,
+    proposals: Proposals<Result>,
+    membership: Membership,
+    settings: ReplicaSettings,
+    clock: Clock,
+    hooks: ApplyHooks,
+  ) {
+    this.#machine = machine;
+    this.#proposals = proposals;
+    this.#settings = settings;
+    this.#clock = clock;
+    this.#hooks = hooks;
+    this.#membership = membership;
+  }
+
+  /** Index of the last applied entry. */
+  get index(): LogIndex {
+    return this.#index;
+  }
+
+  /** Describes the current state: the metadata of a snapshot taken now. */
+  get state(): SnapshotMeta {
+    return { index: this.#index, term: this.#term, membership: this.#membership };
+  }
+
+  /** Progress for a replica's status; `applied` is `undefined` while the state is changing. */
+  get progress(): Pick<ReplicaStatus, 'appliedIndex' | 'applied'> {
+    const applied = { ...this.state, membership: copyMembership(this.#membership) };
+    return { appliedIndex: this.#index, applied: this.isReadable ? applied : undefined };
+  }
+
+  /** Whether the state can be read: it is not being restored, and no command is being applied. */
+  get isReadable(): boolean {
+    return !this.isRestoring && !this.#isApplying;
+  }
+
+  /** Whether the state machine is being restored from a snapshot. */
+  get isRestoring(): boolean {
+    return this.#restoring !== undefined;
+  }
+
+  /**
+   * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
+   *
+   * @param interval - Number of entries and bytes between two snapshots.
+   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
+   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
+   */
+  isSnapshotDue(
+    { snapshotEveryEntries: entries, snapshotEveryBytes: bytes }: Required<SnapshotInterval>,
+    times = 1,
+  ): boolean {
+    // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
+    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
+    const logBytes = this.#bytesSinceSnapshot + this.#entriesSinceSnapshot * entryOverheadBytes;
+    if (2 * logBytes < Math.min(times, 2) * (this.#hooks.snapshotBytes() - cheapSnapshotBytes)) return false;
+    return this.#entriesSinceSnapshot >= times * entries || this.#bytesSinceSnapshot >= times * bytes;
+  }
+
+  /** Records that a snapshot of the current state has been started. */
+  snapshotBegun(): void {
+    this.#entriesInSnapshot = this.#entriesSinceSnapshot;
+    this.#bytesInSnapshot = this.#bytesSinceSnapshot;
+    this.#entriesSinceSnapshot = 0;
+    this.#bytesSinceSnapshot = 0;
+  }
+
+  /**
+   * Records that the most recently started snapshot was not stored. The entries that it would have covered count
+   * towards the next snapshot.
+   */
+  snapshotNotStored(): void {
+    this.#entriesSinceSnapshot += this.#entriesInSnapshot;
+    this.#bytesSinceSnapshot += this.#bytesInSnapshot;
+    this.#entriesInSnapshot = 0;
+    this.#bytesInSnapshot = 0;
+  }
+
+  /** Returns whether the entry at an index was applied here individually, and not as part of a restored snapshot. */
+  hasApplied(index: LogIndex): boolean {
+    return index > this.#restoredIndex && index <= this.#index;
+  }
+
+  /** Records that the other nodes agree to skip a command. */
+  skipAgreed(index: LogIndex): void {
+    if (this.#skip?.index === index) this.#skip.isAgreed = true;
+  }
+
+  /** Stops the loop permanently. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Queues a snapshot to be restored. */
+  install(meta: SnapshotMeta): void {
+    invariant(
+      meta.index >= this.#queuedIndex,
+      `snapshot ${meta.index} must not be before index ${this.#queuedIndex}`,
+    );
+    this.#queuedIndex = meta.index;
+    this.#queue.push({ type: 'install', meta });
+  }
+
+  /** Queues committed entries. */
+  commit(entries: readonly Entry[]): void {
+    const first = entries[0];
+    const last = entries.at(-1);
+    if (first === undefined || last === undefined) return;
+    invariant(
+      first.index === this.#queuedIndex + 1,
+      `committed entries must continue at index ${this.#queuedIndex + 1}, not at ${first.index}`,
+    );
+    this.#queuedIndex = last.index;
+    this.#queue.push({ type: 'entries', entries, next: 0 });
+  }
+
+  /**
+   * Applies entries until the queue is empty or the time slice is used up.
+   *
+   * @returns Whether there are more entries that can be applied immediately.
+   */
+  advance(): boolean {
+    if (this.#isStopped || this.isRestoring || this.#queue.length === 0) return false;
+    const from = this.#index + 1;
+    const hasMore = this.#applySlice();
+    if (this.#index >= from) this.#hooks.applied(from, this.#index);
+    return hasMore;
+  }
+
+  #applySlice(): boolean {
+    const endMs = this.#clock.now() + this.#settings.applySliceMs;
+    let left = this.#settings.applyEntriesMax;
+    for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {
+      if (item.type === 'install') {
+        this.#queue.shift();
+        this.#restore(item.meta);
+        return false;
+      }
+      const { entries } = item;
+      for (let entry = entries[item.next]; entry !== undefined; entry = entries[item.next]) {
+        if (left === 0) return true;
+        if (this.#mustWaitToSkip(entry)) return false;
+        item.next++;
+        left--;
+        this.#apply(entry);
+        // The state machine has closed the replica during the call.
+        if (this.#isStopped) return false;
+        // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
+        // to have large results.
+        if (this.#clock.now() >= endMs) left = 0;
+      }
+      this.#queue.shift();
+    }
+    return false;
+  }
+
+  #apply(entry: Entry): void {
+    this.entries++;
+    if (entry.index <= this.#index) {
+      // The restored snapshot was newer than the requested one and already covers this entry.
+      this.#proposals.coveredBySnapshot(entry);
+      return;
+    }
+    this.#entriesSinceSnapshot++;
+    this.#bytesSinceSnapshot += entry.data.length;
+    if (this.#skip?.index === entry.index) {
+      this.#skip = undefined;
+      this.#proposals.commandSkipped(entry);
+      this.#hooks.skipped(entry);
+    } else if (entry.kind === 'command') {
+      this.#hooks.beforeCommand(entry.index, entry.data);
+      this.#isApplying = true;
+      const result = this.#machine.apply(entry);
+      this.#isApplying = false;
+      this.#proposals.commandApplied(entry, result);
+    } else if (entry.kind === 'membership') {
+      this.#membership = readMembership(new ByteReader(entry.data));
+      this.#proposals.changeApplied(entry);
+    }
+    this.#index = entry.index;
+    this.#term = entry.term;
+  }
+
+  /** Returns whether a command is to be skipped but the other nodes have not agreed yet. */
+  #mustWaitToSkip({ index, term, kind }: Entry): boolean {
+    const skippedTerm = this.#hooks.skipAt(index);
+    if (skippedTerm === undefined || index <= this.#index) return false;
+    if (skippedTerm !== term || kind !== 'command') {
+      throw new InvalidArgumentError(
+        `skipCommands names the command at index ${index} of term ${skippedTerm}, but that entry is a ${kind} of ` +
+          `term ${term}: use the index and term from the error message about the command`,
+      );
+    }
+    if (this.#skip?.index !== index) {
+      this.#skip = { index, isAgreed: false };
+      this.#hooks.requestSkip({ index, term }, this.#membership);
+    }
+    return !this.#skip.isAgreed;
+  }
+
+  #restore(meta: SnapshotMeta): void {
+    if (meta.index <= this.#index) return;
+    const from = this.#index + 1;
+    this.#restoring = this.#hooks.restore(meta).then(
+      (restored) => {
+        this.#restoring = undefined;
+        this.#index = restored.index;
+        this.#restoredIndex = restored.index;
+        this.#term = restored.term;
+        this.#membership = restored.membership;
+        this.#entriesSinceSnapshot = 0;
+        this.#bytesSinceSnapshot = 0;
+        this.#hooks.applied(from, meta.index);
+        this.#hooks.resumed();
+      },
+      (cause: unknown) => this.#hooks.failed(cause),
+    );
+  }
+}

@@ -1,0 +1,606 @@
+/**
+ * The replica of one group. It accepts calls, runs the engine through the driver, and passes each kind of effect to the
+ * component that executes it.
+ */
+import {
+  type CheckedStateMachine,
+  type Clock,
+  type ConsensusEngine,
+  type Defer,
+  describeValue,
+  type Effects,
+  type EngineMessage,
+  type EngineTiming,
+  type GroupId,
+  type GroupIdentity,
+  type GroupStorage,
+  InvalidArgumentError,
+  type LogIndex,
+  type LogPosition,
+  type Membership,
+  type MessageCodec,
+  type NodeId,
+  type SnapshotMeta,
+  type StorageSpace,
+  type Transport,
+} from '@synod/core';
+import { LeaderWatch } from '../calls/leader-watch.js';
+import { Proposals } from '../calls/proposals.js';
+import { Reads } from '../calls/reads.js';
+import {
+  ClosedError,
+  NotAdmittedError,
+  OverloadedError,
+  ReplicaFailedError,
+  StateDivergedError,
+} from '../errors.js';
+import type { EventStream, HostEventListener, RuntimeEvent } from '../events.js';
+import type { StateMessage } from '../host/host-payload.js';
+import type { ReplicaSettings } from '../limits.js';
+import { copyMembership } from '../members/member-plan.js';
+import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
+import { type SendRate, SnapshotSender } from '../snapshots/snapshot-sender.js';
+import type { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import { type ApplyHooks, ApplyLoop } from './apply-loop.js';
+import { EngineDriver, type TurnHooks } from './engine-driver.js';
+import { type PayloadWriters, PeerOutbox } from './payload.js';
+import { PayloadIntake } from './payload-intake.js';
+import type {
+  Applied,
+  BoundedAnswer,
+  BoundedReadOptions,
+  CallOptions,
+  ChangeOptions,
+  ProposeOptions,
+  ReadOptions,
+  Replica,
+  ReplicaMetrics,
+  ReplicaState,
+  ReplicaStatus,
+} from './replica.js';
+import { SkipAgreement } from './skip-agreement.js';
+import { StateCheck, type StateDifference } from './state-check.js';
+
+/** Components that a {@link GroupReplica} needs. */
+interface GroupParts<Message extends EngineMessage, Result> {
+  readonly id: NodeId;
+  readonly group: GroupId;
+  readonly engine: ConsensusEngine<Message>;
+  readonly codec: MessageCodec<Message>;
+  readonly stateMachine: CheckedStateMachine<Result>;
+  /** Returns the digest of the state; `undefined` if the state machine has none. */
+  readonly digest: (() => string | undefined) | undefined;
+  readonly membership: Membership;
+  readonly snapshots: SnapshotStore;
+  readonly storage: GroupStorage;
+  /** Identity that the first save adds to the storage. */
+  readonly identityToRecord: GroupIdentity | undefined;
+  /** State of the disk space; `undefined` if the storage does not report it. */
+  readonly space: StorageSpace | undefined;
+  readonly transport: Transport;
+  readonly settings: ReplicaSettings;
+  /** Commands that are not passed to the state machine. */
+  readonly skips: readonly LogPosition[];
+  readonly snapshotEveryEntries: number;
+  readonly snapshotEveryBytes: number;
+  readonly clock: Clock;
+  readonly writers: PayloadWriters;
+  readonly rate: SendRate;
+  readonly defer: Defer;
+  readonly tickMs: number;
+  /**
+   * Number of ticks that the replica must wait before it takes part, because the node may have granted a longer lease
+   * before it restarted.
+   */
+  readonly ticksToWait: number;
+  readonly events: EventStream;
+  /** Explains why the node does not take part yet. */
+  readonly admissionGap: () => string;
+  /** Called when the replica has stopped because of an error. A `storage` error affects the whole node. */
+  readonly stopped: (what: 'storage' | 'replica', error: ReplicaFailedError) => void;
+  /** Sends a state comparison message to the replica on another node. */
+  readonly sendState: (to: NodeId, message: StateMessage) => void;
+  /** Called when the replica stops taking part. */
+  readonly ended: () => void;
+  /** Called when the replica is closed. */
+  readonly closed: () => void;
+}
+
+/** The current members, and the index of the entry that contains them. */
+export interface CurrentMembership {
+  readonly membership: Membership;
+  readonly index: LogIndex;
+}
+
+/**
+ * Bounds the log while snapshots keep failing: proposals are refused once the entries or bytes since the last snapshot
+ * reach this multiple of the snapshot interval.
+ */
+const overdueFactorMax = 10;
+
+/** Interval in ticks at which a diverged leader retries transferring its leadership. */
+const transferRetryTicks = 20;
+
+/** The replica of one group on one node. */
+export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result> {
+  readonly id: NodeId;
+  readonly group: GroupId;
+  readonly failed: Promise<never>;
+  readonly #parts: GroupParts<Message, Result>;
+  readonly #driver: EngineDriver<Message>;
+  readonly #outbox: PeerOutbox<Message>;
+  readonly #proposals: Proposals<Result>;
+  readonly #reads: Reads;
+  readonly #leader: LeaderWatch;
+  readonly #applyLoop: ApplyLoop<Result>;
+  readonly #skips: SkipAgreement;
+  readonly #taker: SnapshotTaker;
+  readonly #check: StateCheck;
+  readonly #sender: SnapshotSender<Message>;
+  readonly #receiver: SnapshotReceiver<Message>;
+  readonly #intake: PayloadIntake<Message>;
+  #state: ReplicaState = 'waitingForAdmission';
+  #currentMembership: CurrentMembership;
+  #diverged: StateDivergedError | undefined;
+  /** Number of ticks for which this replica has been a diverged leader. */
+  #divergedLeaderTicks = 0;
+  #isAdmitted = false;
+  #ticksToWait: number;
+  #failure: ReplicaFailedError | undefined;
+  #rejectFailed: (error: ReplicaFailedError) => void = () => undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(parts: GroupParts<Message, Result>) {
+    const { id, group, engine, codec, settings, tickMs, transport, snapshots, stateMachine, clock } = parts;
+    this.#parts = parts;
+    this.#ticksToWait = parts.ticksToWait;
+    this.id = id;
+    this.group = group;
+    this.failed = new Promise((_, reject) => (this.#rejectFailed = reject));
+    this.failed.catch(() => undefined);
+    const emit = (event: RuntimeEvent) => parts.events.emit(group, event);
+    const failed = (cause: unknown) => this.#fail('replica', cause);
+    this.#proposals = new Proposals(settings, tickMs, parts.space);
+    this.#reads = new Reads(settings, tickMs, clock);
+    this.#leader = new LeaderWatch(id, settings, tickMs);
+    const status = engine.status();
+    this.#currentMembership = { membership: status.membership, index: status.membershipIndex ?? 0 };
+    this.#leader.changed(status.leader);
+    this.#outbox = new PeerOutbox(group, codec, transport, settings.payloadBytesGoal, parts.writers, (peer) =>
+      this.#driver.unreachable(peer),
+    );
+    this.#driver = new EngineDriver({ outbox: this.#outbox, hooks: this.#turnHooks(), ...parts });
+    this.#check = new StateCheck({
+      id,
+      tickMs,
+      digest: parts.digest,
+      members: () => this.#currentMembership.membership.members,
+      leader: () => this.#leader.leader,
+      lastIndex: () => engine.status().lastIndex,
+      sendState: parts.sendState,
+      found: (difference) => this.#stateDiffers(difference),
+      confirmed: () => (this.#diverged = undefined),
+    });
+    const hooks: ApplyHooks = {
+      restore: (meta) => this.#restore(meta),
+      snapshotBytes: () => this.#taker.lastBytes,
+      beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
+      applied: (from, to) => this.#applied(from, to),
+      skipAt: (index) => this.#skips.termAt(index),
+      requestSkip: (at, membership) => this.#skips.ask(at, membership),
+      skipped: ({ index, term, data }) =>
+        emit({ type: 'commandSkipped', at: { index, term }, bytes: data.length }),
+      resumed: () => this.#driver.schedule(),
+      failed,
+    };
+    this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, parts.membership, settings, clock, hooks);
+    this.#skips = new SkipAgreement({
+      applied: this.#applyLoop,
+      ...parts,
+      agreed: (index) => {
+        this.#applyLoop.skipAgreed(index);
+        this.#driver.schedule();
+      },
+      failed,
+    });
+    this.#taker = new SnapshotTaker(stateMachine, snapshots, clock, {
+      emit,
+      begun: () => this.#applyLoop.snapshotBegun(),
+      notStored: () => this.#applyLoop.snapshotNotStored(),
+      saved: (meta) => this.#driver.step({ type: 'snapshotSaved', meta }),
+      failed,
+    });
+    this.#sender = new SnapshotSender(group, codec, transport, snapshots, settings, parts.rate, {
+      emit,
+      ended: (peer, delivered) => this.#driver.step({ type: 'snapshotSent', peer, delivered }),
+    });
+    this.#receiver = new SnapshotReceiver(group, transport, snapshots, settings, {
+      emit,
+      durable: (message) => this.#driver.step({ type: 'receive', message }),
+      failed,
+      appliedIndex: () => this.#applyLoop.index,
+    });
+    this.#intake = new PayloadIntake({
+      driver: this.#driver,
+      ...parts,
+      sender: this.#sender,
+      receiver: this.#receiver,
+      skips: this.#skips,
+      dropped: (peer, reason) => emit({ type: 'payloadDropped', peer, reason }),
+    });
+  }
+
+  get leader(): NodeId | undefined {
+    return this.#leader.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.#leader.leader === this.id;
+  }
+
+  propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
+    const { failure } = this.#taker;
+    const isDue = failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts, overdueFactorMax);
+    // On a full disk, snapshots may keep failing until the state shrinks. Commands that free space are therefore still
+    // accepted. The storage's reserved disk space limits how many of them can be written.
+    if (isDue && !(options?.freesSpace === true && this.#parts.space?.isFull === true)) {
+      const reason = `the log has reached its maximum size without a snapshot, and snapshots fail: ${failure}`;
+      return Promise.reject(new OverloadedError(reason));
+    }
+    return this.#take(() => this.#proposals.propose(command, options));
+  }
+
+  read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
+    return this.#take(() => this.#reads.read(query, options));
+  }
+
+  readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const answer = this.#reads.readBounded(query, options, this.#applyLoop);
+    // The engine is needed only if the read requires a barrier.
+    if (this.#reads.isQueued) this.#driver.schedule();
+    return answer;
+  }
+
+  waitForLeader(options: CallOptions = {}): Promise<NodeId> {
+    const end = this.#end();
+    return end === undefined ? this.#leader.wait(options) : Promise.reject(end);
+  }
+
+  transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    if (to !== undefined && typeof to !== 'string')
+      return Promise.reject(
+        new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`),
+      );
+    const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
+    return this.#take(() => this.#leader.transfer(options, () => this.#driver.step(input)));
+  }
+
+  changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
+    return this.#take(() => this.#proposals.changeMembership(target, options));
+  }
+
+  campaign(): void {
+    this.#driver.step({ type: 'campaign' });
+  }
+
+  forgetLeader(): void {
+    this.#driver.step({ type: 'forgetLeader' });
+  }
+
+  requestSnapshot(): void {
+    this.#driver.step({ type: 'requestSnapshot' });
+  }
+
+  retime(timing: EngineTiming): void {
+    // The engine is called directly and not through the driver, because an invalid value is an error of the caller and
+    // not a failure of the engine.
+    this.#parts.engine.step({ type: 'retime', timing });
+  }
+
+  status(): ReplicaStatus {
+    const engine = this.#parts.engine.status();
+    return {
+      state: this.#state,
+      explanation: explain(engine.explanation, {
+        space: this.#parts.space,
+        admissionGap: () => this.#gap(),
+        state: this.#state,
+        failure: this.#failure,
+        diverged: this.#diverged,
+        isRestoring: this.#applyLoop.isRestoring,
+        tooLarge: this.#receiver.tooLarge,
+        skipWaitsFor: this.#skips.waitsFor,
+        snapshotFailure: this.#taker.failure,
+      }),
+      engine: { ...engine, membership: copyMembership(engine.membership) },
+      ...this.#applyLoop.progress,
+      diverged: this.#diverged !== undefined,
+      snapshotFailure: this.#taker.failure,
+      pendingProposals: this.#proposals.pending,
+      pendingReads: this.#reads.pending,
+      savesInFlight: this.#driver.savesInFlight,
+      sendingSnapshotTo: this.#sender.peers,
+      receivingSnapshotFrom: this.#receiver.peer,
+    };
+  }
+
+  metrics(): ReplicaMetrics {
+    return {
+      ...this.#proposals.metrics,
+      ...this.#reads.metrics,
+      ...this.#driver.metrics,
+      payloadsSent: this.#outbox.payloads,
+      messagesSent: this.#outbox.messages,
+      messagesReceived: this.#intake.messages,
+      payloadsDropped: this.#intake.dropped,
+      entriesApplied: this.#applyLoop.entries,
+      snapshotsSaved: this.#taker.saved,
+      snapshotsSent: this.#sender.sent,
+      snapshotsReceived: this.#receiver.received,
+      appliedIndex: this.#applyLoop.index,
+    };
+  }
+
+  onEvent(listener: HostEventListener): () => void {
+    return this.#parts.events.subscribe(listener, this.group);
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** Starts the engine. Called when the node has been admitted. */
+  start(): void {
+    this.#isAdmitted = true;
+    if (this.#state !== 'waitingForAdmission' || this.#ticksToWait > 0) return;
+    this.#state = 'running';
+    this.#driver.start();
+  }
+
+  /** The current members, and the index of the entry that contains them. */
+  get currentMembership(): CurrentMembership {
+    return this.#currentMembership;
+  }
+
+  /** Processes a state comparison message from another node's replica. */
+  receiveState(from: NodeId, message: StateMessage): void {
+    if (this.#state === 'running') this.#check.receive(from, message);
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    this.#proposals.tick();
+    this.#reads.tick();
+    this.#leader.tick();
+    if (this.#ticksToWait > 0 && --this.#ticksToWait === 0 && this.#isAdmitted) this.start();
+    if (!this.#driver.isRunning) return;
+    this.#check.tick();
+    this.#transferIfDiverged();
+    this.#sender.tick();
+    this.#receiver.tick();
+    this.#skips.tick();
+    // Retry a failed snapshot, or start one that became due while the previous one was being written.
+    this.#snapshotIfDue();
+    this.#driver.tick();
+  }
+
+  /** Takes a snapshot now, if that is possible and there are new entries to cover. */
+  shortenLog(): void {
+    if (this.#state === 'running' && this.#diverged === undefined) this.#taker.takeNewest(this.#applyLoop);
+  }
+
+  /**
+   * Called when the disk has space again. Clears the last snapshot failure if no snapshot is due. In that case, the
+   * failed snapshot was only an attempt to free space. It is not retried, so its failure would stay in the status.
+   */
+  spaceAvailable(): void {
+    if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
+    // A snapshot that was started on the full disk may still fail.
+    this.#taker.afterCurrent(() => this.spaceAvailable());
+  }
+
+  /** Processes a payload from a peer. The bytes are valid only during the call. */
+  receive(from: NodeId, payload: Uint8Array): void {
+    this.#intake.receive(from, payload);
+  }
+
+  /** Processes the loss of the connection to a peer. */
+  peerDown(peer: NodeId): void {
+    this.#sender.peerDown(peer);
+    this.#receiver.peerDown(peer);
+    this.#driver.unreachable(peer);
+  }
+
+  /** Stops the replica because of an error elsewhere on the node. */
+  failWith(error: ReplicaFailedError): void {
+    if (this.#state === 'failed' || this.#state === 'closed') return;
+    this.#state = 'failed';
+    this.#failure = error;
+    this.#driver.stop();
+    this.#applyLoop.stop();
+    this.#endCalls(error);
+    this.#sender.stop();
+    void this.#receiver.stop();
+    void this.#taker.abandon('the replica stopped');
+    this.#parts.events.emit(this.group, { type: 'failed', reason: error.reason, cause: error.cause });
+    this.#parts.ended();
+    this.#rejectFailed(error);
+  }
+
+  /** Accepts a call, or rejects it if this replica is not running or has diverged. */
+  #take<Value>(call: () => Promise<Value>): Promise<Value> {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.#driver.schedule();
+    return call();
+  }
+
+  #turnHooks(): TurnHooks<Message> {
+    return {
+      submit: () => {
+        this.#proposals.submit<Message>((input) => this.#parts.engine.step(input));
+        if (this.#reads.trustsTime) this.#driver.reportTime();
+        this.#reads.submit<Message>((input) => this.#parts.engine.step(input));
+      },
+      sendSnapshot: (offer) => {
+        // A diverged replica sends no snapshot, because the stored one may have been taken after the state diverged.
+        if (this.#diverged === undefined) this.#sender.send(offer);
+        else this.#driver.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
+      },
+      install: (meta) => this.#applyLoop.install(meta),
+      apply: (entries) => this.#applyLoop.commit(entries),
+      answer: (reads) => {
+        for (const ready of reads) this.#reads.ready(ready);
+      },
+      report: (effects) => this.#report(effects),
+      advance: () => {
+        const hasMore = this.#applyLoop.advance();
+        if (!this.#applyLoop.isRestoring) this.#reads.answer(this.#applyLoop.index);
+        return hasMore;
+      },
+      failed: (what, cause) => this.#fail(what, cause),
+    };
+  }
+
+  #report({ events, refused }: Effects<Message>): void {
+    for (const event of events) {
+      if (event.type === 'leaderChanged') this.#leader.changed(event.leader);
+      else if (event.type === 'membershipChanged') this.#currentMembership = event;
+      else if (event.type === 'snapshotWanted' && this.#diverged === undefined)
+        this.#taker.takeThrough(event.index, this.#applyLoop);
+      this.#parts.events.emit(this.group, event);
+    }
+    for (const refusal of refused) {
+      const { subject } = refusal;
+      if (subject.type === 'proposal') this.#proposals.refused(subject.proposal, refusal);
+      else if (subject.type === 'read') this.#reads.refused(subject.context, refusal);
+      else this.#leader.transferRefused(refusal);
+    }
+  }
+
+  #applied(from: LogIndex, to: LogIndex): void {
+    if (this.#parts.events.hasListeners) this.#parts.events.emit(this.group, { type: 'applied', from, to });
+    this.#driver.step({ type: 'applied', through: to });
+    // Use the index of the apply loop instead of `to`: a restored snapshot can be newer than the one that the engine
+    // requested.
+    this.#check.applied(this.#applyLoop.index);
+    this.#snapshotIfDue();
+  }
+
+  /** Restores the state from a snapshot. This also ends a divergence from the other replicas. */
+  async #restore(meta: SnapshotMeta): Promise<SnapshotMeta> {
+    this.#check.restoring();
+    const restored = await this.#taker.restore(meta, () => this.#driver.isRunning);
+    this.#check.restored(restored.index);
+    this.#diverged = undefined;
+    return restored;
+  }
+
+  /**
+   * Handles a difference between the states of members. If this replica is one that has diverged, it must neither
+   * answer reads, nor lead, nor send snapshots.
+   */
+  #stateDiffers({ index, differing, isOwn }: StateDifference): void {
+    this.#parts.events.emit(this.group, { type: 'stateDiverged', index, differing });
+    if (!isOwn || this.#diverged !== undefined) return;
+    this.#diverged = new StateDivergedError(this.id, index, this.#parts.engine.kind);
+    this.#reads.endAll(this.#diverged);
+  }
+
+  /**
+   * Transfers the leadership away from a diverged replica. Such a replica can still win elections, and as leader it
+   * would refuse all writes of the group.
+   */
+  #transferIfDiverged(): void {
+    if (this.#diverged === undefined || !this.isLeader) this.#divergedLeaderTicks = 0;
+    else if (this.#divergedLeaderTicks++ % transferRetryTicks === 0)
+      this.#driver.step({ type: 'transferLeadership' });
+  }
+
+  #snapshotIfDue(): void {
+    if (this.#diverged === undefined && this.#applyLoop.isSnapshotDue(this.#parts))
+      this.#taker.takeNewest(this.#applyLoop);
+  }
+
+  #refusal() {
+    if (this.#state === 'running') return this.#diverged;
+    return this.#end() ?? new NotAdmittedError(this.#gap());
+  }
+
+  #gap(): string {
+    if (!this.#isAdmitted || this.#ticksToWait === 0) return this.#parts.admissionGap();
+    const waitMs = this.#ticksToWait * this.#parts.tickMs;
+    return `${this.id} takes part after ${waitMs} ms: before it restarted, it may have granted a leader a longer lease with its earlier settings`;
+  }
+
+  #end() {
+    if (this.#failure !== undefined) return this.#failure;
+    return this.#state === 'closed' ? new ClosedError(`replica of group ${this.group}`) : undefined;
+  }
+
+  #fail(what: 'storage' | 'replica', cause: unknown): void {
+    if (this.#state === 'failed' || this.#state === 'closed') return;
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const error = new ReplicaFailedError(reason, 'none', cause);
+    this.failWith(error);
+    this.#parts.stopped(what, error);
+  }
+
+  #endCalls(error: ClosedError | ReplicaFailedError): void {
+    for (const calls of [this.#proposals, this.#reads, this.#leader]) calls.endAll(error);
+  }
+
+  async #close(): Promise<void> {
+    const wasFailed = this.#state === 'failed';
+    this.#state = 'closed';
+    this.#parts.ended();
+    this.#driver.stop();
+    this.#applyLoop.stop();
+    this.#endCalls(new ClosedError(`replica of group ${this.group}`));
+    this.#sender.stop();
+    await Promise.all([
+      this.#receiver.stop(),
+      this.#taker.abandon('the replica is closed'),
+      this.#driver.idle(),
+    ]);
+    if (!wasFailed) this.#parts.events.emit(this.group, { type: 'closed' });
+    this.#parts.closed();
+  }
+}
+
+/** The replica state that the explanation uses, in addition to the engine's status. */
+interface ReplicaSituation {
+  readonly state: ReplicaState;
+  readonly failure: Error | undefined;
+  readonly diverged: Error | undefined;
+  readonly admissionGap: () => string;
+  readonly space: StorageSpace | undefined;
+  readonly isRestoring: boolean;
+  /** Why this node refused a snapshot that it needs. */
+  readonly tooLarge: string | undefined;
+  /** Reason why a command is not skipped yet. */
+  readonly skipWaitsFor: string | undefined;
+  /** Reason why the latest snapshot failed. */
+  readonly snapshotFailure: string | undefined;
+}
+
+/** Explains what a replica is doing or waiting for. `ofEngine` is the engine's own explanation. */
+function explain(ofEngine: string, situation: ReplicaSituation): string {
+  const { state, failure, diverged, admissionGap, space, isRestoring, tooLarge } = situation;
+  const { snapshotFailure, skipWaitsFor } = situation;
+  if (failure !== undefined) return failure.message;
+  if (state === 'closed') return 'the replica is closed';
+  if (state === 'waitingForAdmission') return admissionGap();
+  if (diverged !== undefined) return diverged.message;
+  if (space?.isFull === true)
+    return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
+  if (isRestoring) return 'the state machine is being restored from a snapshot';
+  if (skipWaitsFor !== undefined) return skipWaitsFor;
+  if (snapshotFailure !== undefined)
+    return `the log grows because the last snapshot failed: ${snapshotFailure}; ${ofEngine}`;
+  return tooLarge === undefined ? ofEngine : `${tooLarge}; ${ofEngine}`;
+}

@@ -1,0 +1,635 @@
+/**
+ * One node of a cluster: runs its ticks, admits its peers, tracks its own admission, and contains the replicas of its
+ * groups.
+ */
+import {
+  ByteReader,
+  CheckedStateMachine,
+  type Clock,
+  createMembership,
+  type Defer,
+  type EngineMessage,
+  FingerprintBuilder,
+  type GroupId,
+  type HelloRefusal,
+  InvalidArgumentError,
+  isSynodError,
+  type LogIndex,
+  type LogPosition,
+  type Membership,
+  type NodeId,
+  type NodeIdentity,
+  type NodeStorage,
+  type PeerHello,
+  parseArray,
+  parseFunction,
+  parseFunctions,
+  parseInteger,
+  parseNodeId,
+  parseObject,
+  type SynodError,
+  type Transport,
+  type TransportHandler,
+  votersOf,
+} from '@synod/core';
+import {
+  ClosedError,
+  IdentityMismatchError,
+  IncarnationLostError,
+  NotAdmittedError,
+  ReplicaFailedError,
+} from '../errors.js';
+import { EventStream, type HostEventListener, type RuntimeEvent } from '../events.js';
+import { type CurrentMembership, GroupReplica } from '../group/group-replica.js';
+import { PayloadWriters } from '../group/payload.js';
+import type { GroupOptions, Replica } from '../group/replica.js';
+import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from '../limits.js';
+import { sharedTurns, systemClock, systemDefer, Ticker } from '../scheduling.js';
+import { SendRate } from '../snapshots/snapshot-sender.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { Admission, answerHello, IncarnationCorrections } from './admission.js';
+import { type DiskSpaceUser, DiskSpaceWatch } from './disk-space-watch.js';
+import {
+  checkEngine,
+  checkSettings,
+  digestOf,
+  identityOf,
+  identityToRecord,
+  sharedSettings,
+  ticksToWait,
+} from './group-identity.js';
+import type { HostOptions, HostStatus, ReplicaHost } from './host.js';
+import {
+  type HostMessage,
+  HostOutbox,
+  hostGroup,
+  readHostMessages,
+  type SharedSettings,
+  type StateMessage,
+} from './host-payload.js';
+import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
+
+/**
+ * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
+ *
+ * @param options - Id, storage, transport and other options.
+ * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with the
+ * transport's error. In both cases the caller must close storage and transport.
+ *
+ * @example
+ * ```ts
+ * const host = await openReplicaHost({ id: 'n1', membershipIds: ['n1', 'n2', 'n3'], storage, transport });
+ * const replica = host.openGroup({ createEngine, codec, stateMachine });
+ * const { result } = await replica.propose(command);
+ * await host.close();
+ * ```
+ */
+export async function openReplicaHost(options: HostOptions): Promise<ReplicaHost> {
+  const host = new Host(options);
+  await host.open();
+  return host;
+}
+
+/** Methods that the host calls on a replica, independent of its engine and state machine. */
+interface HostedReplica extends DiskSpaceUser {
+  /** The current members, and the index of the entry that contains them. */
+  readonly currentMembership: CurrentMembership;
+  start(): void;
+  tick(): void;
+  receive(from: NodeId, payload: Uint8Array): void;
+  receiveState(from: NodeId, message: StateMessage): void;
+  peerDown(peer: NodeId): void;
+  failWith(error: ReplicaFailedError): void;
+  close(): Promise<void>;
+}
+
+/** Voters, and the index of the entry that contains them. */
+interface Voters {
+  readonly ids: readonly NodeId[];
+  readonly index: LogIndex;
+}
+
+class Host implements ReplicaHost, TransportHandler {
+  readonly id: NodeId;
+  readonly admitted: Promise<void>;
+  readonly failed: Promise<never>;
+  readonly founders: Promise<readonly NodeId[]>;
+  readonly #storage: NodeStorage;
+  readonly #transport: Transport;
+  readonly #clock: Clock;
+  readonly #defer: Defer;
+  readonly #tickMs: number;
+  readonly #seed: number | string;
+  readonly #events: EventStream;
+  readonly #admission: Admission;
+  readonly #corrections: IncarnationCorrections;
+  readonly #ticker: Ticker;
+  readonly #groups = new Map<GroupId, HostedReplica>();
+  /** Groups that get ticks: those that have neither failed nor begun to close. */
+  readonly #ticking = new Set<HostedReplica>();
+  readonly #writers = new PayloadWriters();
+  readonly #outbox: HostOutbox;
+  readonly #rate: SendRate;
+  readonly #diskSpaceWatch: DiskSpaceWatch;
+  readonly #turns: Defer;
+  /** Identity and founding members; `undefined` while a joining node has not learned them. */
+  #founding: { readonly identity: NodeIdentity; readonly membership: Membership } | undefined;
+  readonly #identities: PeerIdentities;
+  /** Settings of open groups. Groups with equal settings share one object. */
+  readonly #settings = new Map<string, SharedSettings>();
+  /**
+   * Peer incarnations that are being saved. Prevents two concurrent connections of the same peer from recording
+   * different incarnations.
+   */
+  readonly #recording = new Map<NodeId, Promise<void>>();
+  /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
+  #reportedVoters: Voters = { ids: [], index: 0 };
+  #state: HostStatus['state'] = 'running';
+  #failure: SynodError | undefined;
+  #isAdmitting = false;
+  #closing: Promise<void> | undefined;
+  #resolveAdmitted: () => void = () => undefined;
+  #rejectAdmitted: (error: SynodError) => void = () => undefined;
+  #rejectFailed: (error: SynodError) => void = () => undefined;
+  #resolveFounders: (founders: readonly NodeId[]) => void = () => undefined;
+  #rejectFounders: (error: SynodError) => void = () => undefined;
+
+  constructor(options: HostOptions) {
+    const { storage, transport } = checkHostOptions(options);
+    this.id = parseNodeId(options.id, 'id');
+    if (transport.local !== this.id) {
+      throw new InvalidArgumentError(
+        `the transport has the id ${transport.local}: use a transport with the id ${this.id}`,
+      );
+    }
+    const founders = foundersOf(options);
+    this.#storage = storage;
+    this.#transport = transport;
+    this.#outbox = new HostOutbox(transport);
+    this.#clock = options.clock ?? systemClock;
+    this.#defer = options.defer ?? systemDefer;
+    this.#tickMs = parseInteger(options.tickMs ?? 50, 'tickMs', 1, 60_000);
+    this.#rate = new SendRate((bytesPerSecond(options) * this.#tickMs) / 1000);
+    this.#diskSpaceWatch = new DiskSpaceWatch(
+      storage,
+      this.#groups,
+      this.#tickMs,
+      (event) => this.#emit(event),
+      (cause) => this.#fail(cause),
+    );
+    this.#turns = sharedTurns(this.#defer);
+    this.#seed = options.seed ?? storage.incarnations.own;
+    this.#events = new EventStream(this.id, this.#clock);
+    if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
+    this.#admission = new Admission(this.id, founders, storage.incarnations.admitted);
+    this.#corrections = new IncarnationCorrections(storage.incarnations, transport);
+    this.#identities = new PeerIdentities({
+      id: this.id,
+      process: processNumber(`${this.#seed}/${this.#clock.now()}`),
+      transport,
+      founders: () => this.#founding?.identity.founders,
+      voters: () => this.#voters(),
+      introduced: (_, { founders: theirs, voters, index }) => this.#learn(theirs, voters, index),
+      matched: (peer) => this.#acceptedBy(peer),
+      refused: ({ peer, group, refusal }) => this.#events.emit(group, { type: 'peerRefused', peer, refusal }),
+    });
+    this.#ticker = new Ticker(this.#clock, this.#tickMs, () => this.#tick());
+    this.admitted = new Promise((resolve, reject) => {
+      this.#resolveAdmitted = resolve;
+      this.#rejectAdmitted = reject;
+    });
+    this.failed = new Promise((_, reject) => {
+      this.#rejectFailed = reject;
+    });
+    this.founders = new Promise((resolve, reject) => {
+      this.#resolveFounders = resolve;
+      this.#rejectFounders = reject;
+    });
+    this.admitted.catch(() => undefined);
+    this.failed.catch(() => undefined);
+    this.founders.catch(() => undefined);
+    if (founders !== undefined) this.#found(founders);
+  }
+
+  async open(): Promise<void> {
+    await this.#adoptStorage();
+    await this.#transport.start(this, this.#storage.incarnations.own);
+    this.#ticker.start();
+    if (this.#admission.admitted) this.#resolveAdmitted();
+    else this.#admitIfAccepted();
+  }
+
+  openGroup<Message extends EngineMessage, Result>(options: GroupOptions<Message, Result>): Replica<Result> {
+    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#state === 'closed') throw new ClosedError(`host ${this.id}`);
+    checkGroupOptions(options);
+    const group = parseInteger(options.group ?? 0, 'group', 0, hostGroup - 1);
+    if (this.#groups.has(group)) throw new InvalidArgumentError(`group ${group} is already open`);
+    if (this.#founding === undefined) throw new NotAdmittedError(this.#admissionGap());
+    const { membership } = this.#founding;
+    const externalLimits = {
+      payloadBytesMax: Math.min(this.#transport.payloadBytesMax, Number.MAX_SAFE_INTEGER),
+      writeBytesMax: this.#storage.writeBytesMax ?? Number.MAX_SAFE_INTEGER,
+    };
+    const settings = resolveLimits(options.limits ?? {}, externalLimits);
+    const limits = engineLimits(settings, externalLimits);
+    const stateMachine = new CheckedStateMachine(options.stateMachine);
+    const storage = this.#storage.group(group);
+    const recovered = storage.recover();
+    checkEngine(recovered.identity, options.codec.kind);
+    const longestRecovered = checkRecoveredEntries(limits, recovered, membership);
+    const snapshots = new SnapshotStore(storage, recovered.snapshot, this.#defer);
+    const seed = `${this.#seed}/${group}`;
+    const engine = options.createEngine({ id: this.id, group, membership, recovered, seed, limits });
+    checkEngine(recovered.identity, engine.kind);
+    const identity = identityOf(engine, this.#tickMs, options.stateMachine);
+    checkSettings(recovered, identity);
+    const sizes = sharedSizes(limits, settings, longestRecovered);
+    const shared = this.#shared(sharedSettings(engine.status(), this.#tickMs, options.stateMachine, sizes));
+    checkSettingsFit(shared, externalLimits.payloadBytesMax);
+    const replica: GroupReplica<Message, Result> = new GroupReplica({
+      id: this.id,
+      group,
+      engine,
+      codec: options.codec,
+      stateMachine,
+      digest: digestOf(options.stateMachine),
+      membership,
+      snapshots,
+      storage,
+      identityToRecord: identityToRecord(recovered.identity, identity),
+      ticksToWait: ticksToWait(recovered.identity, identity, this.#tickMs),
+      space: this.#storage.space,
+      transport: this.#transport,
+      settings,
+      ...resolveSnapshotInterval(options),
+      skips: checkSkips(options.skipCommands ?? []),
+      clock: this.#clock,
+      writers: this.#writers,
+      rate: this.#rate,
+      defer: this.#turns,
+      tickMs: this.#tickMs,
+      events: this.#events,
+      admissionGap: () => this.#admissionGap(),
+      stopped: (what, error) => this.#replicaStopped(what, error),
+      sendState: (to, content) => {
+        this.#outbox.add(to, { type: 'state', group, content });
+        this.#outbox.flush();
+      },
+      ended: () => this.#ticking.delete(replica),
+      closed: () => {
+        this.#groups.delete(group);
+        this.#identities.closed(group);
+      },
+    });
+    this.#groups.set(group, replica);
+    this.#ticking.add(replica);
+    this.#identities.opened(group, shared);
+    if (this.#admission.admitted) replica.start();
+    return replica;
+  }
+
+  status(): HostStatus {
+    return {
+      id: this.id,
+      incarnation: this.#storage.incarnations.own,
+      state: this.#state,
+      founders: this.#founding?.identity.founders,
+      admission: this.#admission.status(),
+      mismatches: this.#identities.mismatches,
+      connected: this.#transport.connected(),
+      groups: [...this.#groups.keys()].sort((left, right) => left - right),
+    };
+  }
+
+  onEvent(listener: HostEventListener): () => void {
+    return this.#events.subscribe(listener);
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  recordPeer(peer: PeerHello): Promise<HelloRefusal | undefined> {
+    return this.admit(peer);
+  }
+
+  async admit(hello: PeerHello): Promise<HelloRefusal | undefined> {
+    const pendingRecord = () => this.#recording.get(hello.id);
+    for (let record = pendingRecord(); record !== undefined; record = pendingRecord()) await record;
+    // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
+    // could both find that no incarnation is recorded.
+    const { incarnations } = this.#storage;
+    const known = incarnations.known(hello.id);
+    const answer = answerHello(hello, known);
+    if (answer === 'accept') return undefined;
+    if (answer !== 'record' && !this.#corrections.isConfirmed(hello, this.#latestVoters())) {
+      this.#emit({ type: 'peerRefused', peer: hello.id, refusal: answer });
+      return answer;
+    }
+    const recorded = incarnations.record(hello.id, hello.incarnation, known);
+    this.#recording.set(
+      hello.id,
+      recorded.catch(() => undefined),
+    );
+    try {
+      await recorded;
+      if (known !== undefined) this.#emit({ type: 'incarnationCorrected', peer: hello.id });
+      return undefined;
+    } catch (cause) {
+      const isFull = isStorageFull(cause);
+      if (!isFull) this.#fail(cause);
+      return {
+        code: 'UNKNOWN_NODE',
+        reason: `${this.id} cannot record the incarnation of ${hello.id}: its ${isFull ? 'disk is full' : 'storage failed'}`,
+      };
+    } finally {
+      this.#recording.delete(hello.id);
+    }
+  }
+
+  onPeerUp(peer: NodeId): void {
+    if (this.#state !== 'running') return;
+    this.#emit({ type: 'peerUp', peer });
+    this.#identities.peerUp(peer);
+  }
+
+  onPeerDown(peer: NodeId, reason: string): void {
+    this.#emit({ type: 'peerDown', peer, reason });
+    this.#identities.peerDown(peer);
+    for (const replica of [...this.#ticking]) replica.peerDown(peer);
+  }
+
+  onRefused(peer: NodeId, refusal: HelloRefusal): void {
+    if (this.#state !== 'running') return;
+    this.#emit({ type: 'refusedByPeer', peer, refusal });
+    if (this.#admission.refusedBy(peer, refusal) === 'lost') {
+      this.#fail(new IncarnationLostError(this.id, peer, refusal.reason));
+    }
+    if (refusal.code === 'INCARNATION_LOST' && this.#admission.admitted)
+      this.#corrections.reportRefusal(peer);
+  }
+
+  onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
+    if (group === hostGroup) return this.#receiveHostPayload(from, payload);
+    // A node that is not admitted must not process group messages, because it might answer with a vote or an
+    // acknowledgement.
+    if (!this.#admission.admitted || !this.#identities.accepts(from, group)) return;
+    this.#groups.get(group)?.receive(from, payload);
+  }
+
+  #tick(): void {
+    this.#rate.tick();
+    this.#diskSpaceWatch.tick();
+    this.#admitIfAccepted();
+    this.#identities.tick();
+    for (const replica of this.#ticking) replica.tick();
+  }
+
+  #receiveHostPayload(from: NodeId, payload: Uint8Array): void {
+    if (this.#state !== 'running') return;
+    try {
+      for (const message of readHostMessages(new ByteReader(payload)))
+        this.#receiveHostMessage(from, message);
+    } catch (error) {
+      // Only decoding can throw here.
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#emit({ type: 'payloadDropped', peer: from, reason });
+    }
+  }
+
+  #receiveHostMessage(from: NodeId, message: HostMessage): void {
+    if (
+      message.type === 'node' ||
+      message.type === 'groups' ||
+      message.type === 'ask' ||
+      message.type === 'copied'
+    )
+      this.#identities.receive(from, message);
+    else if (message.type === 'incarnationRefused' || message.type === 'incarnationConfirmed') {
+      if (this.#identities.matches(from)) this.#corrections.receive(from, message);
+    } else if (message.type === 'state') {
+      if (this.#identities.accepts(from, message.group))
+        this.#groups.get(message.group)?.receiveState(from, message.content);
+    }
+  }
+
+  /**
+   * Adds this node's identity to a storage that was written in an older format without identities. The first node that
+   * starts on such a storage becomes its owner.
+   */
+  async #adoptStorage(): Promise<void> {
+    const { incarnations } = this.#storage;
+    const identity = this.#founding?.identity;
+    if (!incarnations.admitted || identity === undefined) return;
+    const recorded = incarnations.identity;
+    if (recorded !== undefined && (recorded.clusterId !== undefined || identity.clusterId === undefined))
+      return;
+    await incarnations.admit(identity);
+  }
+
+  #found(founders: readonly NodeId[]): void {
+    const { clusterId = this.#storage.incarnations.identity?.clusterId } = this.#transport;
+    const identity = { id: this.id, founders, ...(clusterId === undefined ? {} : { clusterId }) };
+    this.#founding = { identity, membership: createMembership(founders) };
+    this.#resolveFounders(founders);
+  }
+
+  /** Processes the founding members and the current voters that a peer reports. */
+  #learn(founders: readonly NodeId[], voters: readonly NodeId[], index: LogIndex): void {
+    if (this.#founding === undefined && founders.length > 0) {
+      this.#found(founders);
+      this.#admission.votersAre(founders, 0);
+      this.#identities.sendIdentityAgain();
+    }
+    // A peer with other founding members belongs to another cluster.
+    if (voters.length === 0 || founders.join() !== this.#founding?.identity.founders.join()) return;
+    if (index > this.#reportedVoters.index) this.#reportedVoters = { ids: voters, index };
+    if (!this.#admission.admitted) this.#admission.votersAre(voters, index);
+  }
+
+  /** Returns the voters of the group with the latest membership change. */
+  #voters(): Voters {
+    let latest = { ids: this.#founding?.identity.founders ?? [], index: 0 };
+    for (const group of this.#groups.values()) {
+      const { membership, index } = group.currentMembership;
+      if (index > latest.index) latest = { ids: votersOf(membership), index };
+    }
+    return latest;
+  }
+
+  #latestVoters(): readonly NodeId[] {
+    const own = this.#voters();
+    return own.index >= this.#reportedVoters.index ? own.ids : this.#reportedVoters.ids;
+  }
+
+  /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */
+  #acceptedBy(peer: NodeId): void {
+    if (this.#state !== 'running') return;
+    this.#admission.acceptedBy(peer);
+    if (this.#admission.admitted) return;
+    const { acceptances, acceptancesNeeded: needed } = this.#admission;
+    this.#emit({ type: 'acceptedByPeer', peer, acceptances, needed });
+    this.#admitIfAccepted();
+  }
+
+  #shared(settings: SharedSettings): SharedSettings {
+    const key = JSON.stringify(settings);
+    const known = this.#settings.get(key);
+    if (known !== undefined) return known;
+    this.#settings.set(key, settings);
+    return settings;
+  }
+
+  #admitIfAccepted(): void {
+    if (this.#isAdmitting || this.#admission.admitted || !this.#admission.hasEnoughAcceptances) return;
+    if (this.#founding === undefined) return;
+    this.#isAdmitting = true;
+    this.#storage.incarnations.admit(this.#founding.identity).then(
+      () => this.#admittedNow(),
+      (cause: unknown) => {
+        // Recording the admission is retried at the next tick.
+        this.#isAdmitting = false;
+        if (!isStorageFull(cause)) this.#fail(cause);
+      },
+    );
+  }
+
+  #admittedNow(): void {
+    if (this.#state !== 'running') return;
+    this.#admission.admit();
+    this.#emit({ type: 'admitted' });
+    this.#resolveAdmitted();
+    for (const replica of this.#groups.values()) replica.start();
+  }
+
+  #admissionGap(): string {
+    if (this.#founding === undefined)
+      return `${this.id} joins a cluster but has not reached any of its nodes yet: start them, or check their addresses`;
+    const { acceptances, acceptancesNeeded } = this.#admission;
+    if (acceptances >= acceptancesNeeded)
+      return `${this.id} was accepted by enough voters and is recording its admission`;
+    return (
+      `${this.id} does not take part yet: at its first start ${acceptancesNeeded} other voters must accept it, but only ` +
+      `${acceptances} did. Start the other nodes`
+    );
+  }
+
+  #replicaStopped(what: 'storage' | 'replica', error: ReplicaFailedError): void {
+    this.#rejectFailed(error);
+    // Writing or reading a snapshot can also reveal that the storage, which all groups share, has failed.
+    if (what === 'storage' || (isSynodError(error.cause) && error.cause.code === 'STORAGE_FAILED'))
+      this.#fail(error);
+  }
+
+  /** Stops the whole host, because the node has lost its storage or may not take part. */
+  #fail(cause: unknown): void {
+    if (this.#state !== 'running') return;
+    this.#state = 'failed';
+    const error = isSynodError(cause) ? cause : new ReplicaFailedError(String(cause), 'none', cause);
+    this.#failure = error;
+    this.#ticker.stop();
+    this.#emit({ type: 'failed', reason: error.message, cause: error });
+    this.#rejectAdmitted(error);
+    this.#rejectFounders(error);
+    this.#rejectFailed(error);
+    const forReplicas =
+      error instanceof ReplicaFailedError ? error : new ReplicaFailedError(error.message, 'none', error);
+    for (const replica of this.#groups.values()) replica.failWith(forReplicas);
+  }
+
+  async #close(): Promise<void> {
+    if (this.#state === 'running') this.#state = 'closed';
+    this.#ticker.stop();
+    this.#rejectAdmitted(new ClosedError(`host ${this.id}`));
+    this.#rejectFounders(new ClosedError(`host ${this.id}`));
+    const closed = Promise.all([...this.#groups.values()].map((replica) => replica.close()));
+    // Saves that wait for disk space would keep replicas open forever. Closing the storage rejects these saves.
+    await this.#diskSpaceWatch.doneOrFull(closed, this.#clock);
+    try {
+      await this.#transport.close();
+    } finally {
+      await this.#storage.close();
+    }
+    await closed;
+    this.#emit({ type: 'closed' });
+  }
+
+  #emit(event: RuntimeEvent): void {
+    this.#events.emit(undefined, event);
+  }
+}
+
+function isStorageFull(cause: unknown): boolean {
+  return isSynodError(cause) && cause.code === 'STORAGE_FULL';
+}
+
+/**
+ * Returns the founding voters: those recorded in the storage or, if there is no record, those in the options.
+ *
+ * @throws IdentityMismatchError when the storage belongs to another node or cluster.
+ */
+function foundersOf({ id, membershipIds, storage, transport }: HostOptions): readonly NodeId[] | undefined {
+  const recorded = storage.incarnations.identity;
+  // A string is iterable too, so it would be parsed as a list of one-letter node ids.
+  const given =
+    membershipIds === undefined ? undefined : [...parseArray(membershipIds, 'membershipIds')].sort();
+  if (given !== undefined) createMembership(given);
+  if (recorded === undefined) return given;
+  const { clusterId = recorded.clusterId } = transport;
+  if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);
+  if (recorded.clusterId !== undefined && clusterId !== undefined && clusterId !== recorded.clusterId)
+    throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
+  if (given !== undefined && given.join() !== recorded.founders.join())
+    throw new IdentityMismatchError('membershipIds', recorded.founders.join(', '), given.join(', '));
+  return recorded.founders;
+}
+
+function processNumber(text: string): number {
+  return Number.parseInt(new FingerprintBuilder().text(text).digest().slice(0, 12), 16);
+}
+
+function checkSkips(skips: readonly LogPosition[]): readonly LogPosition[] {
+  for (const skip of parseArray(skips, 'skipCommands')) {
+    const { index, term } = parseObject(skip, 'an element of skipCommands');
+    parseInteger(index, 'index in skipCommands', 1);
+    parseInteger(term, 'term in skipCommands', 0);
+  }
+  return skips;
+}
+
+function bytesPerSecond({ snapshotBytesPerSecond }: HostOptions): number {
+  if (snapshotBytesPerSecond === undefined) return Number.POSITIVE_INFINITY;
+  return parseInteger(snapshotBytesPerSecond, 'snapshotBytesPerSecond', 1);
+}
+
+/**
+ * Checks the types of the options of a host, for callers without TypeScript. Ranges are checked where they are used.
+ *
+ * @returns The same options.
+ * @throws InvalidArgumentError naming the first option of a wrong type.
+ */
+function checkHostOptions(options: HostOptions): HostOptions {
+  const { storage, transport, clock, defer, onEvent } = parseObject(options, 'options of the host');
+  parseFunctions(storage, 'storage', ['group', 'close']);
+  parseFunctions(transport, 'transport', ['start', 'send', 'close']);
+  if (clock !== undefined) parseFunctions(clock, 'clock', ['now', 'after']);
+  if (defer !== undefined) parseFunction(defer, 'defer');
+  if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
+  return options;
+}
+
+/**
+ * Checks the types of the options of a group, except its state machine.
+ *
+ * @throws InvalidArgumentError naming the first option of a wrong type.
+ */
+function checkGroupOptions<Message extends EngineMessage, Result>(
+  options: GroupOptions<Message, Result>,
+): void {
+  const { createEngine, codec, limits } = parseObject(options, 'options of the group');
+  parseFunction(createEngine, 'createEngine');
+  parseFunctions(codec, 'codec', ['encode', 'decode']);
+  if (limits !== undefined) parseObject(limits, 'limits');
+}

@@ -1,0 +1,403 @@
+/**
+ * Sends the stored snapshot to peers whose log is too far behind. The snapshot is sent in chunks, with a limited window
+ * of unacknowledged chunks and within the node's rate limit. Chunks without an acknowledgement are sent again. If the
+ * peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
+ *
+ * A peer that has the first part from an earlier transfer, possibly from another node, sends the checksum of that part.
+ * If the checksum matches the local snapshot, the transfer skips the part. The checksum of the whole snapshot is sent
+ * before the last chunk.
+ */
+import {
+  ByteWriter,
+  type EngineMessage,
+  type GroupId,
+  type MessageCodec,
+  type NodeId,
+  type SnapshotOffer,
+  type SnapshotReader,
+  type Transport,
+} from '@synod/core';
+import { crc32c } from '@synod/integrity';
+import type { RuntimeEvent } from '../events.js';
+import {
+  type SnapshotProgress,
+  type SnapshotResume,
+  writeSnapshotBegin,
+  writeSnapshotChunk,
+  writeSnapshotRestart,
+  writeSnapshotSeal,
+} from '../group/payload.js';
+import type { ReplicaSettings } from '../limits.js';
+import type { SnapshotStore } from './snapshot-store.js';
+
+/** Callbacks from the snapshot sender into the replica. */
+export interface SenderHooks {
+  readonly emit: (event: RuntimeEvent) => void;
+  /** Called when a transfer has ended. */
+  readonly ended: (peer: NodeId, delivered: boolean) => void;
+}
+
+/** Number of retries without progress after which a transfer is abandoned. */
+const retriesMax = 10;
+
+interface Transfer<Message extends EngineMessage> {
+  readonly number: number;
+  readonly peer: NodeId;
+  readonly reader: SnapshotReader;
+  readonly message: Message;
+  /** Whether the receiver has answered that it is ready. */
+  isWanted: boolean;
+  /** Number of bytes sent, and number of bytes that the receiver has written. */
+  sent: number;
+  acknowledged: number;
+  /** Number of bytes read so far, from the start of the snapshot, and their checksum. */
+  read: number;
+  checksum: number;
+  ticksWithoutProgress: number;
+  retries: number;
+  isPumping: boolean;
+  /** Whether the peer's partial snapshot is being compared with the local snapshot. */
+  isComparing: boolean;
+  /** Number of ticks for which the next chunk has waited for the rate limit. */
+  heldTicks: number;
+  readonly goOn: () => void;
+}
+
+/** Snapshot transfers of one replica to its peers. */
+export class SnapshotSender<Message extends EngineMessage> {
+  readonly #group: GroupId;
+  readonly #codec: MessageCodec<Message>;
+  readonly #transport: Transport;
+  readonly #store: SnapshotStore;
+  readonly #settings: ReplicaSettings;
+  readonly #rate: SendRate;
+  readonly #hooks: SenderHooks;
+  readonly #transfers = new Map<NodeId, Transfer<Message>>();
+  /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
+  readonly #offers = new Map<NodeId, SnapshotOffer<Message>>();
+  #lastNumber = 0;
+  /** Number of snapshots that became durable at a peer. */
+  sent = 0;
+
+  constructor(
+    group: GroupId,
+    codec: MessageCodec<Message>,
+    transport: Transport,
+    store: SnapshotStore,
+    settings: ReplicaSettings,
+    rate: SendRate,
+    hooks: SenderHooks,
+  ) {
+    this.#group = group;
+    this.#codec = codec;
+    this.#transport = transport;
+    this.#store = store;
+    this.#settings = settings;
+    this.#rate = rate;
+    this.#hooks = hooks;
+  }
+
+  /** Peers to which a snapshot is being sent. */
+  get peers(): readonly NodeId[] {
+    return [...this.#offers.keys()].sort();
+  }
+
+  /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
+  send(offer: SnapshotOffer<Message>): void {
+    this.#drop(offer.to);
+    this.#offers.set(offer.to, offer);
+    this.#open(offer).catch((cause: unknown) => {
+      if (this.#offers.get(offer.to) === offer)
+        this.#end(offer.to, false, `cannot read the snapshot: ${String(cause)}`);
+    });
+  }
+
+  /** Processes the progress that a receiver reports. */
+  progress(peer: NodeId, { transfer: number, offset, outcome }: SnapshotProgress): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined || transfer.number !== number) return;
+    if (outcome === 'refused') return this.#end(peer, false, 'the peer refused it');
+    if (outcome === 'complete') {
+      this.sent++;
+      return this.#end(peer, true, 'the peer has stored it');
+    }
+    if (offset > transfer.read)
+      return this.#end(peer, false, 'the peer acknowledged bytes that were never sent');
+    // The peer had abandoned this transfer and treated the repeated offer as a new one. End the transfer; the engine
+    // will offer the snapshot again.
+    if (transfer.retries > 0 && offset < transfer.acknowledged)
+      return this.#end(peer, false, 'the peer no longer has the bytes that it acknowledged');
+    if (!transfer.isWanted || offset > transfer.acknowledged) {
+      transfer.ticksWithoutProgress = 0;
+      transfer.retries = 0;
+    }
+    transfer.isWanted = true;
+    transfer.acknowledged = Math.max(transfer.acknowledged, offset);
+    transfer.sent = Math.max(transfer.sent, transfer.acknowledged);
+    this.#pump(transfer);
+  }
+
+  /**
+   * Processes a receiver's request to resume. The part that the receiver has may belong to this snapshot or to another
+   * one.
+   */
+  resume(peer: NodeId, held: SnapshotResume): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined || transfer.number !== held.transfer) return;
+    if (transfer.isWanted || transfer.isComparing) return;
+    transfer.isComparing = true;
+    this.#compare(transfer, held)
+      .catch((cause: unknown) => {
+        if (this.#isLive(transfer)) this.#end(peer, false, `cannot read the snapshot: ${String(cause)}`);
+      })
+      .finally(() => {
+        transfer.isComparing = false;
+      });
+  }
+
+  /** Processes the loss of the connection to a peer. */
+  peerDown(peer: NodeId): void {
+    if (this.#offers.has(peer)) this.#end(peer, false, 'the connection to the peer was lost');
+  }
+
+  tick(): void {
+    for (const transfer of this.#transfers.values()) {
+      if (transfer.isComparing || this.#isHeldBack(transfer)) continue;
+      transfer.ticksWithoutProgress++;
+      if (transfer.ticksWithoutProgress % this.#settings.snapshotRetryTicks === 0) this.#retry(transfer);
+      else if (transfer.isWanted) this.#pump(transfer);
+    }
+  }
+
+  /** Abandons all transfers. */
+  stop(): void {
+    for (const peer of [...this.#offers.keys()]) this.#drop(peer);
+  }
+
+  async #open(offer: SnapshotOffer<Message>): Promise<void> {
+    const { to: peer, meta } = offer;
+    const reader = await this.#store.open();
+    const isLatest = this.#offers.get(peer) === offer;
+    if (reader === undefined || reader.meta.index < meta.index || !isLatest) {
+      await reader?.close();
+      if (isLatest) this.#end(peer, false, `no stored snapshot covers index ${meta.index}`);
+      return;
+    }
+    const isAsAsked = reader.meta.index === meta.index && reader.meta.term === meta.term;
+    const transfer: Transfer<Message> = {
+      number: ++this.#lastNumber,
+      peer,
+      reader,
+      message: isAsAsked ? offer.message : this.#codec.withSnapshot(offer.message, reader.meta),
+      isWanted: false,
+      sent: 0,
+      acknowledged: 0,
+      read: 0,
+      checksum: 0,
+      ticksWithoutProgress: 0,
+      retries: 0,
+      isPumping: false,
+      isComparing: false,
+      heldTicks: 0,
+      goOn: () => this.#pump(transfer),
+    };
+    this.#transfers.set(peer, transfer);
+    const { index, term } = reader.meta;
+    this.#hooks.emit({ type: 'snapshotSendStarted', peer, at: { index, term }, bytes: reader.bytesTotal });
+    this.#begin(transfer);
+  }
+
+  #begin({ number, peer, reader, message }: Transfer<Message>): void {
+    const writer = new ByteWriter();
+    writeSnapshotBegin(writer, { transfer: number, bytesTotal: reader.bytesTotal });
+    this.#codec.encode(message, writer);
+    this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+  }
+
+  #retry(transfer: Transfer<Message>): void {
+    transfer.retries++;
+    if (transfer.retries > retriesMax) {
+      this.#end(transfer.peer, false, 'the peer did not answer');
+      return;
+    }
+    transfer.sent = transfer.acknowledged;
+    // If the receiver already has the whole snapshot, it answers the repeated offer with another confirmation.
+    this.#begin(transfer);
+    if (transfer.read === transfer.reader.bytesTotal) this.#seal(transfer);
+    if (transfer.isWanted) this.#pump(transfer);
+  }
+
+  #pump(transfer: Transfer<Message>): void {
+    if (transfer.isPumping || !this.#isLive(transfer)) return;
+    transfer.isPumping = true;
+    this.#sendWindow(transfer)
+      .catch((cause: unknown) => {
+        if (this.#isLive(transfer))
+          this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
+      })
+      .finally(() => {
+        transfer.isPumping = false;
+      });
+  }
+
+  async #sendWindow(transfer: Transfer<Message>): Promise<void> {
+    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#settings;
+    const { reader, number } = transfer;
+    const writer = new ByteWriter(Math.min(chunkBytes, reader.bytesTotal - transfer.sent) + 32);
+    while (transfer.sent < reader.bytesTotal) {
+      if (transfer.sent - transfer.acknowledged >= chunkBytes * snapshotWindowChunks) return;
+      const offset = transfer.sent;
+      const allowed = Math.min(chunkBytes, reader.bytesTotal - offset);
+      if (!this.#rate.take(allowed, transfer.goOn)) return;
+      transfer.heldTicks = 0;
+      const bytes = await reader.read(offset, chunkBytes);
+      if (!this.#isLive(transfer)) return;
+      // A retry may have moved `sent` back while the chunk was read.
+      const isCurrentOffset = transfer.sent === offset;
+      if (isCurrentOffset) note(transfer, offset, bytes);
+      writer.clear();
+      writeSnapshotChunk(writer, { transfer: number, offset, bytes });
+      if (!isCurrentOffset || !this.#sendPiece(transfer, offset + bytes.length, writer)) {
+        this.#rate.giveBack(allowed);
+        // If the transport does not accept a chunk, the chunk is sent again at the next tick or acknowledgement.
+        if (isCurrentOffset) return;
+      } else transfer.sent += bytes.length;
+    }
+  }
+
+  /** Sends a chunk. Before the last chunk, sends the checksum of the whole snapshot. */
+  #sendPiece(transfer: Transfer<Message>, end: number, writer: ByteWriter): boolean {
+    if (end === transfer.reader.bytesTotal && !this.#seal(transfer)) return false;
+    return this.#transport.send(transfer.peer, this.#group, writer.view(), 'snapshot');
+  }
+
+  #seal({ number, peer, checksum }: Transfer<Message>): boolean {
+    const writer = new ByteWriter(16);
+    writeSnapshotSeal(writer, { transfer: number, checksum });
+    return this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+  }
+
+  async #compare(transfer: Transfer<Message>, { offset, checksum }: SnapshotResume): Promise<void> {
+    const { reader, peer, number } = transfer;
+    if (offset <= reader.bytesTotal) {
+      while (transfer.read < offset) {
+        const length = Math.min(this.#settings.snapshotChunkBytes, offset - transfer.read);
+        const bytes = await reader.read(transfer.read, length);
+        if (!this.#isLive(transfer)) return;
+        note(transfer, transfer.read, bytes);
+      }
+    }
+    transfer.ticksWithoutProgress = 0;
+    if (transfer.read !== offset || transfer.checksum !== checksum) {
+      transfer.read = 0;
+      transfer.checksum = 0;
+      const writer = new ByteWriter(16);
+      writeSnapshotRestart(writer, number);
+      this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+      return;
+    }
+    transfer.sent = offset;
+    transfer.acknowledged = offset;
+    transfer.isWanted = true;
+    this.#hooks.emit({ type: 'snapshotSendResumed', peer, offset });
+    if (offset === reader.bytesTotal) this.#seal(transfer);
+    else this.#pump(transfer);
+  }
+
+  /**
+   * Returns whether a transfer waits only for the rate limit. If this takes long, the offer is repeated, so that the
+   * receiver does not abandon the transfer.
+   */
+  #isHeldBack(transfer: Transfer<Message>): boolean {
+    const { isWanted, isPumping, sent, acknowledged, reader } = transfer;
+    if (!isWanted || isPumping || sent !== acknowledged || sent === reader.bytesTotal) return false;
+    if (this.#rate.isOpen) return false;
+    transfer.ticksWithoutProgress = 0;
+    transfer.heldTicks++;
+    if (transfer.heldTicks % this.#settings.snapshotRetryTicks === 0) this.#begin(transfer);
+    return true;
+  }
+
+  #isLive(transfer: Transfer<Message>): boolean {
+    return this.#transfers.get(transfer.peer) === transfer;
+  }
+
+  #end(peer: NodeId, delivered: boolean, reason: string): void {
+    this.#drop(peer);
+    this.#hooks.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
+    this.#hooks.ended(peer, delivered);
+  }
+
+  #drop(peer: NodeId): void {
+    this.#offers.delete(peer);
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined) return;
+    this.#transfers.delete(peer);
+    // An error while closing a reader has no consequences, so it is ignored.
+    transfer.reader.close().catch(() => undefined);
+  }
+}
+
+/** Adds a chunk to the checksum, unless it was already included. */
+function note(transfer: { read: number; checksum: number }, offset: number, bytes: Uint8Array): void {
+  if (offset !== transfer.read) return;
+  transfer.read += bytes.length;
+  transfer.checksum = crc32c(bytes, transfer.checksum);
+}
+
+/**
+ * Limits the rate at which a node sends snapshots: a token bucket that all transfers of its groups share. A chunk may
+ * be sent whenever the bucket is not empty, however large the chunk is. A large chunk leaves a negative balance.
+ */
+export class SendRate {
+  readonly #bytesPerTick: number;
+  #left: number;
+  /** Waiting transfers, in the order in which they will be resumed. */
+  readonly #waiting = new Set<() => void>();
+
+  /** @param bytesPerTick - Bytes that each tick adds; infinite for no limit. */
+  constructor(bytesPerTick: number) {
+    this.#bytesPerTick = bytesPerTick;
+    this.#left = bytesPerTick;
+  }
+
+  /**
+   * Requests permission to send a chunk.
+   *
+   * @param bytes - Size of the chunk.
+   * @param later - If the chunk must wait, this function is called once, when it is time to try again.
+   * @returns Whether the chunk may be sent now.
+   */
+  take(bytes: number, later: () => void): boolean {
+    if (this.#left > 0) {
+      this.#left -= bytes;
+      return true;
+    }
+    this.#waiting.add(later);
+    return false;
+  }
+
+  /** Whether a chunk may be sent now. */
+  get isOpen(): boolean {
+    return this.#left > 0;
+  }
+
+  /** Puts tokens back into the bucket, for bytes that were not sent after all. */
+  giveBack(bytes: number): void {
+    this.#left += bytes;
+  }
+
+  /**
+   * Advances the time by one tick and resumes waiting transfers. A transfer that must wait again goes to the end of the
+   * queue.
+   */
+  tick(): void {
+    // Unused bytes are not kept for later ticks: the limit applies to every tick, not only to the average.
+    this.#left = Math.min(this.#left + this.#bytesPerTick, this.#bytesPerTick);
+    for (const later of [...this.#waiting]) {
+      if (this.#left <= 0) return;
+      this.#waiting.delete(later);
+      later();
+    }
+  }
+}

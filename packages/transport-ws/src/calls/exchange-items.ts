@@ -1,0 +1,173 @@
+/**
+ * Wire format of calls. Each message is an item of a sealed (checksummed) frame whose first payload byte is
+ * 16. Items are laid out like those of a batch: varint tag, varint length, body.
+ *
+ * ```text
+ *  1 call      varint id, string method, varint remaining milliseconds, payload
+ *  2 reply     varint id, payload
+ *  3 failure   varint id, failure
+ *  4 cancel    varint id
+ * 11 draining
+ * 12 beat
+ *
+ * failure: boolean unknown effect, boolean retryable, string code, string message
+ * ```
+ *
+ * The caller chooses the id of a call. Tags 5 to 10 are reserved. Items with unknown tags are ignored, because a later
+ * version may send them.
+ */
+import { ByteReader, type ByteWriter, DecodeError, decodeUtf8, type Effect, type NodeId } from '@synod/core';
+import type { PushResult } from '../connection/lane-queue.js';
+import { printable } from '../handshake/handshake-frames.js';
+
+/** First payload byte of a frame with exchange items. */
+export const exchangeFrameKind = 16;
+
+/** Maximum length of the name of a method in UTF-8, in bytes. */
+export const methodNameBytesMax = 128;
+
+/** Maximum length of a failure's message, sent or received, in UTF-16 code units. Longer ones are truncated. */
+const messageUnitsMax = 250;
+const codePattern = /^[A-Z][A-Z0-9_]{0,63}$/;
+
+/** Why a call failed, as it is sent on the wire. */
+export interface Failure {
+  /** Stable code. */
+  readonly code: string;
+  /** Text for logs. */
+  readonly message: string;
+  /** Whether the operation may have had an effect. */
+  readonly effect: Effect;
+  /** Whether a later retry can succeed without any change. */
+  readonly retryable: boolean;
+}
+
+/** An exchange item. */
+export type ExchangeItem =
+  | {
+      readonly type: 'call';
+      readonly id: number;
+      readonly method: string;
+      readonly remainingMs: number;
+      readonly payload: Uint8Array;
+    }
+  | { readonly type: 'reply'; readonly id: number; readonly payload: Uint8Array }
+  | { readonly type: 'failure'; readonly id: number; readonly failure: Failure }
+  | { readonly type: 'cancel'; readonly id: number }
+  | { readonly type: 'draining' }
+  | { readonly type: 'beat' };
+
+/** Tag of each type of item. */
+export const itemTag: Readonly<Record<ExchangeItem['type'], number>> = {
+  call: 1,
+  reply: 2,
+  failure: 3,
+  cancel: 4,
+  draining: 11,
+  beat: 12,
+};
+
+const nothing = new Uint8Array(0);
+
+/**
+ * Writes the body of an item except for its payload, which comes last.
+ *
+ * @param writer - The writer.
+ * @param item - The item.
+ * @returns The payload; empty if the item has none.
+ */
+export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Array {
+  if (item.type === 'draining' || item.type === 'beat') return nothing;
+  writer.varint(item.id);
+  switch (item.type) {
+    case 'call':
+      writer.string(item.method);
+      writer.varint(item.remainingMs);
+      return item.payload;
+    case 'reply':
+      return item.payload;
+    case 'failure':
+      writeFailure(writer, item.failure);
+      return nothing;
+    case 'cancel':
+      return nothing;
+  }
+}
+
+/**
+ * Reads an item.
+ *
+ * @param tag - Its tag.
+ * @param body - Its body; payloads are views of it.
+ * @returns The item; `undefined` for an unknown tag.
+ * @throws DecodeError when the body is not valid for the tag.
+ */
+export function readItem(tag: number, body: Uint8Array): ExchangeItem | undefined {
+  if (tag === itemTag.draining) return { type: 'draining' };
+  if (tag === itemTag.beat) return { type: 'beat' };
+  if (tag < itemTag.call || tag > itemTag.cancel) return undefined;
+  const reader = new ByteReader(body);
+  const id = reader.varint();
+  const item = readBody(tag, id, reader);
+  reader.end();
+  return item;
+}
+
+function readBody(tag: number, id: number, reader: ByteReader): ExchangeItem {
+  switch (tag) {
+    case itemTag.call: {
+      const method = readName(reader);
+      const remainingMs = reader.varint();
+      return { type: 'call', id, method, remainingMs, payload: rest(reader) };
+    }
+    case itemTag.reply:
+      return { type: 'reply', id, payload: rest(reader) };
+    case itemTag.failure:
+      return { type: 'failure', id, failure: readFailure(reader) };
+    default:
+      return { type: 'cancel', id };
+  }
+}
+
+function rest(reader: ByteReader): Uint8Array {
+  return reader.raw(reader.remaining);
+}
+
+function readName(reader: ByteReader): string {
+  const bytes = reader.varint();
+  if (bytes > methodNameBytesMax)
+    throw new DecodeError(`the name has ${bytes} bytes: at most ${methodNameBytesMax} are allowed`);
+  return decodeUtf8(reader.raw(bytes));
+}
+
+function writeFailure(writer: ByteWriter, { code, message, effect, retryable }: Failure): void {
+  writer.boolean(effect === 'unknown');
+  writer.boolean(retryable);
+  writer.string(code);
+  writer.string(printable(message).slice(0, messageUnitsMax));
+}
+
+function readFailure(reader: ByteReader): Failure {
+  const effect = reader.boolean() ? 'unknown' : 'none';
+  const retryable = reader.boolean();
+  const code = reader.string();
+  const message = printable(reader.string()).slice(0, messageUnitsMax);
+  return { code: codePattern.test(code) ? code : 'HANDLER_FAILED', message, effect, retryable };
+}
+
+/** The connection that calls use. */
+export interface ExchangeLink {
+  /** The peer. */
+  readonly peer: NodeId;
+  /**
+   * Queues an item on the lane `calls`.
+   *
+   * @param item - The item. Its payload is copied.
+   * @param bound - With `bounded`, the item may be refused as `lane-full`. `forced` is for small items that answer the
+   * peer. They may exceed the lane's limit, but the connection is eventually closed if the peer keeps sending requests
+   * without reading the answers.
+   */
+  push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult;
+  /** Resolves with `true` once the lane `calls` has room, or with `false` when the connection ends. */
+  room(): Promise<boolean>;
+}

@@ -1,0 +1,93 @@
+/** Dispatches the items of one established connection to its calls. */
+import { type CallbackGuard, type Clock, DecodeError } from '@synod/core';
+import type { TransportLimits } from '../options.js';
+import { type ExchangeLink, type Failure, readItem } from './exchange-items.js';
+import { type CallHandler, IncomingCalls } from './incoming-calls.js';
+import { OutgoingCalls } from './outgoing-calls.js';
+
+/** Open calls between this node and one peer. */
+export class Exchange {
+  /** Calls made by this side. */
+  readonly outgoing: OutgoingCalls;
+  /** Whether the peer announced that it is draining and accepts nothing new. */
+  isPeerDraining = false;
+  readonly #incoming: IncomingCalls;
+  readonly #link: ExchangeLink;
+  #onIdle: (() => void) | undefined;
+
+  /**
+   * @param link - The connection.
+   * @param parts - Clock, limits, handlers and their guard.
+   */
+  constructor(
+    link: ExchangeLink,
+    parts: {
+      readonly clock: Clock;
+      readonly limits: TransportLimits;
+      readonly handlers: ReadonlyMap<string, CallHandler>;
+      readonly guard: CallbackGuard;
+    },
+  ) {
+    const { clock, limits, handlers, guard } = parts;
+    this.#link = link;
+    this.outgoing = new OutgoingCalls(link, clock, limits.callsOpenMax);
+    this.#incoming = new IncomingCalls(link, clock, limits, handlers, guard);
+    this.outgoing.onEnded = () => this.#notifyIfIdle();
+    this.#incoming.onEnded = () => this.#notifyIfIdle();
+  }
+
+  /**
+   * Handles a received item.
+   *
+   * @param tag - Its tag.
+   * @param body - Its body.
+   * @throws DecodeError when it is invalid, or not allowed in the current state.
+   */
+  receive(tag: number, body: Uint8Array): void {
+    const item = readItem(tag, body);
+    if (item === undefined) return;
+    switch (item.type) {
+      case 'beat':
+        return;
+      case 'call':
+        this.#incoming.receive(item);
+        return;
+      case 'cancel':
+        this.#incoming.cancel(item.id);
+        return;
+      case 'reply':
+      case 'failure':
+        if (!this.outgoing.receive(item))
+          throw new DecodeError(`received an answer to call ${item.id}, which was never made`);
+        return;
+      case 'draining':
+        this.isPeerDraining = true;
+        return;
+    }
+  }
+
+  /** Stops accepting new calls, and notifies the peer. Resolves when all open ones have ended. */
+  drain(): Promise<void> {
+    this.#incoming.draining = true;
+    this.#link.push({ type: 'draining' }, 'forced');
+    return new Promise((resolve) => {
+      this.#onIdle = resolve;
+      this.#notifyIfIdle();
+    });
+  }
+
+  /**
+   * Fails all open calls, because the connection ended.
+   *
+   * @param failure - Why.
+   */
+  end(failure: Failure): void {
+    this.outgoing.end(failure);
+    this.#incoming.end(failure);
+    this.#onIdle?.();
+  }
+
+  #notifyIfIdle(): void {
+    if (this.outgoing.size + this.#incoming.size === 0) this.#onIdle?.();
+  }
+}

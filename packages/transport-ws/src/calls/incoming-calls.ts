@@ -1,0 +1,239 @@
+/**
+ * Serves the calls that a peer makes over one connection. The number and total size of open calls are limited. Each
+ * call inherits the caller's deadline.
+ */
+import {
+  type CallbackGuard,
+  type Clock,
+  DecodeError,
+  describeValue,
+  isBytes,
+  type NodeId,
+  timerDelayMs,
+} from '@synod/core';
+import { createGuardedController } from '../callbacks.js';
+import { definiteFailure, ExchangeError, failureOf, indefiniteFailure } from './exchange-error.js';
+import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
+
+/** A call as passed to its handler. */
+export interface IncomingCall {
+  /** The calling node. */
+  readonly from: NodeId;
+  /** Name of the called method. */
+  readonly method: string;
+  /** The caller's data. The handler may keep and change it. */
+  readonly payload: Uint8Array;
+  /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
+  readonly deadline: number;
+  /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Handles calls of one method. If it returns nothing, the reply is empty. If it throws a `SynodError`, the caller
+ * receives its code and effect. If it throws anything else, or returns a value that is not a `Uint8Array`, the caller
+ * receives `HANDLER_FAILED` with effect `unknown`.
+ */
+// biome-ignore lint/suspicious/noConfusingVoidType: async functions without a return statement give Promise<void>.
+export type CallHandler = (call: IncomingCall) => Uint8Array | void | Promise<Uint8Array | void>;
+
+/** Limits on the open calls of one peer. */
+export interface IncomingCallLimits {
+  /** Maximum number of open calls. */
+  readonly callsOpenMax: number;
+  /** Maximum total size of their payloads, in bytes. */
+  readonly callBytesMax: number;
+}
+
+type CallItem = Extract<ExchangeItem, { type: 'call' }>;
+
+/** Calls made by the peer. */
+export class IncomingCalls {
+  readonly #link: ExchangeLink;
+  readonly #clock: Clock;
+  readonly #limits: IncomingCallLimits;
+  readonly #handlers: ReadonlyMap<string, CallHandler>;
+  readonly #guard: CallbackGuard;
+  readonly #open = new Map<number, ServedCall>();
+  #openBytes = 0;
+  /** Whether new calls are refused because this side is about to close. */
+  draining = false;
+  /** Called when a call is no longer open. */
+  onEnded: () => void = () => {};
+
+  /**
+   * @param link - The connection.
+   * @param clock - Clock for the deadlines.
+   * @param limits - The limits.
+   * @param handlers - Handlers by name.
+   * @param guard - Calls the listeners of the calls' abort signals.
+   */
+  constructor(
+    link: ExchangeLink,
+    clock: Clock,
+    limits: IncomingCallLimits,
+    handlers: ReadonlyMap<string, CallHandler>,
+    guard: CallbackGuard,
+  ) {
+    this.#link = link;
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#handlers = handlers;
+    this.#guard = guard;
+  }
+
+  /** Number of calls whose handler is running or whose answer is not queued yet. */
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * Handles a call from the peer.
+   *
+   * @param item - The call.
+   * @throws DecodeError when a call with this id is already open.
+   */
+  receive(item: CallItem): void {
+    if (this.#open.has(item.id)) throw new DecodeError(`call ${item.id} was received twice`);
+    const handler = this.#handlers.get(item.method);
+    if (handler === undefined || this.draining || this.#isFull(item.payload.length)) {
+      this.#answer({ type: 'failure', id: item.id, failure: this.#refusalOf(handler) });
+      return;
+    }
+    const call = new ServedCall(this.#link.peer, item, this.#clock, this.#guard);
+    this.#open.set(item.id, call);
+    this.#openBytes += call.payload.length;
+    void this.#serve(item.id, call, handler);
+  }
+
+  /**
+   * Handles the cancellation of a call by the caller. The call stays open until its handler ends.
+   *
+   * @param id - Its id.
+   */
+  cancel(id: number): void {
+    this.#open.get(id)?.abort(indefiniteFailure('CANCELLED', 'the caller cancelled the call'));
+  }
+
+  /**
+   * Aborts all calls, because the connection ended.
+   *
+   * @param failure - Why.
+   */
+  end(failure: Failure): void {
+    for (const call of this.#open.values()) call.abort(failure);
+  }
+
+  #isFull(payloadBytes: number): boolean {
+    const { callsOpenMax, callBytesMax } = this.#limits;
+    return this.#open.size >= callsOpenMax || this.#openBytes + payloadBytes > callBytesMax;
+  }
+
+  #refusalOf(handler: CallHandler | undefined): Failure {
+    if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: call another node');
+    if (handler === undefined)
+      return definiteFailure('NO_SUCH_METHOD', 'this node has no handler for the method');
+    return definiteFailure('TOO_MANY_CALLS', 'too many calls from this peer are in progress: retry later');
+  }
+
+  async #serve(id: number, call: ServedCall, handler: CallHandler): Promise<void> {
+    let answer: ExchangeItem;
+    try {
+      answer = answerOf(id, call.method, await handler(call));
+    } catch (error) {
+      answer = { type: 'failure', id, failure: failureOf(error) };
+    }
+    call.release();
+    if (!call.aborted) await this.#answerInTurn(answer);
+    this.#open.delete(id);
+    this.#openBytes -= call.payload.length;
+    this.onEnded();
+  }
+
+  async #answerInTurn(answer: ExchangeItem): Promise<void> {
+    for (;;) {
+      const result = this.#link.push(answer, 'bounded');
+      if (result === 'queued') return;
+      if (result === 'too-large') {
+        const failure = indefiniteFailure(
+          'TOO_LARGE',
+          'the answer does not fit into one frame: return less data, or raise frameBytesMax',
+        );
+        this.#answer({ type: 'failure', id: idOf(answer), failure });
+        return;
+      }
+      if (!(await this.#link.room())) return;
+    }
+  }
+
+  #answer(item: ExchangeItem): void {
+    this.#link.push(item, 'forced');
+  }
+}
+
+const nothing = new Uint8Array(0);
+
+/** Converts the return value of a handler into the answer for the caller. */
+function answerOf(id: number, method: string, returned: unknown): ExchangeItem {
+  if (returned === undefined) return { type: 'reply', id, payload: nothing };
+  if (isBytes(returned)) return { type: 'reply', id, payload: returned };
+  const reason = `the handler of ${method} returned ${describeValue(returned)}: it must return a Uint8Array or undefined`;
+  return { type: 'failure', id, failure: indefiniteFailure('HANDLER_FAILED', reason) };
+}
+
+function idOf(item: ExchangeItem): number {
+  return 'id' in item ? item.id : 0;
+}
+
+/** A call that is being served. */
+class ServedCall implements IncomingCall {
+  readonly from: NodeId;
+  readonly method: string;
+  readonly payload: Uint8Array;
+  readonly deadline: number;
+  /** Why the caller has stopped waiting; `undefined` while it still waits. */
+  #failure: Failure | undefined;
+  #controller: AbortController | undefined;
+  readonly #stopTimer: () => void;
+  readonly #guard: CallbackGuard;
+
+  constructor(from: NodeId, { method, payload, remainingMs }: CallItem, clock: Clock, guard: CallbackGuard) {
+    this.from = from;
+    this.method = method;
+    this.payload = new Uint8Array(payload);
+    this.#guard = guard;
+    const timeoutMs = timerDelayMs(remainingMs);
+    this.deadline = clock.now() + timeoutMs;
+    this.#stopTimer = clock.after(timeoutMs, () =>
+      this.abort(indefiniteFailure('DEADLINE_EXCEEDED', 'the deadline of the call has passed')),
+    );
+  }
+
+  /** Created on first access, because most handlers never use it. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = createGuardedController(this.#guard);
+      if (this.#failure !== undefined) this.#controller.abort(this.#reason(this.#failure));
+    }
+    return this.#controller.signal;
+  }
+
+  get aborted(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  abort(failure: Failure): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = failure;
+    this.release();
+    this.#controller?.abort(this.#reason(failure));
+  }
+
+  release(): void {
+    this.#stopTimer();
+  }
+
+  #reason(failure: Failure): ExchangeError {
+    return new ExchangeError(this.from, this.method, failure);
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Encodes and decodes batches. A batch is the sequence of payloads in one frame, each preceded by its group id.
+ * `handshake-frames.ts` documents the layout.
+ */
+import { ByteReader, type ByteWriter, DecodeError, type GroupId, groupIdMax } from '@synod/core';
+import { openFrame } from '@synod/integrity';
+import { exchangeFrameKind } from '../calls/exchange-items.js';
+import { frameKind } from '../handshake/handshake-frames.js';
+
+/**
+ * Returns the number of bytes that a payload takes in a batch.
+ *
+ * @param group - Its group.
+ * @param payloadBytes - Its length.
+ */
+export function batchItemBytes(group: GroupId, payloadBytes: number): number {
+  return varintBytes(group) + varintBytes(payloadBytes) + payloadBytes;
+}
+
+/**
+ * Adds a payload to the batch that is being written.
+ *
+ * @param writer - Writer that holds the batch.
+ * @param group - The payload's group.
+ * @param payload - The bytes. Copied.
+ */
+export function writeBatchItem(writer: ByteWriter, group: GroupId, payload: Uint8Array): void {
+  writer.varint(group);
+  writer.bytes(payload);
+}
+
+/** Reads the payloads of a received batch one at a time, without copying them. */
+export class BatchReader {
+  readonly #reader: ByteReader;
+  /** Kind of the frame: a batch of payloads or of exchange items (calls). Both have the same layout. */
+  readonly kind: number;
+  /** Group of the payload that {@link next} returned last. */
+  group: GroupId = 0;
+
+  /**
+   * @param bytes - One WebSocket message.
+   * @param frameBytesMax - Maximum accepted size, in bytes.
+   * @throws DecodeError when the frame is damaged or is not a batch.
+   */
+  constructor(bytes: Uint8Array, frameBytesMax: number) {
+    const opened = openFrame(bytes, 0, { frameBytesMax });
+    if (opened.type === 'incomplete') throw new DecodeError('the frame is truncated');
+    if (opened.type === 'damaged') throw new DecodeError(`the frame is damaged (${opened.reason})`);
+    if (opened.end !== bytes.length) throw new DecodeError('unexpected bytes follow the frame');
+    this.#reader = new ByteReader(opened.payload);
+    this.kind = this.#reader.u8();
+    if (this.kind !== frameKind.batch && this.kind !== exchangeFrameKind)
+      throw new DecodeError(`expected a batch, received a frame of kind ${this.kind}`);
+  }
+
+  /**
+   * Returns the next payload as a view into the message, or `undefined` after the last one.
+   *
+   * @throws DecodeError when the next bytes are not a valid batch item.
+   */
+  next(): Uint8Array | undefined {
+    if (this.#reader.remaining === 0) return undefined;
+    const group = this.#reader.varint();
+    if (group > groupIdMax) throw new DecodeError(`group is ${group}: at most ${groupIdMax} is allowed`);
+    this.group = group;
+    return this.#reader.bytes();
+  }
+}
+
+function varintBytes(value: number): number {
+  let bytes = 1;
+  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
+  return bytes;
+}

@@ -1,0 +1,519 @@
+/**
+ * One WebSocket connection to one peer. After the handshake it carries heartbeats and batches of payloads, which are
+ * taken from prioritized send queues (lanes). The connection ends exactly once, at the first failure; after that
+ * nothing is delivered or sent.
+ */
+import type { Socket } from 'node:net';
+import {
+  type Clock,
+  DecodeError,
+  describeThrown,
+  type GroupId,
+  type HelloRefusal,
+  type Lane,
+  type NodeId,
+  type PeerHello,
+} from '@synod/core';
+import { Exchange } from '../calls/exchange.js';
+import { indefiniteFailure } from '../calls/exchange-error.js';
+import { type ExchangeItem, type ExchangeLink, exchangeFrameKind } from '../calls/exchange-items.js';
+import type { CallHandler } from '../calls/incoming-calls.js';
+import type { RejectReason } from '../events.js';
+import type { Handshake, HandshakeRole, HandshakeStep } from '../handshake/handshake.js';
+import { printable } from '../handshake/handshake-frames.js';
+import type { TransportSettings } from '../options.js';
+import type { TransportCounters } from '../transport-stats.js';
+import { BatchReader } from './batch.js';
+import type { PushResult } from './lane-queue.js';
+import { Outbox, type OutboxLane } from './outbox.js';
+import type { PeerSocket, Platform } from './peer-socket.js';
+
+/** Receives the events of a connection. */
+export interface ConnectionOwner {
+  /** Decides whether to admit a peer whose hello is valid. */
+  admit(connection: Connection, hello: PeerHello): Promise<HelloRefusal | undefined>;
+  /** The connection is up. */
+  onUp(connection: Connection, peer: NodeId): void;
+  /** A payload arrived. */
+  onPayload(peer: NodeId, group: GroupId, payload: Uint8Array): void;
+  /** A hello was refused by this side or by the peer; `onEnded` follows. */
+  onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
+  /** The peer sent something that is not a valid batch; `onEnded` follows. */
+  onDamaged(peer: NodeId, reason: string): void;
+  /** The connection ended. Called once. */
+  onEnded(connection: Connection, reason: string): void;
+  /** The socket is closed. Called once, after `onEnded`. */
+  onClosed(connection: Connection): void;
+}
+
+/** Parts of a {@link Connection}. */
+export interface ConnectionInit {
+  /** Which end of the connection this side is. */
+  readonly role: HandshakeRole;
+  /** The WebSocket: already open for a listener, still connecting for a dialer. */
+  readonly socket: PeerSocket;
+  /** The underlying TCP socket, if it exists already. */
+  readonly tcp: Socket | undefined;
+  /** Address of the other end, for logs. */
+  readonly remote: string;
+  /** The handshake to run first. */
+  readonly handshake: Handshake;
+  /** Receives the connection's events. */
+  readonly owner: ConnectionOwner;
+  /** Limits and clock. */
+  readonly settings: TransportSettings;
+  /** Platform-specific functions. */
+  readonly platform: Platform;
+  /** Handlers of calls. */
+  readonly handlers: ReadonlyMap<string, CallHandler>;
+  /** Counters to update. */
+  readonly counters: TransportCounters;
+}
+
+/**
+ * Limit on the bytes received during a handshake. Valid handshake frames with their WebSocket headers are much smaller.
+ */
+const handshakeBytesMax = 4096;
+/** Time limit for the peer to answer a close frame, in milliseconds. */
+const lingerMs = 500;
+
+/** A connection to one peer. */
+export class Connection implements ExchangeLink {
+  /** Which end of the connection this side is. */
+  readonly role: HandshakeRole;
+  /** Address of the other end, for logs. */
+  readonly remote: string;
+  /** The TCP socket, once it exists. */
+  tcp: Socket | undefined;
+  /** The negotiated protocol version (0 until the handshake has completed). */
+  version = 0;
+  /** Why the connection was rejected. Set only if the rejection came before a hello was evaluated. */
+  rejectReason: RejectReason | undefined;
+  readonly #socket: PeerSocket;
+  readonly #handshake: Handshake;
+  readonly #owner: ConnectionOwner;
+  readonly #settings: TransportSettings;
+  readonly #counters: TransportCounters;
+  readonly #outbox: Outbox;
+  readonly #handlers: ReadonlyMap<string, CallHandler>;
+  #exchange: Exchange | undefined;
+  #messageBytes = 0;
+  #state: 'handshake' | 'up' | 'ended' | 'closed' = 'handshake';
+  #peer: NodeId = '';
+  #handshakeBytes = 0;
+  #heartbeat: Heartbeat | undefined;
+  #cancelTimer: () => void;
+  #refusedByUs = false;
+
+  /** @param init - Its parts. */
+  constructor(init: ConnectionInit) {
+    this.role = init.role;
+    this.remote = init.remote;
+    this.tcp = init.tcp;
+    this.#socket = init.socket;
+    this.#handshake = init.handshake;
+    this.#owner = init.owner;
+    this.#settings = init.settings;
+    this.#counters = init.counters;
+    this.#handlers = init.handlers;
+    const { limits, clock } = init.settings;
+    this.#outbox = new Outbox(init.socket, init.platform, limits, init.counters);
+    this.#cancelTimer = clock.after(limits.handshakeTimeoutMs, () =>
+      this.#reject('TIMED_OUT', `the handshake took more than ${limits.handshakeTimeoutMs} ms`, 'cut'),
+    );
+    this.#attach();
+  }
+
+  /** Id of the peer. Empty until the handshake has completed. */
+  get peer(): NodeId {
+    return this.#peer;
+  }
+
+  /** Calls. `undefined` until the handshake has completed. */
+  get exchange(): Exchange | undefined {
+    return this.#exchange;
+  }
+
+  /** Whether the connection has ended. */
+  get ended(): boolean {
+    return this.#state === 'ended' || this.#state === 'closed';
+  }
+
+  /** Bytes buffered in the socket that the operating system has not accepted yet. */
+  get socketBytes(): number {
+    return this.#socket.bufferedAmount;
+  }
+
+  /**
+   * Returns the number of bytes queued in a lane.
+   *
+   * @param lane - The lane.
+   */
+  queuedBytes(lane: Lane): number {
+    return this.#outbox.queuedBytes(lane);
+  }
+
+  /**
+   * Queues a payload on a connection that is up.
+   *
+   * @param group - Its group.
+   * @param payload - The bytes. Copied.
+   * @param lane - Its lane.
+   */
+  send(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
+    return this.#outbox.push(group, payload, lane);
+  }
+
+  /**
+   * Resolves with `true` once a lane has room, or with `false` when the connection ends.
+   *
+   * @param lane - The lane. Default: `calls`.
+   */
+  room(lane: OutboxLane = 'calls'): Promise<boolean> {
+    return this.#outbox.room(lane);
+  }
+
+  /**
+   * Queues an item of a call. See {@link ExchangeLink.push}.
+   *
+   * @param item - The item.
+   * @param bound - Whether the item may be refused.
+   */
+  push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
+    if (this.#state !== 'up') return 'lane-full';
+    const result = this.#outbox.pushItem(item, bound === 'forced');
+    if (result !== 'queued' && bound === 'forced')
+      this.end('the peer sends requests but does not read the answers', 'cut');
+    return result;
+  }
+
+  /** Sends as much of the queued data as the socket has room for. Called just before the connection is closed. */
+  flush(): void {
+    if (this.#state === 'up') this.#outbox.pump();
+  }
+
+  /**
+   * Ends the connection. Later calls do nothing.
+   *
+   * @param reason - Why, for the logs of both sides.
+   * @param mode - How to close it.
+   */
+  end(reason: string, mode: CloseMode): void {
+    if (this.ended) return;
+    this.#state = 'ended';
+    this.#cancelTimer();
+    this.#heartbeat?.stop();
+    this.#outbox.close();
+    this.#exchange?.end(
+      mode === 'closing' ? indefiniteFailure('CLOSED', reason) : indefiniteFailure('PEER_LOST', reason),
+    );
+    const socket = this.#socket;
+    if (mode === 'cut' || socket.readyState === socket.CONNECTING) {
+      socket.terminate();
+    } else {
+      socket.close(closeCode[mode], closeReason(reason));
+      this.#cancelTimer = this.#settings.clock.after(lingerMs, () => socket.terminate());
+    }
+    this.#owner.onEnded(this, reason);
+  }
+
+  #attach(): void {
+    const socket = this.#socket;
+    socket.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
+    socket.on('error', (error) => this.#onSocketError(error));
+    socket.on('close', (code, reason) => {
+      this.end(describeClose(code, reason), 'cut');
+      this.#state = 'closed';
+      this.#cancelTimer();
+      this.#owner.onClosed(this);
+    });
+    if (this.role === 'listener') {
+      this.#watchHandshakeBytes();
+      return;
+    }
+    socket.on('upgrade', (response) => {
+      this.tcp = response.socket;
+    });
+    socket.on('open', () => {
+      this.#watchHandshakeBytes();
+      this.#outbox.sendAtOnce(this.#handshake.open());
+    });
+  }
+
+  /**
+   * Limits the bytes that an unauthenticated client can send. Such a client could start a message of the maximum length
+   * and never finish it, and the WebSocket library would keep buffering the data. So the bytes of a handshake are
+   * counted on the TCP socket.
+   */
+  #watchHandshakeBytes(): void {
+    const tcp = this.tcp;
+    if (tcp === undefined) return;
+    const count = (chunk: Uint8Array): void => {
+      if (this.#state !== 'handshake') {
+        tcp.off('data', count);
+        return;
+      }
+      this.#handshakeBytes += chunk.length;
+      if (this.#handshakeBytes > handshakeBytesMax) {
+        this.#reject(
+          'TOO_MANY_BYTES',
+          `received more than ${handshakeBytesMax} bytes during the handshake`,
+          'cut',
+        );
+      }
+    };
+    tcp.on('data', count);
+  }
+
+  #onMessage(data: unknown, isBinary: boolean): void {
+    // After this side has refused the peer, it still accepts a refusal from the peer, but ignores all other messages.
+    if (this.#state === 'closed' || (this.#state === 'ended' && !this.#refusedByUs)) return;
+    if (!isBinary || !(data instanceof Uint8Array)) {
+      const reason = 'received a text message: only binary messages are supported';
+      this.#reject('MALFORMED_FRAME', reason, 'binaryOnly');
+      return;
+    }
+    if (this.#state === 'up') this.#onBatch(data);
+    else this.#follow(this.#handshake.receive(data));
+  }
+
+  #follow(step: HandshakeStep): void {
+    this.#outbox.sendAtOnce(step.send);
+    switch (step.type) {
+      case 'wait':
+        return;
+      case 'admit':
+        if (!this.ended) this.#requestAdmission(step.hello);
+        return;
+      case 'up':
+        if (!this.ended) this.#onUp(step.peer, step.version);
+        return;
+      case 'refused':
+        this.#refusedByUs ||= step.by === 'us';
+        this.#owner.onRefused(this, step.by, step.peer, step.refusal);
+        this.end(
+          `${step.by === 'us' ? 'refused' : 'refused by the peer'}: ${step.refusal.reason}`,
+          'refused',
+        );
+        return;
+    }
+  }
+
+  #requestAdmission(hello: PeerHello): void {
+    this.#owner.admit(this, hello).then(
+      (refusal) => {
+        if (!this.ended) this.#follow(this.#handshake.decide(refusal));
+      },
+      (error: unknown) =>
+        this.end(`the admission of ${hello.id} failed: ${describe(error)}`, 'protocolError'),
+    );
+  }
+
+  #onUp(peer: NodeId, version: number): void {
+    this.#state = 'up';
+    this.#peer = peer;
+    this.version = version;
+    this.#cancelTimer();
+    const { clock, heartbeatMs } = this.#settings;
+    this.#heartbeat = new Heartbeat(clock, heartbeatMs, {
+      bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes,
+      // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
+      // alive.
+      beat: () => {
+        if (this.#socket.bufferedAmount === 0) this.#beat();
+      },
+      onSilence: () =>
+        this.end(`received nothing from the peer for ${silentPeriodsMax * heartbeatMs} ms`, 'cut'),
+    });
+    this.#exchange = new Exchange(this, {
+      clock,
+      limits: this.#settings.limits,
+      handlers: this.#handlers,
+      guard: this.#settings.callbacks.guard,
+    });
+    this.#outbox.tcp = this.tcp;
+    this.#owner.onUp(this, peer);
+  }
+
+  /** Sends a heartbeat. Sockets that cannot send pings use `beat` items. */
+  #beat(): void {
+    if (this.#socket.ping === undefined) this.push({ type: 'beat' }, 'bounded');
+    else this.#socket.ping();
+  }
+
+  #onBatch(data: Uint8Array): void {
+    const counters = this.#counters;
+    counters.bytesReceived += data.length;
+    this.#messageBytes += data.length;
+    const batch = this.#readOrEnd(() => new BatchReader(data, this.#settings.limits.frameBytesMax));
+    if (batch === undefined) return;
+    counters.framesReceived++;
+    const next = (): Uint8Array | undefined => batch.next();
+    if (batch.kind === exchangeFrameKind) {
+      this.#onExchange(batch);
+      return;
+    }
+    for (;;) {
+      const payload = this.#readOrEnd(next);
+      if (payload === undefined) return;
+      counters.payloadsReceived++;
+      this.#owner.onPayload(this.#peer, batch.group, payload);
+      if (this.ended) return;
+    }
+  }
+
+  #onExchange(batch: BatchReader): void {
+    const take = (): boolean | undefined => {
+      const body = batch.next();
+      if (body === undefined) return undefined;
+      this.#exchange?.receive(batch.group, body);
+      return true;
+    };
+    while (!this.ended && this.#readOrEnd(take) === true);
+  }
+
+  /**
+   * Ends the connection if reading fails with a `DecodeError`. Such an error never comes from a user's handler, because
+   * handlers are called through a guard.
+   */
+  #readOrEnd<Read>(read: () => Read): Read | undefined {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.#reportDamage(error.message);
+      this.end(error.message, 'protocolError');
+      return undefined;
+    }
+  }
+
+  /** Handles a violation of the WebSocket protocol, such as a message that is too long, or a network failure. */
+  #onSocketError(error: Error): void {
+    if ('code' in error && String(error.code).startsWith('WS_ERR_'))
+      this.#reject('MALFORMED_FRAME', describe(error), 'protocolError');
+    else this.end(describe(error), 'protocolError');
+  }
+
+  /**
+   * Ends the connection. It is recorded as rejected if the handshake was still running, or as damaged if the connection
+   * was up.
+   */
+  #reject(why: RejectReason, reason: string, mode: CloseMode): void {
+    if (this.#state === 'handshake') this.rejectReason = why;
+    else if (this.#state === 'up') this.#reportDamage(reason);
+    this.end(reason, mode);
+  }
+
+  #reportDamage(reason: string): void {
+    this.#counters.framesDamaged++;
+    if (this.#peer !== '') this.#owner.onDamaged(this.#peer, reason);
+  }
+}
+
+/** Number of silent periods after which a peer is considered dead. */
+const silentPeriodsMax = 3;
+
+/** The interface between a heartbeat and its connection. */
+export interface HeartbeatCallbacks {
+  /** Returns the total number of bytes received from the peer. */
+  bytesReceived(): number;
+  /** Sends a heartbeat, unless other bytes are already being sent. */
+  beat(): void;
+  /** Called when the peer was silent for {@link silentPeriodsMax} periods. */
+  onSilence(): void;
+}
+
+/**
+ * Detects dead connections. Each side sends a heartbeat (a WebSocket ping) every period, and any received bytes count
+ * as a sign of life, because a peer's heartbeats can be stuck behind a large frame. Heartbeats are not
+ * answered, so a peer cannot make this side queue answers. The detector counts periods, not milliseconds: a pause of
+ * this process counts as only one period, however long it was. Data that arrived during the pause is read before the
+ * next period ends, so a live peer is not declared dead.
+ */
+export class Heartbeat {
+  readonly #clock: Clock;
+  readonly #periodMs: number;
+  readonly #callbacks: HeartbeatCallbacks;
+  #bytesSeen: number;
+  #silentPeriods = 0;
+  #cancel: () => void;
+
+  /**
+   * @param clock - The clock.
+   * @param periodMs - Milliseconds between heartbeats.
+   * @param callbacks - The connection.
+   */
+  constructor(clock: Clock, periodMs: number, callbacks: HeartbeatCallbacks) {
+    this.#clock = clock;
+    this.#periodMs = periodMs;
+    this.#callbacks = callbacks;
+    this.#bytesSeen = callbacks.bytesReceived();
+    this.#cancel = clock.after(periodMs, () => this.#period());
+  }
+
+  /** Stops the heartbeat. No callback is called afterwards. */
+  stop(): void {
+    this.#cancel();
+  }
+
+  #period(): void {
+    const bytes = this.#callbacks.bytesReceived();
+    this.#silentPeriods = bytes === this.#bytesSeen ? this.#silentPeriods + 1 : 0;
+    this.#bytesSeen = bytes;
+    if (this.#silentPeriods >= silentPeriodsMax) {
+      this.#callbacks.onSilence();
+      return;
+    }
+    this.#cancel = this.#clock.after(this.#periodMs, () => this.#period());
+    this.#callbacks.beat();
+  }
+}
+
+/** Close codes. Codes below 4000 come from RFC 6455 §7.4.1; the others are private. */
+const closeCode = {
+  closing: 1001,
+  goingAway: 1001,
+  protocolError: 1002,
+  binaryOnly: 1003,
+  refused: 4001,
+  replaced: 4002,
+} as const;
+
+/** Code that the WebSocket reports when a connection ended without a close frame (RFC 6455 §7.1.5). */
+const abnormalCloseCode = 1006;
+
+/** How a connection is closed: with a close frame of the given code, or by terminating it (`cut`). */
+type CloseMode = keyof typeof closeCode | 'cut';
+
+/**
+ * Describes why the other end closed the connection, for logs.
+ *
+ * @param code - The close code.
+ * @param reason - The close reason.
+ */
+function describeClose(code: number, reason: Uint8Array): string {
+  if (code === abnormalCloseCode) return 'the connection broke';
+  return `the peer closed the connection (${code}${reason.length > 0 ? `: ${printable(new TextDecoder().decode(reason))}` : ''})`;
+}
+
+/**
+ * Describes an error in one line, for logs.
+ *
+ * @param error - Anything that was thrown.
+ */
+function describe(error: unknown): string {
+  // If a host name has several addresses and all fail, Node.js reports an `AggregateError` without a message.
+  const hasMessage = !(error instanceof Error) || error.message !== '';
+  return printable(hasMessage ? describeThrown(error) : 'code' in error ? String(error.code) : error.name);
+}
+
+const closeReasonUnitsMax = 40;
+
+/**
+ * Returns the close reason that is sent to the peer, truncated to what a close frame can hold (RFC 6455 §5.5).
+ *
+ * @param reason - Why.
+ */
+function closeReason(reason: string): string {
+  return printable(reason).slice(0, closeReasonUnitsMax);
+}

@@ -1,0 +1,201 @@
+/**
+ * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
+ * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
+ * limits no longer apply to data in the socket. Protocol messages are sent first, then calls, then snapshot payloads.
+ *
+ * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
+ * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
+ * benchmark.
+ */
+import { ByteWriter, type GroupId, type Lane } from '@synod/core';
+import { type ExchangeItem, exchangeFrameKind, itemTag, writeItemHead } from '../calls/exchange-items.js';
+import { frameKind } from '../handshake/handshake-frames.js';
+import type { TransportLimits } from '../options.js';
+import type { TransportCounters } from '../transport-stats.js';
+import { LaneQueue, type PushResult } from './lane-queue.js';
+import type { PeerSocket, Platform } from './peer-socket.js';
+
+/** The lanes of the transport contract and the internal lane `calls`. */
+export type OutboxLane = Lane | 'calls';
+
+/**
+ * A snapshot frame is written only while the socket buffers less than this fraction of its limit, so that more urgent
+ * frames are not delayed much.
+ */
+const snapshotShare = 1 / 4;
+
+/** Number of bytes by which small answers may exceed the limit of the lane `calls`. */
+const forcedBytesMax = 1024 * 1024;
+
+/** The outgoing lanes of a connection. */
+export class Outbox {
+  /** The TCP socket, once the connection is up. */
+  tcp: { cork(): void; uncork(): void } | undefined;
+  readonly #socket: PeerSocket;
+  readonly #platform: Platform;
+  readonly #counters: TransportCounters;
+  readonly #socketBytesMax: number;
+  readonly #lanes: Readonly<Record<OutboxLane, LaneQueue>>;
+  readonly #waiting: Record<OutboxLane, ((open: boolean) => void)[]> = {
+    protocol: [],
+    calls: [],
+    snapshot: [],
+  };
+  readonly #itemHead = new ByteWriter(256);
+  readonly #onAccepted = (): void => this.#afterAccepted();
+  readonly #onTurnEnd = (): void => {
+    this.#flushes = false;
+    if (!this.#closed) this.pump();
+  };
+  #flushes = false;
+  #waitsForRoom = false;
+  #closed = false;
+
+  /**
+   * @param socket - The socket to write to.
+   * @param platform - Schedules callbacks at the end of a turn of the event loop.
+   * @param limits - Limits of the lanes and the socket.
+   * @param counters - Counters to update.
+   */
+  constructor(socket: PeerSocket, platform: Platform, limits: TransportLimits, counters: TransportCounters) {
+    this.#socket = socket;
+    this.#platform = platform;
+    this.#counters = counters;
+    this.#socketBytesMax = limits.socketBytesMax;
+    const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax, callLaneBytesMax } = limits;
+    this.#lanes = {
+      protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch, true),
+      calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind, false),
+      snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch, true),
+    };
+  }
+
+  /**
+   * Returns the number of bytes queued in a lane.
+   *
+   * @param lane - The lane.
+   */
+  queuedBytes(lane: OutboxLane): number {
+    return this.#lanes[lane].queuedBytes;
+  }
+
+  /**
+   * Queues a payload, or refuses it.
+   *
+   * @param group - Its group.
+   * @param payload - The bytes. Copied.
+   * @param lane - Its lane.
+   */
+  push(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
+    const result = this.#lanes[lane].push(group, payload);
+    if (result === 'queued') this.#flushSoon();
+    return result;
+  }
+
+  /**
+   * Queues an item on the lane `calls`, or refuses it.
+   *
+   * @param item - The item. Its payload is copied.
+   * @param forced - Whether the item may exceed the lane's limit, by up to 1 MiB.
+   */
+  pushItem(item: ExchangeItem, forced: boolean): PushResult {
+    this.#itemHead.clear();
+    const payload = writeItemHead(this.#itemHead, item);
+    const head = this.#itemHead.view();
+    const result = this.#lanes.calls.pushItem(itemTag[item.type], head, payload, forced ? forcedBytesMax : 0);
+    if (result === 'queued') this.#flushSoon();
+    return result;
+  }
+
+  /**
+   * Resolves with `true` once a lane is at most half full, or with `false` when the connection ends.
+   *
+   * @param lane - The lane.
+   */
+  room(lane: OutboxLane): Promise<boolean> {
+    if (this.#closed || this.#lanes[lane].hasRoom) return Promise.resolve(!this.#closed);
+    return new Promise((resolve) => this.#waiting[lane].push(resolve));
+  }
+
+  /** Sends the queued data at the end of this turn of the event loop. */
+  #flushSoon(): void {
+    if (this.#flushes) return;
+    this.#flushes = true;
+    this.#platform.afterTurn(this.#onTurnEnd);
+  }
+
+  /**
+   * Sends frames of the handshake, ahead of all lanes.
+   *
+   * @param frames - Sealed frames.
+   */
+  sendAtOnce(frames: readonly Uint8Array[]): void {
+    if (this.#socket.readyState !== this.#socket.OPEN) return;
+    for (const frame of frames) this.#socket.send(frame, this.#onAccepted);
+  }
+
+  /** Writes queued data until the socket's buffer is full, starting with the lane `protocol`. */
+  pump(): void {
+    const { protocol, calls } = this.#lanes;
+    // Cork the socket, so that the frames of both lanes are written in one system call and wake the peer only once.
+    const corked = protocol.empty || calls.empty ? undefined : this.tcp;
+    corked?.cork();
+    const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
+    corked?.uncork();
+    this.#waitsForRoom = !(urgentSent && this.#pumpSnapshot());
+    this.#notifyWaiting();
+  }
+
+  /** Discards queued data and sends nothing more. */
+  close(): void {
+    this.#closed = true;
+    const { protocol, calls, snapshot } = this.#lanes;
+    this.#counters.payloadsLost += protocol.queuedPayloads + snapshot.queuedPayloads;
+    for (const lane of [protocol, calls, snapshot]) lane.clear();
+    this.#notifyWaiting();
+  }
+
+  /** Sends the frames of a lane until the lane is empty or the socket is full. Returns whether the lane is empty. */
+  #pumpLane(lane: LaneQueue): boolean {
+    while (!lane.empty) {
+      if (this.#socket.bufferedAmount >= this.#socketBytesMax) return false;
+      this.#sendFrom(lane);
+    }
+    return true;
+  }
+
+  /**
+   * Like `#pumpLane`, but for snapshot payloads. Sends only one frame per turn of the event loop, so that more urgent
+   * frames can go in between.
+   */
+  #pumpSnapshot(): boolean {
+    const { snapshot } = this.#lanes;
+    if (snapshot.empty) return true;
+    if (this.#socket.bufferedAmount >= this.#socketBytesMax * snapshotShare) return false;
+    this.#sendFrom(snapshot);
+    if (!snapshot.empty) this.#flushSoon();
+    return true;
+  }
+
+  #sendFrom(lane: LaneQueue): void {
+    const batch = lane.take();
+    if (batch === undefined) return;
+    if (lane !== this.#lanes.calls) this.#counters.payloadsSent += batch.payloads;
+    this.#counters.framesSent++;
+    this.#counters.bytesSent += batch.frame.length;
+    this.#socket.send(batch.frame, this.#onAccepted);
+  }
+
+  #notifyWaiting(): void {
+    for (const lane of ['protocol', 'calls', 'snapshot'] as const) {
+      const waiting = this.#waiting[lane];
+      if (waiting.length === 0 || (!this.#closed && !this.#lanes[lane].hasRoom)) continue;
+      for (const resolve of waiting.splice(0)) resolve(!this.#closed);
+    }
+  }
+
+  /** Called when the operating system has accepted a frame, or when the socket failed and is being closed. */
+  #afterAccepted(): void {
+    if (this.#waitsForRoom && !this.#closed) this.pump();
+  }
+}

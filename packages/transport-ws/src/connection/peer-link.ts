@@ -1,0 +1,310 @@
+/**
+ * Manages the established connection to one peer, and any new connection that may replace it. On the connecting side,
+ * it also schedules the connection attempts.
+ */
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { HelloRefusal, Lane, NodeId, PeerHello } from '@synod/core';
+import { jitterOf } from '../callbacks.js';
+import type { DropReason } from '../events.js';
+import type { TransportSettings } from '../options.js';
+import type { PeerStats } from '../transport-stats.js';
+import type { Connection } from './connection.js';
+
+/** The interface between a link and its transport. */
+export interface PeerLinkOwner {
+  /** Opens a connection to the link's peer. */
+  dial(link: PeerLink, address: string): Connection;
+  /** Decides whether to admit the peer. */
+  admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
+}
+
+interface WaitingHello {
+  readonly connection: Connection;
+  readonly hello: PeerHello;
+  resolve(refusal: HelloRefusal | undefined): void;
+  reject(error: unknown): void;
+}
+
+/** One configured peer. */
+export class PeerLink {
+  /** The peer. */
+  readonly peer: NodeId;
+  /**
+   * Whether this node opens the connection. Of two nodes, the one with the smaller id does. Clients have no address and
+   * are never dialed.
+   */
+  readonly dials: boolean;
+  readonly #settings: TransportSettings;
+  readonly #owner: PeerLinkOwner;
+  readonly #backoff: Backoff;
+  readonly #dropping: Record<Lane, DropReason | undefined> = { protocol: undefined, snapshot: undefined };
+  #address: string;
+  #current: Connection | undefined;
+  #upSinceMs = 0;
+  #lastFailure: string | undefined;
+  #certificateExpiresAtMs: number | undefined;
+  #pending: Connection | undefined;
+  #isAdmissionPending = false;
+  /** The newest hello. Older ones need no answer, because their connections were replaced. */
+  #waiting: WaitingHello | undefined;
+  #cancelRetry: (() => void) | undefined;
+  #stopped = true;
+
+  /**
+   * @param peer - The peer.
+   * @param address - The address on which it listens; empty for a client.
+   * @param settings - Limits, clock and randomness.
+   * @param owner - The transport.
+   */
+  constructor(peer: NodeId, address: string, settings: TransportSettings, owner: PeerLinkOwner) {
+    this.peer = peer;
+    this.dials = settings.id < peer && address !== '';
+    this.#address = address;
+    this.#settings = settings;
+    this.#owner = owner;
+    const { id, random, callbacks } = settings;
+    const { baseMs, capMs } = settings.reconnect;
+    this.#backoff = new Backoff(baseMs, capMs, jitterOf(random, `reconnect ${id} ${peer}`, callbacks));
+  }
+
+  /** The connection that is up. */
+  get connection(): Connection | undefined {
+    return this.#current;
+  }
+
+  /** Returns the current state of the peer. */
+  stats(): PeerStats {
+    const connection = this.#current;
+    return {
+      peer: this.peer,
+      connected: connection !== undefined,
+      lastFailure: this.#lastFailure,
+      certificateExpiresAtMs: this.#certificateExpiresAtMs,
+      queuedBytes: {
+        protocol: connection?.queuedBytes('protocol') ?? 0,
+        snapshot: connection?.queuedBytes('snapshot') ?? 0,
+      },
+      socketBytes: connection?.socketBytes ?? 0,
+    };
+  }
+
+  /**
+   * Why the latest connection or connection attempt ended; `undefined` while a connection is up and before the first
+   * attempt.
+   */
+  get lastFailure(): string | undefined {
+    return this.#lastFailure;
+  }
+
+  /** Starts connecting, if this node is the one that connects. */
+  start(): void {
+    this.#stopped = false;
+    if (this.dials) this.#dial();
+  }
+
+  /**
+   * Closes all connections to the peer and stops connecting.
+   *
+   * @param reason - Why.
+   */
+  stop(reason: string): void {
+    this.#stopped = true;
+    this.#cancelRetry?.();
+    this.#pending?.end(reason, 'closing');
+    this.#current?.flush();
+    this.#current?.end(reason, 'closing');
+  }
+
+  /**
+   * Changes the address of the peer. If the address differs and this node is the one that connects, it reconnects.
+   *
+   * @param address - The new address.
+   */
+  redirect(address: string): void {
+    if (address === this.#address) return;
+    this.#address = address;
+    if (!this.dials || this.#stopped) return;
+    this.#backoff.reset();
+    const connection = this.#current ?? this.#pending;
+    if (connection !== undefined) {
+      connection.end(`the address of ${this.peer} changed to ${address}`, 'goingAway');
+      return;
+    }
+    this.#cancelRetry?.();
+    this.#dial();
+  }
+
+  /**
+   * Requests the admission of the peer, after earlier requests for this peer are answered. A peer sends a new hello
+   * only when it has lost its earlier connection, so an earlier connection that is not up yet is closed in favour of
+   * the new one.
+   *
+   * @param connection - The connection that received the hello.
+   * @param hello - The hello.
+   */
+  admit(connection: Connection, hello: PeerHello): Promise<HelloRefusal | undefined> {
+    if (this.#pending !== connection) {
+      const earlier = this.#pending;
+      this.#pending = connection;
+      earlier?.end('the peer sent a hello on a newer connection', 'cut');
+    }
+    return new Promise((resolve, reject) => {
+      this.#waiting = { connection, hello, resolve, reject };
+      if (!this.#isAdmissionPending) this.#requestNextAdmission();
+    });
+  }
+
+  /**
+   * Makes a new connection the current one and closes the previous one.
+   *
+   * @param connection - The new one.
+   * @returns `false` if the new connection has ended in the meantime. This can happen because closing the previous
+   * connection runs handlers, which may stop this link or the transport.
+   */
+  adopt(connection: Connection): boolean {
+    this.#pending = connection;
+    this.#current?.end('replaced by a newer connection from this peer', 'replaced');
+    if (connection.ended) return false;
+    this.#pending = undefined;
+    this.#current = connection;
+    this.#upSinceMs = this.#settings.clock.now();
+    this.#lastFailure = undefined;
+    this.#certificateExpiresAtMs = peerExpiryMs(connection.tcp);
+    return true;
+  }
+
+  /**
+   * Removes a connection that ended.
+   *
+   * @param connection - The connection.
+   * @returns Whether it was the peer's established connection.
+   */
+  release(connection: Connection): boolean {
+    if (this.#pending === connection) this.#pending = undefined;
+    if (this.#current !== connection) return false;
+    this.#current = undefined;
+    this.#certificateExpiresAtMs = undefined;
+    const { clock, reconnect } = this.#settings;
+    if (clock.now() - this.#upSinceMs >= reconnect.capMs) this.#backoff.reset();
+    return true;
+  }
+
+  /**
+   * Schedules the next connection attempt, if this node is the one that connects and no connection is up or being
+   * opened.
+   *
+   * @param reason - Why there is no connection.
+   * @param refused - Whether the connection was refused.
+   */
+  retry(reason: string, refused: boolean): void {
+    if (this.#current === undefined) this.#lastFailure = reason;
+    if (!this.dials || this.#stopped || this.#hasConnection) return;
+    const delayMs = refused ? this.#backoff.afterRefusal() : this.#backoff.afterFailure();
+    this.#cancelRetry = this.#settings.clock.after(delayMs, () => this.#dial());
+    this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, delayMs });
+  }
+
+  /**
+   * Records whether a payload was dropped.
+   *
+   * @param lane - Its lane.
+   * @param reason - Why it was dropped; `undefined` if it was sent.
+   * @returns Whether this is the first of a run of drops, which is reported as an event.
+   */
+  recordDrop(lane: Lane, reason: DropReason | undefined): boolean {
+    if (this.#dropping[lane] === reason) return false;
+    this.#dropping[lane] = reason;
+    return reason !== undefined;
+  }
+
+  get #hasConnection(): boolean {
+    return this.#current !== undefined || this.#pending !== undefined;
+  }
+
+  #dial(): void {
+    if (this.#stopped || this.#hasConnection) return;
+    this.#pending = this.#owner.dial(this, this.#address);
+    this.#settings.onEvent({ type: 'connecting', peer: this.peer, address: this.#address });
+  }
+
+  /** Requests the next admission. There is one request at a time, so the handler's calls for one peer never overlap. */
+  #requestNextAdmission(): void {
+    const next = this.#waiting;
+    this.#waiting = undefined;
+    if (next === undefined || next.connection.ended) return;
+    this.#isAdmissionPending = true;
+    const requestAdmission = async (): Promise<void> => {
+      try {
+        next.resolve(await this.#owner.admit(next.hello));
+      } catch (error) {
+        next.reject(error);
+      }
+      this.#isAdmissionPending = false;
+      this.#requestNextAdmission();
+    };
+    void requestAdmission();
+  }
+}
+
+/**
+ * Returns the expiry time of the certificate that a peer presented, in milliseconds since 1970.
+ *
+ * @param socket - The TCP socket; `undefined` if the connection has none.
+ * @returns `undefined` without TLS, or when the peer presented no certificate.
+ */
+function peerExpiryMs(socket: Socket | undefined): number | undefined {
+  if (socket === undefined || !isTlsSocket(socket)) return undefined;
+  const certificate = socket.getPeerX509Certificate();
+  return certificate === undefined ? undefined : Date.parse(certificate.validTo);
+}
+
+function isTlsSocket(socket: Socket): socket is TLSSocket {
+  return 'getPeerX509Certificate' in socket;
+}
+
+/**
+ * Computes how long to wait before the next connection attempt: exponential backoff with full jitter, so that nodes
+ * that lost the same peer at the same moment do not all reconnect at the same moment (Brooker, "Exponential Backoff And
+ * Jitter", AWS Architecture Blog, 2015).
+ */
+export class Backoff {
+  readonly #baseMs: number;
+  readonly #capMs: number;
+  readonly #jitter: () => number;
+  #failures = 0;
+
+  /**
+   * @param baseMs - Longest wait after the first failure, in milliseconds.
+   * @param capMs - Longest wait after any number of failures, in milliseconds.
+   * @param jitter - Returns a random number from 0 (included) to 1 (excluded).
+   */
+  constructor(baseMs: number, capMs: number, jitter: () => number) {
+    this.#baseMs = baseMs;
+    this.#capMs = capMs;
+    this.#jitter = jitter;
+  }
+
+  /**
+   * Returns the milliseconds to wait after another failure: a random time between 0 and a ceiling that doubles with
+   * each failure, up to the cap.
+   */
+  afterFailure(): number {
+    const ceiling = Math.min(this.#capMs, this.#baseMs * 2 ** Math.min(this.#failures, 30));
+    this.#failures++;
+    return this.#jitter() * ceiling;
+  }
+
+  /**
+   * Returns the milliseconds to wait after a refusal: between half the cap and the cap. A refusal lasts until an
+   * operator intervenes, so an early attempt gains nothing.
+   */
+  afterRefusal(): number {
+    return (this.#capMs / 2) * (1 + this.#jitter());
+  }
+
+  /** Resets the backoff to its initial delay. Called after a stable connection or a change of address. */
+  reset(): void {
+    this.#failures = 0;
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The WebSocket and platform interfaces that connections depend on. They are backed by `ws` on Node.js or by
+ * sockets that the user provides.
+ */
+import type { Socket } from 'node:net';
+import type { NodeId } from '@synod/core';
+import type { RejectReason } from '../events.js';
+import type { HandshakeAuthentication } from '../handshake/handshake.js';
+import type { TransportTls } from '../handshake/transport-tls.js';
+import type { PendingHandshakes } from '../listener/listener-limits.js';
+
+/** Events of a WebSocket. */
+export interface PeerSocketEvents {
+  /** A message was received. */
+  message(data: unknown, isBinary: boolean): void;
+  /** The socket failed; `close` follows. */
+  error(error: Error): void;
+  /** The socket is closed. */
+  close(code: number, reason: Uint8Array): void;
+  /** An outgoing connection is open. */
+  open(): void;
+  /** The TCP socket of an outgoing connection is available. Not emitted by sockets without TCP. */
+  upgrade(response: { readonly socket: Socket }): void;
+}
+
+/** A WebSocket: the subset of the `ws` interface that is used here. */
+export interface PeerSocket {
+  /** Number of buffered bytes that the operating system has not accepted yet. */
+  readonly bufferedAmount: number;
+  /** The state: {@link OPEN}, {@link CONNECTING} or another one. */
+  readonly readyState: number;
+  /** Value of `readyState` for an open socket. */
+  readonly OPEN: number;
+  /** Value of `readyState` for a socket that is not open yet. */
+  readonly CONNECTING: number;
+  /**
+   * Sends a binary message; `onAccepted` is called once the operating system has accepted it, or sending has failed.
+   */
+  send(data: Uint8Array, onAccepted: () => void): void;
+  /** Sends a ping; `undefined` where the platform does not support it. */
+  readonly ping: (() => void) | undefined;
+  /** Closes the socket with a close frame. */
+  close(code: number, reason: string): void;
+  /** Terminates the connection without a close frame. */
+  terminate(): void;
+  /** Sets a listener. */
+  on<Event extends keyof PeerSocketEvents>(event: Event, listener: PeerSocketEvents[Event]): unknown;
+}
+
+/** What is known about the other end of a connection before the handshake starts. */
+export interface RemoteEnd {
+  /** The TCP socket, if it exists already. */
+  readonly tcp: Socket | undefined;
+  /** Its address, for logs. */
+  readonly remote: string;
+  /** Whether its certificate was issued for a given node; `undefined` when no certificate is required. */
+  readonly certificateNames: ((id: NodeId) => boolean) | undefined;
+}
+
+/** Receives the events of a listener. */
+export interface ListenerOwner {
+  /**
+   * A client opened a WebSocket and is not authenticated yet. `certificateNames` tells whether its certificate was
+   * issued for a given node. It is `undefined` when no certificate is required.
+   */
+  onSocket(
+    socket: PeerSocket,
+    tcp: Socket | undefined,
+    remote: string,
+    certificateNames: ((id: NodeId) => boolean) | undefined,
+  ): void;
+  /** A connection was rejected before the handshake. */
+  onRejected(reason: RejectReason, remote: string): void;
+  /** The listening socket failed after it had started to listen. */
+  onListenerFailed(reason: string): void;
+}
+
+/** The listener of a transport. */
+export interface TransportListener {
+  /** Starts listening and returns the actual host and port. */
+  listen(): Promise<{ host: string; port: number }>;
+  /** Marks an IP address as trusted, because a peer has connected from it. */
+  trust(address: string): void;
+  /** Stops listening. Resolves when every accepted connection is closed. */
+  close(): Promise<void>;
+}
+
+/** Functions that depend on the platform: Node.js, or sockets that the user provides. */
+export interface Platform {
+  /** Calls a function at the end of the current turn of the event loop. */
+  afterTurn(callback: () => void): void;
+  /** Scheme of all addresses; `undefined` allows both `ws` and `wss`. */
+  readonly scheme: 'ws' | 'wss' | undefined;
+  /**
+   * Opens a WebSocket to a peer; `onWrongCertificate` is called when the certificate of the other end does not name
+   * that peer.
+   */
+  dial(address: string, peer: NodeId, onWrongCertificate: (reason: string) => void): PeerSocket;
+  /** Creates the token authentication for one handshake; omitted without a token. */
+  readonly authenticate?: () => HandshakeAuthentication;
+  /** Replaces keys and certificates; omitted without TLS. */
+  readonly renewTls?: (tls: TransportTls) => void;
+  /** When this node's certificate expires, in milliseconds since 1970; omitted without TLS. */
+  readonly certificateExpiresAtMs?: () => number;
+  /** Creates the listener. */
+  createListener(pendingHandshakes: PendingHandshakes, owner: ListenerOwner): TransportListener;
+}

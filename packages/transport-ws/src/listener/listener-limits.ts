@@ -1,0 +1,252 @@
+/**
+ * Limits on unauthenticated clients: the rate of new connections, and the number and lifetime of pending handshakes.
+ */
+import type { Socket } from 'node:net';
+import type { Clock } from '@synod/core';
+
+/** A token bucket. */
+export class TokenBucket {
+  readonly #perSecond: number;
+  readonly #burst: number;
+  #tokens: number;
+  #atMs: number;
+
+  /**
+   * @param perSecond - Tokens that are added each second.
+   * @param burst - Capacity of the bucket, which starts full.
+   * @param nowMs - The current time.
+   */
+  constructor(perSecond: number, burst: number, nowMs: number) {
+    this.#perSecond = perSecond;
+    this.#burst = burst;
+    this.#tokens = burst;
+    this.#atMs = nowMs;
+  }
+
+  /**
+   * Takes a token.
+   *
+   * @param nowMs - The current time. If it is earlier than in the previous call, no tokens are added.
+   * @returns Whether a token was available.
+   */
+  take(nowMs: number): boolean {
+    const elapsedMs = Math.max(0, nowMs - this.#atMs);
+    this.#atMs += elapsedMs;
+    this.#tokens = Math.min(this.#burst, this.#tokens + (elapsedMs / 1000) * this.#perSecond);
+    if (this.#tokens < 1) return false;
+    this.#tokens -= 1;
+    return true;
+  }
+}
+
+/** Rate limits for incoming connections. */
+export interface HandshakeRateLimits {
+  /** Sustained rate of connections from all addresses together, per second. 1 to 10^6. Default 512. */
+  readonly handshakesPerSecond: number;
+  /** Largest burst of connections from all addresses together. 1 to 10^6. Default 2048. */
+  readonly handshakeBurst: number;
+  /** Sustained rate of connections from one address, per second. 1 to 10^6. Default 128. */
+  readonly handshakesPerSecondPerAddress: number;
+  /** Largest burst of connections from one address. 1 to 10^6. Default 1024. */
+  readonly handshakeBurstPerAddress: number;
+}
+
+/** Default rate limits. */
+export const defaultHandshakeRateLimits: HandshakeRateLimits = {
+  handshakesPerSecond: 512,
+  handshakeBurst: 2048,
+  handshakesPerSecondPerAddress: 128,
+  handshakeBurstPerAddress: 1024,
+};
+
+/**
+ * Maximum number of stored addresses. At the limit, the least recently used address is forgotten. If that address
+ * connects again, it gets a full bucket, but the shared bucket still applies.
+ */
+const addressesMax = 4096;
+const trustedMax = 1024;
+
+/**
+ * Rate limit for incoming connections, with one token bucket for each address and a shared one (Turner, "New directions
+ * in communications", 1986, describes it as the leaky bucket). The limit is checked as soon as a TCP connection is
+ * accepted, before the connection uses further resources. The caller provides the time.
+ *
+ * Once a peer has connected from an address, that address bypasses the shared bucket, so that a flood from other
+ * addresses cannot keep a peer from reconnecting.
+ */
+export class HandshakeRate {
+  readonly #limits: HandshakeRateLimits;
+  readonly #all: TokenBucket;
+  /** In the order of their latest connection. */
+  readonly #byAddress = new Map<string, TokenBucket>();
+  readonly #trusted = new Set<string>();
+
+  /**
+   * @param limits - The rate limits.
+   * @param nowMs - The current time.
+   */
+  constructor(limits: HandshakeRateLimits, nowMs: number) {
+    this.#limits = limits;
+    this.#all = new TokenBucket(limits.handshakesPerSecond, limits.handshakeBurst, nowMs);
+  }
+
+  /** Number of stored addresses. */
+  get addresses(): number {
+    return this.#byAddress.size;
+  }
+
+  /**
+   * Checks a new connection against the limits.
+   *
+   * @param address - IP address of the client.
+   * @param nowMs - The current time.
+   * @returns `undefined` to accept the connection, or why it is rejected.
+   */
+  tryAccept(address: string, nowMs: number): 'RATE_LIMITED_ADDRESS' | 'RATE_LIMITED' | undefined {
+    const key = addressKey(address);
+    if (!this.#bucketOf(key, nowMs).take(nowMs)) return 'RATE_LIMITED_ADDRESS';
+    if (this.#trusted.has(key) || this.#all.take(nowMs)) return undefined;
+    return 'RATE_LIMITED';
+  }
+
+  /**
+   * Exempts an address from the shared limit, because a peer has connected from it.
+   *
+   * @param address - Its IP address.
+   */
+  trust(address: string): void {
+    const key = addressKey(address);
+    this.#trusted.delete(key);
+    this.#trusted.add(key);
+    if (this.#trusted.size > trustedMax) removeOldest(this.#trusted);
+  }
+
+  #bucketOf(key: string, nowMs: number): TokenBucket {
+    const { handshakesPerSecondPerAddress, handshakeBurstPerAddress } = this.#limits;
+    const bucket =
+      this.#byAddress.get(key) ??
+      new TokenBucket(handshakesPerSecondPerAddress, handshakeBurstPerAddress, nowMs);
+    this.#byAddress.delete(key);
+    this.#byAddress.set(key, bucket);
+    if (this.#byAddress.size > addressesMax) removeOldest(this.#byAddress);
+    return bucket;
+  }
+}
+
+/**
+ * Returns the key that identifies an address for rate limiting. For IPv6 this is the /64 prefix, because a host usually
+ * controls the whole prefix (RFC 4291 §2.5.1).
+ */
+function addressKey(address: string): string {
+  const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1];
+  if (mapped !== undefined) return mapped;
+  if (!address.includes(':')) return address;
+  const [head = '', tail] = address.split('%')[0]?.split('::') ?? [];
+  const before = head === '' ? [] : head.split(':');
+  const after = tail === undefined || tail === '' ? [] : tail.split(':');
+  const groups =
+    tail === undefined ? before : [...before, ...Array(8 - before.length - after.length).fill('0'), ...after];
+  return groups.slice(0, 4).join(':');
+}
+
+function removeOldest(entries: { keys(): Iterable<string>; delete(key: string): boolean }): void {
+  for (const key of entries.keys()) {
+    entries.delete(key);
+    return;
+  }
+}
+
+/**
+ * Limits the resources that unauthenticated clients can use. A connection is counted here from the moment its TCP
+ * connection is accepted until it has sent a valid hello. The number and the lifetime of such connections are limited.
+ * When there are too many, the oldest is closed. Idle clients therefore cannot lock out a peer: the peer's connection
+ * only has to survive until its hello arrives.
+ */
+export class PendingHandshakes {
+  readonly #clock: Clock;
+  readonly #connectionsMax: number;
+  readonly #timeoutMs: number;
+  readonly #onRejected: (reason: 'CROWDED_OUT' | 'TIMED_OUT', remote: string) => void;
+  /** By address and port of the client, in order of arrival. */
+  readonly #connections = new Map<string, { readonly socket: Socket; readonly cancel: () => void }>();
+
+  /**
+   * @param clock - The clock.
+   * @param connectionsMax - Maximum number of connections.
+   * @param timeoutMs - Time limit for a connection to send a valid hello, in milliseconds.
+   * @param onRejected - Called for each connection that is closed, with the reason.
+   */
+  constructor(
+    clock: Clock,
+    connectionsMax: number,
+    timeoutMs: number,
+    onRejected: (reason: 'CROWDED_OUT' | 'TIMED_OUT', remote: string) => void,
+  ) {
+    this.#clock = clock;
+    this.#connectionsMax = connectionsMax;
+    this.#timeoutMs = timeoutMs;
+    this.#onRejected = onRejected;
+  }
+
+  /** Current number of connections. */
+  get size(): number {
+    return this.#connections.size;
+  }
+
+  /**
+   * Adds an accepted connection.
+   *
+   * @param socket - The socket.
+   */
+  add(socket: Socket): void {
+    const remote = remoteOf(socket);
+    if (this.#connections.size >= this.#connectionsMax) this.#closeOldest();
+    const cancel = this.#clock.after(this.#timeoutMs, () => this.#reject(remote, 'TIMED_OUT'));
+    this.#connections.set(remote, { socket, cancel });
+    socket.on('close', () => {
+      if (this.#connections.get(remote)?.socket === socket) this.remove(remote);
+    });
+  }
+
+  /**
+   * Removes a connection that sent a valid hello or is closed.
+   *
+   * @param remote - Address and port from {@link remoteOf}. The socket itself is not used as the key, because a TLS
+   * connection has two socket objects.
+   */
+  remove(remote: string): void {
+    this.#connections.get(remote)?.cancel();
+    this.#connections.delete(remote);
+  }
+
+  /** Closes all connections. */
+  clear(): void {
+    for (const [remote, { socket }] of [...this.#connections]) {
+      this.remove(remote);
+      socket.destroy();
+    }
+  }
+
+  #closeOldest(): void {
+    for (const remote of this.#connections.keys()) {
+      this.#reject(remote, 'CROWDED_OUT');
+      return;
+    }
+  }
+
+  #reject(remote: string, reason: 'CROWDED_OUT' | 'TIMED_OUT'): void {
+    const socket = this.#connections.get(remote)?.socket;
+    this.remove(remote);
+    socket?.destroy();
+    this.#onRejected(reason, remote);
+  }
+}
+
+/**
+ * Returns the address and port of the other end of an accepted connection, as `address:port`.
+ *
+ * @param socket - The socket.
+ */
+export function remoteOf(socket: Socket): string {
+  return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
+}

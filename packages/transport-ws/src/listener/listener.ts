@@ -1,0 +1,259 @@
+/**
+ * Accepts connections, with a minimal HTTP server (HTTPS if the transport has a certificate) for the upgrade to
+ * WebSocket. Other requests get status 426, unless the user's code answers them. Requests from web pages are refused,
+ * so that a web site cannot access a node on a visitor's machine.
+ */
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
+import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { type NodeId, SynodError } from '@synod/core';
+import { WebSocketServer } from 'ws';
+import type { ListenerOwner, TransportListener } from '../connection/peer-socket.js';
+import type { RejectReason } from '../events.js';
+import type { TlsIdentity } from '../handshake/transport-tls.js';
+import { socketOptions, type TransportSettings } from '../options.js';
+import { HandshakeRate, type PendingHandshakes, remoteOf } from './listener-limits.js';
+
+/** The headers of a WebSocket upgrade take a few hundred bytes. */
+const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
+
+/** Listens on the configured addresses. */
+export class Listener implements TransportListener {
+  readonly #settings: TransportSettings;
+  readonly #pendingHandshakes: PendingHandshakes;
+  readonly #owner: ListenerOwner;
+  readonly #rate: HandshakeRate;
+  readonly #tls: TlsIdentity | undefined;
+  readonly #server: Server;
+  /** Servers of the additional addresses. They pass their connections to the main server. */
+  readonly #additional: TcpServer[] = [];
+  readonly #upgrader: WebSocketServer;
+
+  /**
+   * @param settings - Address and limits.
+   * @param pendingHandshakes - Limits unauthenticated connections.
+   * @param owner - Receives new sockets and failures.
+   * @param tls - TLS settings, or `undefined` for plain TCP.
+   */
+  constructor(
+    settings: TransportSettings,
+    pendingHandshakes: PendingHandshakes,
+    owner: ListenerOwner,
+    tls: TlsIdentity | undefined,
+  ) {
+    this.#settings = settings;
+    this.#pendingHandshakes = pendingHandshakes;
+    this.#owner = owner;
+    this.#tls = tls;
+    this.#rate = new HandshakeRate(settings.limits, settings.clock.now());
+    this.#upgrader = new WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      ...socketOptions(settings.limits),
+    });
+    this.#server = tls === undefined ? createServer(httpOptions) : this.#secureServer(tls);
+    this.#server.on('request', (request, response) => this.#respond(request, response));
+    this.#server.on('connection', (socket) => this.#greet(socket));
+    this.#server.on('upgrade', (request, _stream, head) => this.#upgrade(request, head));
+    this.#server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
+      // A connection that merely breaks does not count as refused.
+      if (error.code?.startsWith('HPE_')) this.#reject('MALFORMED_HTTP', socket);
+      socket.destroy();
+    });
+  }
+
+  /**
+   * Starts listening.
+   *
+   * @returns The actual host and port.
+   * @throws {@link TransportListenError} when it cannot listen on the address.
+   */
+  async listen(): Promise<{ host: string; port: number }> {
+    const { listen } = this.#settings;
+    const actual = await this.#bind(this.#server, listen.host, listen.port);
+    try {
+      for (const { host, port } of listen.additional) {
+        const server = new TcpServer({ noDelay: true }, (socket) => this.#server.emit('connection', socket));
+        this.#additional.push(server);
+        await this.#bind(server, host, port);
+      }
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    return actual;
+  }
+
+  #bind(server: TcpServer, host: string, port: number): Promise<{ host: string; port: number }> {
+    return new Promise((resolve, reject) => {
+      const onError = (error: Error): void => reject(new TransportListenError(host, port, error));
+      server.once('error', onError);
+      server.listen(port, host, () => {
+        server.off('error', onError);
+        server.on('error', (error) => this.#owner.onListenerFailed(error.message));
+        resolve(actualAddress(server.address(), host, port));
+      });
+    });
+  }
+
+  /** Exempts an address from the shared rate limit, because a peer has connected from it. */
+  trust(address: string): void {
+    this.#rate.trust(address);
+  }
+
+  /** Stops listening and closes unauthenticated connections. Resolves when every accepted connection is closed. */
+  async close(): Promise<void> {
+    const servers = [this.#server, ...this.#additional];
+    const closed = servers.map((server) => new Promise((resolve) => server.close(resolve)));
+    this.#pendingHandshakes.clear();
+    await Promise.all(closed);
+  }
+
+  #secureServer(tls: TlsIdentity): SecureServer {
+    const server = createSecureServer({
+      ...httpOptions,
+      ...tls.contextOptions,
+      requestCert: tls.mutual,
+      rejectUnauthorized: tls.mutual,
+      handshakeTimeout: this.#settings.limits.handshakeTimeoutMs,
+    });
+    server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+      // A reset normally means that the other end closed the connection, or that this end already rejected it. Neither
+      // case counts as a TLS failure. But a refused certificate is also reported here as a reset, so
+      // `authorizationError` is checked.
+      const refused = error.code !== 'ECONNRESET' || Boolean(socket.authorizationError);
+      if (refused) this.#reject('TLS_FAILED', socket);
+      socket.destroy();
+    });
+    tls.onRenewed = (options) => server.setSecureContext(options);
+    return server;
+  }
+
+  /** Applies the rate limit to a new TCP connection, before any resources are spent on it. */
+  #greet(socket: Socket): void {
+    const address = socket.remoteAddress;
+    if (address === undefined) {
+      socket.destroy();
+      return;
+    }
+    const refusal = this.#rate.tryAccept(address, this.#settings.clock.now());
+    if (refusal === undefined) {
+      this.#pendingHandshakes.add(socket);
+      return;
+    }
+    this.#reject(refusal, socket);
+    socket.resetAndDestroy();
+  }
+
+  #respond(request: IncomingMessage, response: ServerResponse): void {
+    const { onRequest, callbacks } = this.#settings;
+    if (isFromWebPage(request)) {
+      this.#reject('ORIGIN', request.socket);
+      response.writeHead(403, { Connection: 'close' }).end();
+      return;
+    }
+    if (onRequest !== undefined) {
+      const named = this.#namedBy(request.socket);
+      void callbacks.guard.run('onRequest', async () => {
+        try {
+          await onRequest(request, response, named);
+        } catch (error) {
+          if (!response.headersSent) response.writeHead(500, { Connection: 'close' }).end();
+          else if (!response.writableEnded) response.destroy();
+          throw error;
+        }
+      });
+      return;
+    }
+    this.#reject('NOT_WEBSOCKET', request.socket);
+    response.writeHead(426, { Connection: 'close', Upgrade: 'websocket', 'Content-Type': 'text/plain' });
+    response.end('This port accepts only WebSocket connections of Synod nodes.\n');
+  }
+
+  #upgrade(request: IncomingMessage, head: Buffer): void {
+    const tcp = request.socket;
+    if (isFromWebPage(request)) {
+      this.#reject('ORIGIN', tcp);
+      tcp.on('error', () => tcp.destroy());
+      tcp.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
+      return;
+    }
+    const named = this.#namedBy(tcp);
+    const remote = remoteOf(tcp);
+    this.#upgrader.handleUpgrade(request, tcp, head, (socket) => {
+      this.#owner.onSocket(socket, tcp, remote, named);
+    });
+  }
+
+  #namedBy(tcp: Socket): ((id: NodeId) => boolean) | undefined {
+    return this.#tls?.mutual === true && tcp instanceof TLSSocket ? this.#tls.namedBy(tcp) : undefined;
+  }
+
+  #reject(reason: RejectReason, socket: Socket): void {
+    this.#owner.onRejected(reason, remoteOf(socket));
+  }
+}
+
+/** Only browsers send the header `Origin`. */
+function isFromWebPage({ headers }: IncomingMessage): boolean {
+  return headers.origin !== undefined;
+}
+
+function actualAddress(
+  address: AddressInfo | string | null,
+  host: string,
+  port: number,
+): { host: string; port: number } {
+  if (address === null || typeof address === 'string') return { host, port };
+  return { host: address.address, port: address.port };
+}
+
+/**
+ * The transport could not listen on the configured address. Nothing was started; `start` may be called again.
+ *
+ * @remarks `code` is `LISTEN_FAILED`. `retryable` is `true` when the port is in use: it may become free.
+ */
+export class TransportListenError extends SynodError {
+  /** The configured host. */
+  readonly host: string;
+  /** The configured port. */
+  readonly port: number;
+
+  /**
+   * @param host - The configured host.
+   * @param port - The configured port.
+   * @param cause - The platform's error.
+   */
+  constructor(host: string, port: number, cause: Error) {
+    const platformCode = 'code' in cause ? String(cause.code) : cause.message;
+    super({
+      code: 'LISTEN_FAILED',
+      message: `cannot listen on ${host}:${port} (${platformCode}): ${remedy(platformCode)}`,
+      retryable: platformCode === 'EADDRINUSE',
+      cause,
+    });
+    this.host = host;
+    this.port = port;
+  }
+}
+
+function remedy(platformCode: string): string {
+  switch (platformCode) {
+    case 'EADDRINUSE':
+      return 'another process uses this port; stop it, or choose another port (0 selects a free one)';
+    case 'EACCES':
+      return 'this user may not use this port; choose one above 1023';
+    case 'EADDRNOTAVAIL':
+    case 'ENOTFOUND':
+      return 'the host is not an address of this machine; use 127.0.0.1, 0.0.0.0 or one of its addresses';
+    default:
+      return 'choose an address of this machine and a free port';
+  }
+}
