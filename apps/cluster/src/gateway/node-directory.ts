@@ -3,8 +3,9 @@
  * node. A response makes a node healthy. A node becomes unhealthy after a poll timeout, a failed request, or a silence
  * that is unusually long for this node (phi-accrual failure detector). It stays unhealthy until its next response.
  */
-import type { NodeId } from '@synod/core';
+
 import { PhiAccrualDetector } from '@synod/balancer';
+import type { NodeId } from '@synod/core';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient } from '../client/node-client.js';
 import { readAddress } from '../members/node-addresses.js';
