@@ -12,8 +12,6 @@ import {
   Maglev,
   PeakEwma,
   PowerOfChoices,
-  RandomChoice,
-  Rendezvous,
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
@@ -46,10 +44,8 @@ export const readStrategies = [
   'least-request',
   'power-of-two-choices',
   'peak-ewma',
-  'random',
   'ring-hash',
   'maglev',
-  'rendezvous',
 ] as const;
 
 /** Name of a balancing strategy. */
@@ -188,14 +184,10 @@ function createStrategy(name: ReadStrategy, random: Random): Strategy {
       return new PowerOfChoices({ random });
     case 'peak-ewma':
       return new PeakEwma({ random });
-    case 'random':
-      return new RandomChoice({ random });
     case 'ring-hash':
       return new RingHash({ random, loadFactor });
     case 'maglev':
       return new Maglev({ random, loadFactor });
-    case 'rendezvous':
-      return new Rendezvous({ random, loadFactor });
   }
 }
 
