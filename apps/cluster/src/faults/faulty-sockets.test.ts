@@ -4,7 +4,7 @@ import * as net from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Fault } from '../rest/fault-documents.js';
 import { FaultyPath, wrapSockets } from './faulty-sockets.js';
 import { faultsOfNode, type PathFaults } from './node-faults.js';
@@ -66,51 +66,53 @@ it('opens no connection across a partition, but within one side', async () => {
   for (const socket of Object.values(await pair)) socket.destroy();
 });
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+describe('one direction of a connection', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
 
-function pathWith(initial: Partial<PathFaults>, random: number[] = []) {
-  const faults = { isCut: false, delayMs: 0, loss: 0, ...initial };
-  const path = new FaultyPath(
-    () => faults,
-    () => random.shift() ?? 0.99,
-  );
-  const arrived: string[] = [];
-  const send = (name: string, bytes = 1) =>
-    path.send(bytes, (done) => {
-      arrived.push(`${name} at ${performance.now()}`);
-      done();
-    });
-  return { faults, path, arrived, send };
-}
+  function pathWith(initial: Partial<PathFaults>, random: number[] = []) {
+    const faults = { isCut: false, delayMs: 0, loss: 0, ...initial };
+    const path = new FaultyPath(
+      () => faults,
+      () => random.shift() ?? 0.99,
+    );
+    const arrived: string[] = [];
+    const send = (name: string, bytes = 1) =>
+      path.send(bytes, (done) => {
+        arrived.push(`${name} at ${performance.now()}`);
+        done();
+      });
+    return { faults, path, arrived, send };
+  }
 
-it('delays each packet once, and keeps the order when the delay ends', async () => {
-  const { faults, path, arrived, send } = pathWith({ delayMs: 100 });
-  send('a');
-  await vi.advanceTimersByTimeAsync(10);
-  send('b');
-  faults.delayMs = 0;
-  expect(path.isClear).toBe(false);
-  send('c');
-  await vi.runAllTimersAsync();
-  expect(arrived).toEqual(['a at 100', 'b at 110', 'c at 110']);
-  expect(path.isClear).toBe(true);
-});
+  it('delays each packet once, and keeps the order when the delay ends', async () => {
+    const { faults, path, arrived, send } = pathWith({ delayMs: 100 });
+    send('a');
+    await vi.advanceTimersByTimeAsync(10);
+    send('b');
+    faults.delayMs = 0;
+    expect(path.isClear).toBe(false);
+    send('c');
+    await vi.runAllTimersAsync();
+    expect(arrived).toEqual(['a at 100', 'b at 110', 'c at 110']);
+    expect(path.isClear).toBe(true);
+  });
 
-it('sends a lost packet again after a doubling timeout, together with those behind it', async () => {
-  const { arrived, send } = pathWith({ loss: 0.5 }, [0, 0, 0.9, 0]);
-  send('a');
-  send('b');
-  await vi.runAllTimersAsync();
-  expect(arrived).toEqual(['a at 600', 'b at 600']);
-});
+  it('sends a lost packet again after a doubling timeout, together with those behind it', async () => {
+    const { arrived, send } = pathWith({ loss: 0.5 }, [0, 0, 0.9, 0]);
+    send('a');
+    send('b');
+    await vi.runAllTimersAsync();
+    expect(arrived).toEqual(['a at 600', 'b at 600']);
+  });
 
-it('delivers nothing while it is cut, and stops the sender', async () => {
-  const { faults, path, arrived, send } = pathWith({ isCut: true });
-  send('a', 1 << 20);
-  await vi.advanceTimersByTimeAsync(900);
-  expect([arrived, path.isFull]).toEqual([[], true]);
-  faults.isCut = false;
-  await vi.runAllTimersAsync();
-  expect([arrived, path.isFull]).toEqual([['a at 1000'], false]);
+  it('delivers nothing while it is cut, and stops the sender', async () => {
+    const { faults, path, arrived, send } = pathWith({ isCut: true });
+    send('a', 1 << 20);
+    await vi.advanceTimersByTimeAsync(900);
+    expect([arrived, path.isFull]).toEqual([[], true]);
+    faults.isCut = false;
+    await vi.runAllTimersAsync();
+    expect([arrived, path.isFull]).toEqual([['a at 1000'], false]);
+  });
 });
