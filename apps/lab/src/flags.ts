@@ -17,6 +17,13 @@ export function countFrom(least: number): (text: string) => number {
 /** Parses a positive integer. */
 export const parseCount = countFrom(1);
 
+/** Parses a duration in seconds. */
+export function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (seconds > 0) return seconds;
+  throw new InvalidArgumentError('It must be a number of seconds above 0.');
+}
+
 /**
  * Creates a parser for a comma-separated list.
  *

@@ -1,20 +1,28 @@
-/** The attacks. Each one targets a node from outside, and uses only what an unauthenticated client could know. */
-import { connect } from 'node:net';
+/**
+ * The attacks, and the raw connections and forged frames that they use. Each attack targets a node from outside, and uses
+ * only what an unauthenticated client could know.
+ */
+import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { Random } from '@synod/core';
+import { ByteWriter, Random } from '@synod/core';
+import { sealFrame } from '@synod/integrity';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import { almostValid, type Claim, hello, noise, proof } from './forged-frames.js';
-import {
-  inParallel,
-  loopback,
-  sendAndWait,
-  type Target,
-  upgradeRequest,
-  webSocketFrame,
-} from './hostile-socket.js';
+
+/** Address of an attacked port. */
+export interface Target {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The attacked node, and the identity that the attacker claims. */
+interface Claim {
+  readonly cluster: string;
+  readonly id: string;
+  readonly wantedId: string;
+}
 
 /** The target of an attack. */
-export interface AttackTarget {
+interface AttackTarget {
   /** The node's port for other nodes. */
   readonly peer: Target;
   /** The node's port for clients. */
@@ -41,6 +49,11 @@ export interface Attack {
 
 const width = 64;
 
+/** HTTP request for an upgrade to WebSocket. */
+const upgradeRequest = Buffer.from(
+  'GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n',
+);
+
 /** All attacks, in the order in which they run. */
 export const attacks: readonly Attack[] = [
   {
@@ -48,18 +61,14 @@ export const attacks: readonly Attack[] = [
     usesTls: false,
     refusals: ['MALFORMED_HTTP'],
     run: ({ peer, scale }) =>
-      repeat(4_000 * scale, width, (turn) =>
-        sendAndWait(peer, { ...from(turn), send: [randomBytes(turn)], timeoutMs: 300 }),
-      ),
+      repeat(4_000 * scale, width, (turn) => sendAndWait(peer, turn, [randomBytes(turn)])),
   },
   {
     name: 'random bytes after the WebSocket upgrade',
     usesTls: false,
     refusals: ['MALFORMED_FRAME', 'TOO_MANY_BYTES', 'TIMED_OUT'],
     run: ({ peer, scale }) =>
-      repeat(4_000 * scale, width, (turn) =>
-        sendAndWait(peer, { ...from(turn), send: [upgradeRequest, randomBytes(turn)], timeoutMs: 300 }),
-      ),
+      repeat(4_000 * scale, width, (turn) => sendAndWait(peer, turn, [upgradeRequest, randomBytes(turn)])),
   },
   {
     name: 'forged frames with valid checksums',
@@ -71,7 +80,7 @@ export const attacks: readonly Attack[] = [
         const frames = Array.from({ length: random.integer(1, 4) }, () =>
           webSocketFrame(almostValid(random, claim)),
         );
-        return sendAndWait(peer, { ...from(turn), send: [upgradeRequest, ...frames], timeoutMs: 300 });
+        return sendAndWait(peer, turn, [upgradeRequest, ...frames]);
       }),
   },
   {
@@ -84,7 +93,7 @@ export const attacks: readonly Attack[] = [
         const frames = [hello(claim, noise(random, 32)), proof(noise(random, 32))].map((frame) =>
           webSocketFrame(frame),
         );
-        return sendAndWait(peer, { ...from(turn), send: [upgradeRequest, ...frames], timeoutMs: 300 });
+        return sendAndWait(peer, turn, [upgradeRequest, ...frames]);
       }),
   },
   {
@@ -98,7 +107,7 @@ export const attacks: readonly Attack[] = [
         );
         const huge = [webSocketFrame(new Uint8Array(1 << 20), 0x82, turn % 4 === 2 ? 2 ** 30 : 2 ** 21)];
         const send = turn % 2 === 0 ? huge : [webSocketFrame(new Uint8Array(1), 0x02), ...endless];
-        return sendAndWait(peer, { ...from(turn), send: [upgradeRequest, ...send], timeoutMs: 1_000 });
+        return sendAndWait(peer, turn, [upgradeRequest, ...send], 1_000);
       }),
   },
   {
@@ -145,9 +154,7 @@ export const attacks: readonly Attack[] = [
     usesTls: false,
     refusals: ['MALFORMED_REQUEST'],
     run: ({ client, scale }) =>
-      repeat(4_000 * scale, width, (turn) =>
-        sendAndWait(client, { ...from(turn), send: [randomBytes(turn)], timeoutMs: 300 }),
-      ),
+      repeat(4_000 * scale, width, (turn) => sendAndWait(client, turn, [randomBytes(turn)])),
   },
   {
     name: 'invalid or missing certificates',
@@ -160,25 +167,31 @@ export const attacks: readonly Attack[] = [
     usesTls: true,
     refusals: ['TLS_FAILED'],
     run: ({ peer, scale }) =>
-      repeat(2_000 * scale, width, (turn) =>
-        sendAndWait(peer, { ...from(turn), send: [randomBytes(turn)], timeoutMs: 300 }),
-      ),
+      repeat(2_000 * scale, width, (turn) => sendAndWait(peer, turn, [randomBytes(turn)])),
   },
 ];
 
-async function repeat(times: number, at: number, act: (turn: number) => Promise<unknown>): Promise<number> {
+/** Runs an action many times, with at most `concurrency` at once. Returns the number of times, rounded up. */
+async function repeat(
+  times: number,
+  concurrency: number,
+  act: (turn: number) => Promise<unknown>,
+): Promise<number> {
   const whole = Math.ceil(times);
-  await inParallel(whole, at, act);
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < whole) await act(next++);
+  };
+  await Promise.all(Array.from({ length: Math.min(concurrency, whole) }, worker));
   return whole;
 }
 
 /**
  * Returns one of 40 source addresses in turn. From a single address, the per-address rate limit would stop the attack
- * before it tested the other defences.
+ * before it tested the other defences. Only Linux allows all addresses of 127.0.0.0/8.
  */
-function from(turn: number): { readonly from?: string } {
-  const address = loopback(1 + (turn % 40));
-  return address === undefined ? {} : { from: address };
+function source(turn: number): { readonly localAddress?: string } {
+  return process.platform === 'linux' ? { localAddress: `127.1.0.${1 + (turn % 40)}` } : {};
 }
 
 function randomBytes(turn: number): Uint8Array {
@@ -188,49 +201,121 @@ function randomBytes(turn: number): Uint8Array {
 
 /** Opens as many simultaneous connections as the node accepts, up to `times`, and sends nothing on them. */
 async function halfOpen(target: Target, times: number): Promise<number> {
-  return await repeat(times, Math.ceil(times), (turn) =>
-    sendAndWait(target, { ...from(turn), timeoutMs: 15_000 }),
-  );
+  return await repeat(times, Math.ceil(times), (turn) => sendAndWait(target, turn, [], 15_000));
 }
 
 async function sendSlowly(target: Target, connections: number): Promise<void> {
   const header = Array.from('GET / HTTP/1.1\r\nX: ', (letter) => Buffer.from(letter));
-  await inParallel(connections, connections, async (turn) => {
-    const { from: localAddress } = from(turn);
-    await new Promise<void>((resolve) => {
-      const socket = connect({ ...target, ...(localAddress === undefined ? {} : { localAddress }) });
-      let sent = 0;
-      const timer = setInterval(() => socket.write(header[sent++] ?? 'x'), 250);
-      const stop = setTimeout(() => socket.destroy(), 12_000);
-      socket.on('error', () => {});
-      socket.on('close', () => {
-        clearInterval(timer);
-        clearTimeout(stop);
-        resolve();
-      });
-    });
+  await repeat(connections, connections, async (turn) => {
+    const socket = connect({ ...target, ...source(turn) });
+    let sent = 0;
+    const timer = setInterval(() => socket.write(header[sent++] ?? 'x'), 250);
+    await untilClosed(socket, 12_000);
+    clearInterval(timer);
   });
 }
 
 async function wrongCertificates(target: Target, id: string, times: number): Promise<number> {
   const foreign = createAuthority({ name: 'attacked', days: 1 });
   const forged = issueCertificate(foreign, { dnsNames: [id], days: 1 });
-  return await repeat(
-    times,
-    16,
-    (turn) =>
-      new Promise<void>((resolve) => {
-        const { from: localAddress } = from(turn);
-        const local = localAddress === undefined ? {} : { localAddress };
-        const shown = turn % 2 === 0 ? forged : {};
-        const socket = connectTls({ ...target, ...local, ...shown, rejectUnauthorized: false });
-        const stop = setTimeout(() => socket.destroy(), 1_000);
-        socket.on('error', () => {});
-        socket.on('secureConnect', () => socket.write(upgradeRequest));
-        socket.on('close', () => {
-          clearTimeout(stop);
-          resolve();
-        });
-      }),
+  return await repeat(times, 16, (turn) => {
+    const shown = turn % 2 === 0 ? forged : {};
+    const socket = connectTls({ ...target, ...source(turn), ...shown, rejectUnauthorized: false });
+    socket.on('secureConnect', () => socket.write(upgradeRequest));
+    return untilClosed(socket, 1_000);
+  });
+}
+
+/** Opens a connection, sends bytes, and waits until the other end closes it, for at most `timeoutMs`. */
+function sendAndWait(
+  target: Target,
+  turn: number,
+  send: readonly Uint8Array[],
+  timeoutMs = 300,
+): Promise<void> {
+  const socket = connect({ ...target, ...source(turn) }, () => {
+    for (const bytes of send) socket.write(bytes);
+  });
+  return untilClosed(socket.resume(), timeoutMs);
+}
+
+/** Waits until a socket is closed, and closes it after `timeoutMs`. */
+function untilClosed(socket: Socket, timeoutMs: number): Promise<void> {
+  const timer = setTimeout(() => socket.destroy(), timeoutMs);
+  socket.on('error', () => {});
+  return new Promise<void>((resolve) => socket.on('close', () => resolve())).finally(() =>
+    clearTimeout(timer),
   );
+}
+
+/**
+ * Returns a WebSocket frame of a client (RFC 6455 §5.2), masked with the key 0.
+ *
+ * @param payload - The payload.
+ * @param first - First byte of the frame: the FIN bit and the opcode. Default: a complete binary message.
+ * @param announced - The announced length. Default: the payload's length.
+ */
+function webSocketFrame(payload: Uint8Array, first = 0x82, announced = payload.length): Buffer {
+  const head = Buffer.alloc(14);
+  head[0] = first;
+  head[1] = 0xff;
+  head.writeBigUInt64BE(BigInt(announced), 2);
+  return Buffer.concat([head, payload]);
+}
+
+/** Returns a hello frame, with a nonce of 32 bytes or none. The transport documents the format of its handshake frames. */
+function hello({ cluster, id, wantedId }: Claim, nonce: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(256);
+  writer.u8(1);
+  writer.varint(1);
+  writer.varint(2);
+  for (const text of [cluster, id, wantedId, 'f'.repeat(32)]) writer.string(text);
+  writer.bytes(nonce);
+  return sealFrame(writer.take());
+}
+
+function proof(bytes: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(64);
+  writer.u8(5);
+  writer.bytes(bytes);
+  return sealFrame(writer.take());
+}
+
+/**
+ * Returns a sealed frame that is almost valid: a hello, proof, welcome, refusal or batch in which bytes were changed,
+ * removed, duplicated or inserted. Most have a valid checksum, so that the node decodes them completely.
+ */
+function almostValid(random: Random, claim: Claim): Uint8Array {
+  const kinds = [
+    () => hello(claim, noise(random, 32)).subarray(16),
+    () => proof(noise(random, 32)).subarray(16),
+    () => Uint8Array.of(2),
+    () => Buffer.concat([Uint8Array.of(3, 10), Buffer.from('WRONG_NODE'), Uint8Array.of(1, 120)]),
+    () => Uint8Array.of(4, 0, 200, 1, 2, 3),
+    () => Uint8Array.of(16, 255, 255, 255, 255, 255, 255, 255, 255, 127),
+  ];
+  const payload = Buffer.from(kinds[random.integer(0, kinds.length)]?.() ?? []);
+  const at = random.integer(0, payload.length + 1);
+  switch (random.integer(0, 5)) {
+    case 0:
+      return sealFrame(payload.subarray(0, at));
+    case 1:
+      return sealFrame(
+        Buffer.concat([payload.subarray(0, at), noise(random, random.integer(1, 40)), payload.subarray(at)]),
+      );
+    case 2:
+      return sealFrame(Buffer.concat([payload, payload]));
+    case 3: {
+      const sealed = Buffer.from(sealFrame(payload));
+      sealed[random.integer(0, sealed.length)] = random.integer(0, 256);
+      return sealed;
+    }
+    default:
+      payload[Math.min(at, payload.length - 1)] = random.integer(0, 256);
+      return sealFrame(payload);
+  }
+}
+
+function noise(random: Random, length: number): Uint8Array {
+  return Uint8Array.from({ length }, () => random.integer(0, 256));
 }

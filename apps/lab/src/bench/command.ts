@@ -2,8 +2,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
-import { someOf } from '../flags.js';
+import { Command } from 'commander';
+import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
 import { measureBalancer } from './balancer.js';
 import { measureCluster, measureFailover } from './cluster.js';
@@ -85,13 +85,6 @@ function machine(): string {
   const [cpu] = os.cpus();
   const memory = Math.round(os.totalmem() / 2 ** 30);
   return `${os.cpus().length} x ${cpu?.model ?? 'unknown processor'}, ${memory} GiB, Node ${process.versions.node}`;
-}
-
-function parseSeconds(text: string): number {
-  const seconds = Number(text);
-  if (!(seconds > 0 && seconds <= 600))
-    throw new InvalidArgumentError('It must be a number of seconds above 0 and at most 600.');
-  return seconds;
 }
 
 function print(text: string): void {

@@ -5,11 +5,16 @@ import { describeThrown } from '@synod/core';
 import { runCommand } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
-import { Comparison } from './comparison.js';
 import { serverKinds } from './etcd-cluster.js';
-import { buildLoadProgram } from './load-program.js';
-import { measureKeys, measureLeases } from './scale.js';
-import { measureSpeed, type SpeedOptions, speedParts } from './speed.js';
+import {
+  buildLoadProgram,
+  Comparison,
+  measureKeys,
+  measureLeases,
+  measureSpeed,
+  type SpeedOptions,
+  speedParts,
+} from './measurements.js';
 
 interface Flags extends SpeedOptions {
   readonly keys: number;

@@ -13,7 +13,7 @@ import {
   type Operation,
   type RegisterValue,
 } from '@synod/linearizability';
-import { symbolValue } from './edn-map.js';
+import { symbolValue } from './key-value-log.js';
 
 interface Waiting {
   readonly call: CallId;

@@ -1,7 +1,6 @@
 import { DecodeError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { parseEdnMap } from './edn-map.js';
-import { parseKeyValueLog } from './key-value-log.js';
+import { parseEdnMap, parseKeyValueLog } from './key-value-log.js';
 
 const never = Number.POSITIVE_INFINITY;
 

@@ -1,15 +1,15 @@
 /**
- * Measures throughput, memory and failover of three-node clusters. The clusters take turns within each round, so that
- * other load on the machine affects them alike. All clusters get the same number of requests, so that their memory use
- * is comparable.
+ * The measurements that compare Synod with etcd: throughput, memory and failover of three-node clusters, a node with
+ * millions of keys, and a cluster with many watches and leases. The load comes from the program in `apps/lab/etcd-load`,
+ * which uses etcd's Go client.
  */
 
-import { readFileSync } from 'node:fs';
-import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/processes';
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { reserveAddress, residentBytes, runCommand, Subprocess } from '@synod/testing/processes';
+import { alignedTable, median, type Row } from '../measuring.js';
 import { programFile } from '../synod-program.js';
-import type { Comparison } from './comparison.js';
 import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
-import { type Load, runLoad } from './load-program.js';
 
 /** Names of the measurements. */
 export const speedParts = [
@@ -31,6 +31,15 @@ export interface SpeedOptions {
   readonly rounds: number;
   /** Whether clients use only the leader, instead of all members in turn. */
   readonly leaderOnly?: boolean;
+}
+
+/** The flags of the load generator, which are described in its `main.go`. */
+interface Load {
+  readonly workload: string;
+  readonly count?: number;
+  readonly inFlight?: number;
+  readonly keys?: number;
+  readonly pid?: number;
 }
 
 interface Throughput extends Load {
@@ -56,7 +65,11 @@ const throughputs: Partial<Record<(typeof speedParts)[number], Throughput>> = {
   'json-get': { title: 'JSON reads', workload: 'json-get', inFlight: 64, count: 8000 },
 };
 
-/** Runs the selected measurements and adds them to the results. */
+/**
+ * Runs the selected measurements of speed and adds them to the results. The clusters take turns within each round, so
+ * that other load on the machine affects them alike. All get the same number of requests, so that their memory use is
+ * comparable.
+ */
 export async function measureSpeed(options: SpeedOptions, results: Comparison): Promise<void> {
   const { servers, only, rounds, leaderOnly } = options;
   const clusters: EtcdCluster[] = [];
@@ -87,7 +100,7 @@ function targetOf({ kind, members }: EtcdCluster, urls: readonly string[]): Targ
 }
 
 /** Adds the highest resident memory of any member to the results. */
-export function addMemory(when: string, { kind, members }: EtcdCluster, results: Comparison): void {
+function addMemory(when: string, { kind, members }: EtcdCluster, results: Comparison): void {
   const bytes = Math.max(...members.map((member) => residentBytes(member.process.pid)));
   results.add(`resident memory of the largest node ${when}, MiB`, kind, bytes / 2 ** 20);
 }
@@ -177,5 +190,96 @@ async function measureFailover(cluster: EtcdCluster, results: Comparison): Promi
     results.add(`failover after ${signal} of the leader, ms`, cluster.kind, seconds * 1000);
     if (workload === 'kill') await restart(leader);
     else leader.process.signal('SIGCONT');
+  }
+}
+
+/** Writes keys to one node in transactions, kills and restarts the node, and checks that no key is missing. */
+export async function measureKeys(kind: ServerKind, keys: number, results: Comparison): Promise<void> {
+  const cluster = await EtcdCluster.start(kind, { size: 1 });
+  try {
+    const member = await cluster.leader();
+    const add = (name: string, value: number) =>
+      results.add(`${keys.toLocaleString('en-US')} keys on one node: ${name}`, kind, value);
+    const addBytesPerKey = (when: string): void => {
+      add(`resident bytes per key ${when}`, residentBytes(member.process.pid) / keys);
+      add(`the same without mapped files, ${when}`, residentBytes(member.process.pid, 'RssAnon') / keys);
+    };
+    add('load, s', (await runLoad(cluster.urls, { workload: 'fill', keys, inFlight: 16 })).seconds);
+    addBytesPerKey('after the load');
+    const killedMs = performance.now();
+    await restart(member);
+    add('restart after SIGKILL, s', (performance.now() - killedMs) / 1000);
+    addBytesPerKey('after the restart');
+    await runLoad(cluster.urls, { workload: 'count', keys });
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Holds 10,000 watches and 100,000 leases on three nodes at once, and checks that the watches report every change. */
+export async function measureLeases(kind: ServerKind, results: Comparison): Promise<void> {
+  const cluster = await EtcdCluster.start(kind);
+  try {
+    const load = { workload: 'leases', keys: 10_000, count: 100_000, inFlight: 500 };
+    const seconds = await runLoad<'watch' | 'grant' | 'renew' | 'revoke'>(cluster.urls, load);
+    results.add('open 10,000 watches, s', kind, seconds.watch);
+    results.add('grant 100,000 leases, each with a watched key, s', kind, seconds.grant);
+    results.add('renew all leases, s', kind, seconds.renew);
+    results.add('revoke all leases, s', kind, seconds.revoke);
+    addMemory('after watches and leases', cluster, results);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Where Debian installs the sources of Go libraries. */
+const goPath = '/usr/share/gocode';
+// Both paths are relative to `dist`.
+const sources = fileURLToPath(new URL('../etcd-load', import.meta.url));
+const program = fileURLToPath(new URL('../node_modules/.cache/etcd-load', import.meta.url));
+
+/** Builds the load generator if it has changed. Rejects if Go or etcd's sources are missing. */
+export async function buildLoadProgram(): Promise<void> {
+  if (!existsSync(`${goPath}/src/go.etcd.io/etcd`)) throw new Error(`etcd's Go client is not in ${goPath}.`);
+  const env = { GOPATH: goPath, GO111MODULE: 'off' };
+  await new Subprocess(['go', 'build', '-buildvcs=false', '-o', program], { cwd: sources, env }).result();
+}
+
+/** Runs a workload and returns its times in seconds, by name. Rejects if any request fails. */
+async function runLoad<Name extends string = 'seconds'>(
+  endpoints: readonly string[],
+  load: Load,
+): Promise<Record<Name, number>> {
+  const flags = Object.entries({ endpoints, ...load }).map(([name, value]) => `-${name}=${value}`);
+  return JSON.parse(await runCommand(program, ...flags));
+}
+
+/** A table with one row per measurement and one column per server. */
+export class Comparison {
+  readonly #kinds: readonly ServerKind[];
+  readonly #rows = new Map<string, Partial<Record<ServerKind, number[]>>>();
+
+  constructor(kinds: readonly ServerKind[]) {
+    this.#kinds = kinds;
+  }
+
+  /** Adds the value of one round. */
+  add(measurement: string, kind: ServerKind, value: number): void {
+    const row = this.#rows.get(measurement) ?? {};
+    this.#rows.set(measurement, { ...row, [kind]: [...(row[kind] ?? []), value] });
+  }
+
+  /** Returns the table in Markdown, with the ratios to etcd if it was measured. */
+  toString(): string {
+    const compared = this.#kinds.includes('etcd') ? this.#kinds.filter((kind) => kind !== 'etcd') : [];
+    const rows = [...this.#rows].map(([measurement, values]): Row => {
+      const medianOf = (kind: ServerKind) => median(values[kind] ?? []);
+      return Object.fromEntries([
+        ['measurement', measurement],
+        ...this.#kinds.map((kind) => [kind, values[kind] && medianOf(kind)]),
+        ...compared.map((kind) => [`${kind} / etcd`, values.etcd && medianOf(kind) / medianOf('etcd')]),
+      ]);
+    });
+    return alignedTable(rows);
   }
 }

@@ -2,7 +2,7 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { checkFiles, type FileOptions } from './check-files.js';
+import { checkFiles, type FileOptions } from './command.js';
 
 const jepsen = (read: number) =>
   ['0 :invoke :write 1', '0 :ok :write 1', '1 :invoke :read nil', `1 :ok :read ${read}`]
