@@ -1,6 +1,7 @@
+import { crc32c as crc32cOfOthers } from '@node-rs/crc32';
 import { encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { crc32c } from './crc32c.js';
+import { crc32c, crc32cByTables } from './crc32c.js';
 
 /** Computes the CRC by its definition: polynomial division, one bit at a time. */
 function bitByBit(data: Uint8Array): number {
@@ -49,5 +50,32 @@ describe('crc32c', () => {
         expect(crc32c(data)).toBe(bitByBit(data));
       }
     }
+  });
+
+  it('equals the checksum of another package, also without native code', () => {
+    const source = bytesOf(20_000, (position) => (position * 167 + (position >> 5) * 31) & 0xff);
+    for (const length of [...Array(2200).keys(), 4096, 4097, 9999, 19_990]) {
+      const data = source.subarray(length % 10, (length % 10) + length);
+      expect(crc32c(data)).toBe(crc32cOfOthers(data));
+      expect(crc32cByTables(data, 0, length, 0)).toBe(crc32cOfOthers(data));
+    }
+  });
+
+  it('detects every error of up to three bits in 16 bytes', () => {
+    const data = bytesOf(16, (position) => position * 151);
+    const intact = crc32c(data);
+    const flip = (bit: number): void => {
+      data[bit >> 3] = (data[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+    };
+    const countUndetected = (firstBit: number, flips: number): number => {
+      let count = 0;
+      for (let bit = firstBit; flips > 0 && bit < 8 * data.length; bit++) {
+        flip(bit);
+        count += (crc32c(data) === intact ? 1 : 0) + countUndetected(bit + 1, flips - 1);
+        flip(bit);
+      }
+      return count;
+    };
+    expect(countUndetected(0, 3)).toBe(0);
   });
 });
