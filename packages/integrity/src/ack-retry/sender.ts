@@ -2,7 +2,6 @@
 import { parseArray, parseBytes, parseObject, Random } from '@synod/core';
 import {
   checkTime,
-  type DeliveryLimits,
   parseSenderOptions,
   type SenderCheckpoint,
   type SenderOptions,
@@ -216,15 +215,49 @@ export class DeliverySender {
   }
 
   #offer(blocks: readonly Uint8Array[]): void {
-    const { freeBlocks, freeBytes } = this;
-    const state = { isLost: this.#state === 'lost', isFinished: this.#isFinished, freeBlocks, freeBytes };
-    const refusal = refusalOf(blocks, this.#settings, state);
+    const refusal = this.#refusalOf(blocks);
     if (refusal === undefined) {
       for (const block of blocks) this.#sending.push(block);
       return;
     }
     this.#isOfferPending ||= refusal.code === 'WINDOW_FULL';
     this.#outbox.refuse(refusal);
+  }
+
+  /** Returns why blocks are refused, or `undefined` when they are accepted. An offer is refused as a whole. */
+  #refusalOf(blocks: readonly Uint8Array[]): OfferRefusal | undefined {
+    const { blockBytesMax, windowBlocks, windowBytes } = this.#settings;
+    const { freeBlocks, freeBytes } = this;
+    let bytes = 0;
+    let largest = 0;
+    for (const block of blocks) {
+      bytes += block.length;
+      largest = Math.max(largest, block.length);
+    }
+    if (this.#state === 'lost')
+      return {
+        code: 'SESSION_LOST',
+        message: 'the session is lost: create a sender with a greater epoch',
+        blocks,
+      };
+    if (this.#isFinished)
+      return {
+        code: 'FINISHED',
+        message: 'the sender is finished: offer all blocks before the "finish" input',
+        blocks,
+      };
+    if (largest > blockBytesMax) {
+      const message = `a block has ${largest} bytes: at most ${blockBytesMax} (blockBytesMax) are allowed`;
+      return { code: 'TOO_LARGE', message, blocks };
+    }
+    const offered = `${blocks.length} blocks of ${bytes} bytes are offered`;
+    if (blocks.length > windowBlocks || bytes > windowBytes) {
+      const message = `${offered} at once: the window has room for ${windowBlocks} blocks and ${windowBytes} bytes`;
+      return { code: 'TOO_LARGE', message, blocks };
+    }
+    if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
+    const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the "writable" event`;
+    return { code: 'WINDOW_FULL', message, blocks };
   }
 
   #connect(): void {
@@ -421,50 +454,4 @@ export class DeliverySender {
     this.#refused++;
     this.#outbox.report({ type: 'segmentRefused', reason });
   }
-}
-
-/** State of a sender when blocks are offered. */
-interface OfferState {
-  readonly isLost: boolean;
-  readonly isFinished: boolean;
-  readonly freeBlocks: number;
-  readonly freeBytes: number;
-}
-
-/** Returns why blocks are refused, or `undefined` when they are accepted. An offer is refused as a whole. */
-function refusalOf(
-  blocks: readonly Uint8Array[],
-  { blockBytesMax, windowBlocks, windowBytes }: Required<DeliveryLimits>,
-  { isLost, isFinished, freeBlocks, freeBytes }: OfferState,
-): OfferRefusal | undefined {
-  let bytes = 0;
-  let largest = 0;
-  for (const block of blocks) {
-    bytes += block.length;
-    largest = Math.max(largest, block.length);
-  }
-  if (isLost)
-    return {
-      code: 'SESSION_LOST',
-      message: 'the session is lost: create a sender with a greater epoch',
-      blocks,
-    };
-  if (isFinished)
-    return {
-      code: 'FINISHED',
-      message: 'the sender is finished: offer all blocks before the "finish" input',
-      blocks,
-    };
-  if (largest > blockBytesMax) {
-    const message = `a block has ${largest} bytes: at most ${blockBytesMax} (blockBytesMax) are allowed`;
-    return { code: 'TOO_LARGE', message, blocks };
-  }
-  const offered = `${blocks.length} blocks of ${bytes} bytes are offered`;
-  if (blocks.length > windowBlocks || bytes > windowBytes) {
-    const message = `${offered} at once: the window has room for ${windowBlocks} blocks and ${windowBytes} bytes`;
-    return { code: 'TOO_LARGE', message, blocks };
-  }
-  if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
-  const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the "writable" event`;
-  return { code: 'WINDOW_FULL', message, blocks };
 }
