@@ -95,6 +95,8 @@ function handlerOf(recorder: CallRecorder): TransportHandler {
   };
 }
 
+const polling = { timeout: 10_000, interval: 5 };
+
 /** Connects, is refused, exchanges payloads in both directions, loses the connection and reconnects. */
 async function runScenario(options: Partial<WebSocketTransportOptions>, handler: TransportHandler) {
   const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
@@ -108,13 +110,13 @@ async function runScenario(options: Partial<WebSocketTransportOptions>, handler:
   for (let round = 0; round < failingCalls + 1; round++) {
     const ups = b.recorder.all('peerUp').length;
     await b.recorder.until(() => b.transport.connected().includes('a'));
-    await vi.waitFor(() => expect(a.transport.connected()).toEqual(['b']), 10_000);
+    await vi.waitFor(() => expect(a.transport.connected()).toEqual(['b']), polling);
     expect(await a.transport.call('b', 'echo', bytesOf('hello'))).toEqual(bytesOf('hello'));
     const received = a.transport.stats().payloadsReceived;
     for (let sent = 0; sent < failingCalls; sent++) b.transport.send('a', sent, bytesOf('payload'));
     await vi.waitFor(
       () => expect(a.transport.stats().payloadsReceived).toBe(received + failingCalls),
-      10_000,
+      polling,
     );
     a.transport.updatePeers([]);
     await b.recorder.until(() => !b.transport.connected().includes('a'));
