@@ -48,7 +48,7 @@ export interface LogPosition {
 export const logStart: LogPosition = { index: 0, term: 0 };
 
 /** Maximum length of a {@link NodeId} in characters. */
-export const nodeIdCharactersMax = 64;
+const nodeIdCharactersMax = 64;
 
 const nodeIdPattern = /^[A-Za-z0-9._-]{1,64}$/;
 const incarnationPattern = /^[0-9a-f]{32}$/;

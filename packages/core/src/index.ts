@@ -140,7 +140,6 @@ export {
   type LogPosition,
   logStart,
   type NodeId,
-  nodeIdCharactersMax,
   parseInteger,
   parseNodeId,
   type Term,

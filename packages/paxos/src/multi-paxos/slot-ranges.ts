@@ -31,10 +31,6 @@ export class SlotRanges {
     return this.#ranges;
   }
 
-  get isEmpty(): boolean {
-    return this.#ranges.length === 0;
-  }
-
   /** Adds a range of slots. Adjacent and overlapping ranges are merged. */
   add(from: LogIndex, through: LogIndex): void {
     const last = this.#ranges[this.#ranges.length - 1];
