@@ -163,7 +163,10 @@ const etcdSmallSuites: Suite = {
       'confchange/update',
       'raft/test/membership.test.ts: a leader rejects a membership change that reassigns node numbers',
     ],
-    ['confchange/zero', 'core/src/engine/membership.test.ts: validation rejects an empty or malformed member list'],
+    [
+      'confchange/zero',
+      'core/src/engine/membership.test.ts: validation rejects an empty or malformed member list',
+    ],
     [
       'confchange/quick_test',
       'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',

@@ -1,7 +1,8 @@
 import { ByteWriter, SynodError } from '@synod/core';
 import { beginFrame, endFrame } from '@synod/integrity';
 import { afterEach, describe, expect, it } from 'vitest';
-import { type ExchangeItem, exchangeFrameKind, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
+import { type ExchangeItem, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
+import { exchangeFrameKind } from '../src/connection/batch.js';
 import { ExchangeError } from '../src/index.js';
 import { NetworkProxy } from './network-proxy.js';
 import { RawPeer } from './raw-peer.js';

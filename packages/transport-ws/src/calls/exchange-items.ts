@@ -20,9 +20,6 @@ import { ByteReader, type ByteWriter, DecodeError, decodeUtf8, type Effect, type
 import type { PushResult } from '../connection/lane-queue.js';
 import { printable } from '../handshake/handshake-frames.js';
 
-/** First payload byte of a frame with exchange items. */
-export const exchangeFrameKind = 16;
-
 /** Maximum length of the name of a method in UTF-8, in bytes. */
 export const methodNameBytesMax = 128;
 

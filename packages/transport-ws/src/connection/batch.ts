@@ -4,8 +4,10 @@
  */
 import { ByteReader, type ByteWriter, DecodeError, type GroupId, groupIdMax } from '@synod/core';
 import { openFrame } from '@synod/integrity';
-import { exchangeFrameKind } from '../calls/exchange-items.js';
 import { frameKind } from '../handshake/handshake-frames.js';
+
+/** First payload byte of a frame with exchange items. */
+export const exchangeFrameKind = 16;
 
 /**
  * Returns the number of bytes that a payload takes in a batch.

@@ -16,14 +16,14 @@ import {
 } from '@synod/core';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
-import { type ExchangeItem, type ExchangeLink, exchangeFrameKind } from '../calls/exchange-items.js';
+import type { ExchangeItem, ExchangeLink } from '../calls/exchange-items.js';
 import type { CallHandler } from '../calls/incoming-calls.js';
 import type { RejectReason } from '../events.js';
 import type { Handshake, HandshakeRole, HandshakeStep } from '../handshake/handshake.js';
 import { printable } from '../handshake/handshake-frames.js';
 import type { TransportSettings } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
-import { BatchReader } from './batch.js';
+import { BatchReader, exchangeFrameKind } from './batch.js';
 import type { PushResult } from './lane-queue.js';
 import { Outbox, type OutboxLane } from './outbox.js';
 import type { PeerSocket, Platform } from './peer-socket.js';

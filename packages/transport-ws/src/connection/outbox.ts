@@ -8,10 +8,11 @@
  * benchmark.
  */
 import { ByteWriter, type GroupId, type Lane } from '@synod/core';
-import { type ExchangeItem, exchangeFrameKind, itemTag, writeItemHead } from '../calls/exchange-items.js';
+import { type ExchangeItem, itemTag, writeItemHead } from '../calls/exchange-items.js';
 import { frameKind } from '../handshake/handshake-frames.js';
 import type { TransportLimits } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
+import { exchangeFrameKind } from './batch.js';
 import { LaneQueue, type PushResult } from './lane-queue.js';
 import type { PeerSocket, Platform } from './peer-socket.js';
 
