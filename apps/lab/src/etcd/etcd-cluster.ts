@@ -3,7 +3,6 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { reserveAddress, Subprocess, waitFor } from '@synod/testing/processes';
-import { nodeIds } from '../networks/network.js';
 import { HttpClient, programFile } from '../synod-program.js';
 
 /** The program `etcd` from the PATH, and `synod etcd` with each engine. */
@@ -40,6 +39,11 @@ interface ClusterOptions {
 interface Status {
   readonly header: { readonly member_id: string };
   readonly leader?: string;
+}
+
+/** Returns the names of the members of a new cluster: n1, n2 and so on. */
+export function nodeIds(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, position) => `n${position + 1}`);
 }
 
 /** A running cluster. */

@@ -7,12 +7,12 @@ import {
   EtcdCluster,
   type Member,
   type MemberPlace,
+  nodeIds,
   restart,
   type ServerKind,
 } from '../../src/etcd/etcd-cluster.js';
-import { nodeIds } from '../../src/networks/network.js';
-import { ProxiedNetwork } from '../../src/networks/proxied-network.js';
 import { postJson } from './clients.js';
+import { ProxiedNetwork } from './proxied-network.js';
 
 /** Starts a fault of some members, and returns the function that ends it. */
 export type Fault = (victims: readonly Member[]) => Promise<() => Promise<unknown>>;
@@ -28,7 +28,7 @@ export interface FaultyCluster {
 const ids = nodeIds(3);
 const diskSize = 'size=512m';
 const dayMs = 86_400_000;
-const preloads = ['./redirected-ports.mjs', '../../../cluster/test/stepped-clock.mjs'];
+const steppedClock = new URL('../../../cluster/test/stepped-clock.mjs', import.meta.url);
 
 /** Starts a cluster that is stopped at the end of the test. */
 export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluster> {
@@ -44,7 +44,7 @@ export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluste
         () => disks.push(place.directory),
         () => {},
       );
-      return behindProxies(place, network);
+      return withSteppedClock(network.route(place));
     },
     cleanUp: unmount,
   });
@@ -64,19 +64,13 @@ export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluste
   };
 }
 
-function behindProxies(place: MemberPlace, network: ProxiedNetwork): MemberPlace {
-  const portOf = (address = '') => address.split(':').at(-1);
-  const { peers, peerListen, clientListen } = network.place(place.name);
-  const redirects = ids.map((id, position) => [
-    portOf(network.place(id).peerListen),
-    portOf(peers.split(',')[position]),
-  ]);
+function withSteppedClock(place: MemberPlace): MemberPlace {
   const env = {
-    NODE_OPTIONS: preloads.map((file) => `--import ${new URL(file, import.meta.url)}`).join(' '),
-    SYNOD_REDIRECTS: JSON.stringify(Object.fromEntries(redirects)),
+    ...place.env,
+    NODE_OPTIONS: `${place.env?.NODE_OPTIONS} --import ${steppedClock}`,
     SYNOD_CLOCK: `${place.directory}.clock`,
   };
-  return { ...place, peerUrl: `http://${peerListen}`, clientUrl: `http://${clientListen}`, env };
+  return { ...place, env };
 }
 
 /** The start and the end of the fault are steps in opposite directions. */
@@ -101,14 +95,13 @@ const pause: Fault = async (victims) => {
 
 /** Clients can still reach the victims. */
 async function isolate(victims: readonly Member[], network: ProxiedNetwork): ReturnType<Fault> {
-  for (const { name } of victims)
-    for (const other of ids) await Promise.all([network.cut(name, other), network.cut(other, name)]);
+  for (const { name } of victims) network.separate([name], ids);
   const reads = victims.map(({ clientUrl }) =>
     postJson(clientUrl, 'kv/range', { key: Buffer.from('any') }, 300),
   );
   for (const { status } of await Promise.allSettled(reads))
     expect(status, 'a read on an isolated member').toBe('rejected');
-  return () => network.heal();
+  return async () => network.heal();
 }
 
 /** Takes all free space, and then writes until a victim has used up what it had preallocated. */

@@ -1,37 +1,32 @@
 /**
- * A network of TCP proxies on the loopback interface. It is used to emulate slow links, and on machines without network
- * namespaces. There is one proxy for each pair of sender and receiver. A cut direction delivers nothing, but its
- * connections stay open, as with real packet loss.
+ * A network of TCP proxies on the loopback interface, with one proxy for each pair of sender and receiver. A cut
+ * direction delivers nothing, but its connections stay open, as with real packet loss.
  */
 
 import { once } from 'node:events';
 import * as net from 'node:net';
 import { reservePorts } from '@synod/testing/processes';
-import type { Network, Place } from './network.js';
+import type { MemberPlace } from '../../src/etcd/etcd-cluster.js';
 
 /** Maximum number of bytes that a proxy buffers for one direction before it stops reading. */
 const heldBytesMax = 16 * 1024 * 1024;
 
 interface Direction {
-  readonly from: string;
-  readonly to: string;
   readonly flows: Set<Flow>;
   isCut: boolean;
 }
 
 /** A network of proxies. */
-export class ProxiedNetwork implements Network {
-  readonly kind: string;
+export class ProxiedNetwork {
   readonly #ids: readonly string[];
   readonly #delayMs: number;
   readonly #directions = new Map<string, Direction>();
   readonly #servers: net.Server[] = [];
   readonly #sockets = new Set<net.Socket>();
   readonly #ports = new Map<string, number>();
-  readonly #ownPorts = new Map<string, { readonly peer: number; readonly client: number }>();
+  readonly #ownPorts = new Map<string, number>();
 
   private constructor(ids: readonly string[], delayMs: number) {
-    this.kind = delayMs === 0 ? 'proxies' : `proxies with a delay of ${delayMs} ms`;
     this.#ids = ids;
     this.#delayMs = delayMs;
   }
@@ -44,11 +39,10 @@ export class ProxiedNetwork implements Network {
    */
   static async open(ids: readonly string[], delayMs = 0): Promise<ProxiedNetwork> {
     const network = new ProxiedNetwork(ids, delayMs);
-    for (const id of ids)
-      network.#ownPorts.set(id, { peer: await reservePorts(), client: await reservePorts() });
+    for (const id of ids) network.#ownPorts.set(id, await reservePorts());
     for (const from of ids) {
       for (const to of ids) {
-        network.#directions.set(keyOf(from, to), { from, to, flows: new Set(), isCut: false });
+        network.#directions.set(keyOf(from, to), { flows: new Set(), isCut: false });
       }
     }
     for (const from of ids) {
@@ -57,31 +51,44 @@ export class ProxiedNetwork implements Network {
     return network;
   }
 
-  place(id: string): Place {
-    const own = this.#ownPorts.get(id) ?? { peer: 0, client: 0 };
-    const portTo = (to: string) => (to === id ? own.peer : this.#ports.get(keyOf(id, to)));
-    return {
-      peerListen: `127.0.0.1:${own.peer}`,
-      clientListen: `127.0.0.1:${own.client}`,
-      peers: this.#ids.map((to) => `${to}=ws://127.0.0.1:${portTo(to)}`).join(','),
-      prefix: [],
+  /** Changes a member's peer address and environment, so that it reaches the others through the proxies. */
+  route(place: MemberPlace): MemberPlace {
+    const redirects = this.#ids
+      .filter((to) => to !== place.name)
+      .map((to) => [this.#ownPorts.get(to), String(this.#ports.get(keyOf(place.name, to)))]);
+    const env = {
+      NODE_OPTIONS: `--import ${new URL('./redirected-ports.mjs', import.meta.url)}`,
+      SYNOD_REDIRECTS: JSON.stringify(Object.fromEntries(redirects)),
     };
+    return { ...place, peerUrl: `http://127.0.0.1:${this.#ownPorts.get(place.name)}`, env };
   }
 
-  async cut(from: string, to: string): Promise<void> {
+  /** Cuts both directions between each of some nodes and each of others. */
+  separate(some: readonly string[], others: readonly string[]): void {
+    for (const one of some) {
+      for (const other of others) {
+        this.cut(one, other);
+        this.cut(other, one);
+      }
+    }
+  }
+
+  /** Holds back everything that one node sends to another from now on. */
+  cut(from: string, to: string): void {
     const direction = this.#direction(from, to);
     direction.isCut = true;
     for (const flow of direction.flows) flow.hold();
   }
 
-  async heal(): Promise<void> {
+  /** Restores all links. */
+  heal(): void {
     for (const direction of this.#directions.values()) {
       direction.isCut = false;
       for (const flow of direction.flows) flow.release();
     }
   }
 
-  async close(): Promise<void> {
+  close(): void {
     for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
@@ -98,7 +105,7 @@ export class ProxiedNetwork implements Network {
   }
 
   #connect(from: string, to: string, near: net.Socket): void {
-    const far = net.connect({ host: '127.0.0.1', port: this.#ownPorts.get(to)?.peer ?? 0, noDelay: true });
+    const far = net.connect({ host: '127.0.0.1', port: this.#ownPorts.get(to) ?? 0, noDelay: true });
     for (const socket of [near, far]) {
       this.#sockets.add(socket);
       socket.on('error', () => {});
