@@ -3,8 +3,7 @@
 import { cleanUp, isAlive, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RestClient } from '../src/client/rest-client.js';
-import type { FaultType } from '../src/rest/fault-documents.js';
-import type { LogDocument } from '../src/rest/rest-documents.js';
+import type { FaultType, LogDocument } from '../src/rest/rest-documents.js';
 import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 
 let cluster: ClusterProcess;

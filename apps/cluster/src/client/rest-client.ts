@@ -2,12 +2,14 @@
 import { InvalidArgumentError } from '@synod/core';
 import { isMembers, type MemberRequest } from '../members/member-request.js';
 import type { ExplainDocument } from '../rest/explain-documents.js';
-import { type ActiveFault, type Fault, parseFault } from '../rest/fault-documents.js';
+import { parseFault } from '../rest/fault-kinds.js';
 import { encodeKey } from '../rest/key-encoding.js';
 import { isNodeStatus } from '../rest/node-status.js';
 import type {
+  ActiveFault,
   ClusterDocument,
   DeleteDocument,
+  Fault,
   MembersDocument,
   NodeStatusDocument,
   PutDocument,

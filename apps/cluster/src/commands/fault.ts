@@ -1,8 +1,10 @@
 /** `synod fault`: injects and heals faults, for experiments. */
+
 import { InvalidArgumentError } from '@synod/core';
 import { Argument, type Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
-import { type ActiveFault, faultTypes, parseFault } from '../rest/fault-documents.js';
+import { faultTypes, parseFault } from '../rest/fault-kinds.js';
+import type { ActiveFault } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 

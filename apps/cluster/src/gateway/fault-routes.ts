@@ -4,7 +4,7 @@ import { checkHost, checkOrigin } from '../http/client-access.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
-import { parseFault } from '../rest/fault-documents.js';
+import { parseFault } from '../rest/fault-kinds.js';
 import { parseJson, RestError } from '../rest/rest-errors.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

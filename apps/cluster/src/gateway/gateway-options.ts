@@ -2,8 +2,7 @@
 import type { NodeId } from '@synod/core';
 import type { NodeAddress } from '../addresses.js';
 import type { HttpLimits } from '../http/http-limits.js';
-import type { ActiveFault } from '../rest/fault-documents.js';
-import type { ProcessDocument } from '../rest/rest-documents.js';
+import type { ActiveFault, ProcessDocument } from '../rest/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './read-balancer.js';
 

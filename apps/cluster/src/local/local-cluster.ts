@@ -3,6 +3,7 @@
  * gateway runs in this process. Nodes are restarted only on request, because an operator should
  * find out why a node has exited.
  */
+
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
@@ -15,7 +16,7 @@ import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-dire
 import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
 import type { RecordingPolicy } from '../node/recording-files.js';
 import type { StoreKind } from '../node/store-choice.js';
-import type { ActiveFault } from '../rest/fault-documents.js';
+import type { ActiveFault } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import {
   type ClientPortFlags,

@@ -113,7 +113,7 @@ function FaultForm({ nodes, control }: FaultBarProperties) {
   );
 }
 
-// Injects and heals the faults of `v1/faults` (`apps/cluster/src/rest/fault-documents.ts`).
+// Injects and heals the faults of `v1/faults` (`apps/cluster/src/rest/rest-documents.ts`).
 
 /** The injected faults, and the methods that change them. The methods never reject. */
 export interface FaultControl {

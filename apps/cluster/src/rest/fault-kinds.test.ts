@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseFault } from './fault-documents.js';
+import { parseFault } from './fault-kinds.js';
 
 it('gives a link the same id in both directions, unless the fault has a direction', () => {
   expect(parseFault({ type: 'delay', nodes: ['n2', 'n1'], amount: 5 }).id).toBe('delay-n1-n2');
