@@ -1,6 +1,6 @@
 /** HTTP servers whose responses are set by the test. */
 import * as http from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { reservePorts } from '@synod/testing/processes';
 
 /** Handles a request of a {@link TestServer}. */
 export type RequestHandler = (
@@ -32,9 +32,9 @@ export class TestServer {
 
   /** Starts to listen. After a restart, the port is the same as before. */
   async start(): Promise<void> {
-    const port = this.url === '' ? 0 : Number(new URL(this.url).port);
+    const port = this.url === '' ? await reservePorts() : Number(new URL(this.url).port);
     await new Promise<void>((resolve) => this.#server.listen(port, '127.0.0.1', resolve));
-    this.url = `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    this.url = `http://127.0.0.1:${port}`;
   }
 
   /** Closes all connections and stops listening. */
