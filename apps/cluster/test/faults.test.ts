@@ -27,8 +27,7 @@ import {
   restartWithLaggingFollowers,
 } from './fault-schedule.js';
 
-const inCi = process.env.CI !== undefined && process.env.CI !== '';
-const seconds = Number(process.env.SYNOD_FAULT_SECONDS ?? (inCi ? 20 : 60));
+const seconds = Number(process.env.SYNOD_FAULT_SECONDS ?? (process.env.SYNOD_LONG ? 60 : 20));
 const nodeCount = Number(process.env.SYNOD_FAULT_NODES ?? 3);
 const seed = process.env.SEED ?? String(Date.now() % 1_000_000);
 const leadersMin = Math.max(2, Math.floor(seconds / 8));

@@ -95,11 +95,14 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
   });
 
   it('does not form a cluster with nodes that were created as separate clusters', async () => {
-    for (const id of ids) {
-      await put([await urlOf(start(id, engine, { peers: [id] }))], id);
-      await stop(id);
-    }
-    for (const id of ids) expect(await refused(start(id, engine))).toMatch(/--join/);
+    await Promise.all(
+      ids.map(async (id) => {
+        await put([await urlOf(start(id, engine, { peers: [id] }))], id);
+        await stop(id);
+      }),
+    );
+    for (const stderr of await Promise.all(ids.map((id) => refused(start(id, engine)))))
+      expect(stderr).toMatch(/--join/);
     const url = await urlOf(start('n1', engine, { peers: ['n1'] }));
     await put([url], 'again');
     const listen = ['--listen', `127.0.0.1:${ports[1]}`, '--client-listen', `127.0.0.1:${ports[2]}`];

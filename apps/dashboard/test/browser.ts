@@ -6,6 +6,7 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { type SkippableTest, skipWithout } from '@synod/testing/processes';
 import { type Browser, chromium } from 'playwright-core';
 
 const installedPaths = [
@@ -34,9 +35,19 @@ interface ChromiumProgram {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** Starts a headless Chromium with a new, empty profile. Close it when done. */
-export async function launchBrowser(): Promise<Browser> {
-  const { executablePath, environment } = await findChromium();
+/**
+ * Starts a headless Chromium with a new, empty profile. Close it when done.
+ *
+ * @param test - Is skipped if no Chromium runs on this machine.
+ */
+export async function launchBrowser(test?: SkippableTest): Promise<Browser> {
+  const program = await findChromium();
+  if (program === undefined) {
+    const requirement = 'Chromium and its libraries (Debian: chromium), or its path in CHROMIUM_PATH';
+    if (test !== undefined) skipWithout(test, requirement);
+    throw new Error(`this needs ${requirement}`);
+  }
+  const { executablePath, environment } = program;
   return chromium.launch({
     executablePath,
     headless: true,
@@ -46,7 +57,7 @@ export async function launchBrowser(): Promise<Browser> {
 }
 
 /** Finds an installed Chromium, or unpacks the one in the npm package. */
-async function findChromium(): Promise<ChromiumProgram> {
+async function findChromium(): Promise<ChromiumProgram | undefined> {
   const named = process.env.CHROMIUM_PATH;
   if (named !== undefined && named !== '') {
     if (!fs.existsSync(named)) throw new Error(`CHROMIUM_PATH is ${named}, but this file does not exist`);
@@ -58,10 +69,8 @@ async function findChromium(): Promise<ChromiumProgram> {
 }
 
 /** Returns the unpacked Chromium of the npm package. Linux on x64 only. */
-async function packagedChromium(): Promise<ChromiumProgram> {
-  if (process.platform !== 'linux' || process.arch !== 'x64') {
-    throw new Error('no Chromium found: install one, or set CHROMIUM_PATH to its executable');
-  }
+async function packagedChromium(): Promise<ChromiumProgram | undefined> {
+  if (process.platform !== 'linux' || process.arch !== 'x64') return undefined;
   const main = createRequire(import.meta.url).resolve('@sparticuz/chromium');
   const { version } = JSON.parse(
     fs.readFileSync(path.join(path.dirname(main), '../../package.json'), 'utf8'),
@@ -75,10 +84,7 @@ async function packagedChromium(): Promise<ChromiumProgram> {
   const environment = { FONTCONFIG_FILE: fontsFile };
   if (starts(executablePath, environment)) return { executablePath, environment };
   const libraries = { ...environment, LD_LIBRARY_PATH: path.join(home, 'al2023', 'lib') };
-  if (starts(executablePath, libraries)) return { executablePath, environment: libraries };
-  throw new Error(
-    `the unpacked Chromium does not start: try "${executablePath} --version", or set CHROMIUM_PATH`,
-  );
+  return starts(executablePath, libraries) ? { executablePath, environment: libraries } : undefined;
 }
 
 // The package unpacks into the temporary directory, and unpacks its libraries only on Amazon Linux. So this function sets

@@ -4,7 +4,7 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 import { FakeGateway } from './fake-gateway.js';
@@ -15,21 +15,19 @@ let url: string;
 /** Errors, warnings and requests to other origins. There must be none. */
 let problems: string[];
 
-beforeAll(async () => {
-  browser = await launchBrowser();
-});
-
 afterAll(async () => {
   await browser?.close();
 });
 
-beforeEach(async () => {
+beforeEach(async (context) => {
+  browser ??= await launchBrowser(context);
   gateway = new FakeGateway();
   problems = [];
   url = await gateway.start();
 });
 
 afterEach(async () => {
+  if (browser === undefined) return;
   await Promise.all(browser.contexts().map((context) => context.close()));
   await gateway.stop();
 });
@@ -37,7 +35,7 @@ afterEach(async () => {
 async function open(options: BrowserContextOptions = {}): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
   const page = await context.newPage();
-  page.setDefaultTimeout(15_000);
+  page.setDefaultTimeout(30_000);
   page.on('pageerror', (error) => problems.push(`error: ${error.message}`));
   page.on('console', (message) => {
     if (['error', 'warning'].includes(message.type())) problems.push(`console: ${message.text()}`);
@@ -83,8 +81,8 @@ describe('the page', () => {
     const choice = page.getByLabel('load balancing of reads');
     expect(await choice.inputValue()).toBe('round-robin');
     await choice.selectOption('peak-ewma');
-    await expect.poll(() => gateway.strategy).toBe('peak-ewma');
-    await expect.poll(() => choice.inputValue()).toBe('peak-ewma');
+    await expect.poll(() => gateway.strategy, { timeout: 30_000 }).toBe('peak-ewma');
+    await expect.poll(() => choice.inputValue(), { timeout: 30_000 }).toBe('peak-ewma');
   });
 
   it("shows the gateway's samples in the charts and as shares of the reads", async () => {

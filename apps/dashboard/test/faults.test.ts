@@ -3,7 +3,7 @@
 import * as path from 'node:path';
 import { cleanUp } from '@synod/testing/processes';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 import { dragToSide, inject } from './page-actions.js';
@@ -24,9 +24,10 @@ const nodeWith = async (state: string) =>
   (await page.locator(`[data-state="${state}"]`).first().getAttribute('data-node')) ?? '';
 
 describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine}`, () => {
-  beforeAll(async () => {
+  beforeEach(async (context) => {
+    if (browser !== undefined) return;
+    browser = await launchBrowser(context);
     cluster = await startCluster();
-    browser = await launchBrowser();
     page = await browser.newPage({
       viewport: { width: 1440, height: 1100 },
       reducedMotion: 'reduce',
@@ -40,6 +41,7 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine}`, () => {
   });
 
   afterEach(async ({ task }) => {
+    if (page === undefined) return;
     const directory = process.env.SYNOD_INCIDENTS_DIR;
     if (directory)
       await page.screenshot({

@@ -2,7 +2,7 @@
 
 import { cleanUp } from '@synod/testing/processes';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';
 import { type StartedCluster, startCluster } from './started-cluster.js';
 
@@ -10,9 +10,10 @@ let browser: Browser;
 let cluster: StartedCluster;
 let page: Page;
 
-beforeAll(async () => {
+beforeEach(async (context) => {
+  if (browser !== undefined) return;
+  browser = await launchBrowser(context);
   cluster = await startCluster();
-  browser = await launchBrowser();
   page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   page.setDefaultTimeout(30_000);
   await page.goto(cluster.url);

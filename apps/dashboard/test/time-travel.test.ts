@@ -1,6 +1,6 @@
 // Tests the playground and the recordings page in Chromium. SYNOD_LONG adds Multi-Paxos, all lessons and a long recording.
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lessons } from '../src/playground/lessons.js';
 import type { RecordingFile } from '../src/recordings/load-recording.js';
 import { accessibilityProblems } from './accessibility.js';
@@ -15,9 +15,10 @@ let browser: Browser;
 let page: Page;
 let url: string;
 
-beforeAll(async () => {
+beforeEach(async (context) => {
+  if (browser !== undefined) return;
+  browser = await launchBrowser(context);
   url = await gateway.start();
-  browser = await launchBrowser();
   page = await browser.newPage({
     reducedMotion: 'reduce',
     permissions: ['clipboard-read', 'clipboard-write'],

@@ -291,12 +291,19 @@ export async function reserveAddress(): Promise<string> {
   return `127.0.0.1:${await reservePorts()}`;
 }
 
-/** Skips a test if a program is not on the PATH. If `CI` is set it throws, so that no test is left out unnoticed. */
+/**
+ * Skips a test with the note "needs REQUIREMENT". If `CI` is set it throws instead, so that no test is left out
+ * unnoticed.
+ */
+export function skipWithout(test: SkippableTest, requirement: string): void {
+  if (process.env.CI) throw new Error(`this test needs ${requirement}`);
+  test.skip(`needs ${requirement}`);
+}
+
+/** Calls {@link skipWithout} if a program is not on the PATH. */
 export function requireProgram(test: SkippableTest, program: string, debianPackage: string): void {
-  if (spawnSync('sh', ['-c', 'command -v "$0"', program]).status === 0) return;
-  const note = `needs ${program} (Debian: ${debianPackage})`;
-  if (process.env.CI) throw new Error(`this test ${note}`);
-  test.skip(note);
+  if (spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0)
+    skipWithout(test, `${program} (Debian: ${debianPackage})`);
 }
 
 /** Skips a test unless this process may mount file systems. Also in CI, where containers rarely permit it. */
