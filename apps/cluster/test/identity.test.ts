@@ -63,6 +63,8 @@ async function put(urls: readonly string[], key: string): Promise<void> {
       const response = await fetch(`${url}/v1/kv/${key}?timeoutMs=500`, {
         method: 'PUT',
         body: 'value',
+        // A node that is stopped waits a second for open connections.
+        headers: { connection: 'close' },
       }).catch(() => undefined);
       if (response?.ok === true) return true;
     }

@@ -104,7 +104,7 @@ describe('restarts with snapshots', () => {
     const leader = await cluster.leader();
     const behind = await cluster.follower();
     await cluster.kill(behind);
-    await cluster.fill(50, 800);
+    await cluster.fill(50, 450);
     await waitFor('entries to be discarded', async () => {
       const { engine } = await cluster.status(leader);
       return (engine?.firstIndex ?? 0) > 200;
@@ -113,7 +113,7 @@ describe('restarts with snapshots', () => {
     const { replica } = await cluster.status(behind);
     expect(replica?.snapshotsReceived).toBe(1);
     expect(await cluster.hashes()).toHaveLength(1);
-    expect(await cluster.get('key-799')).toBe('value-799');
+    expect(await cluster.get('key-449')).toBe('value-449');
     // Restarts it again, so that it uses the snapshot on its own disk.
     await cluster.kill(behind);
     await cluster.restart(behind);

@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
@@ -53,7 +54,8 @@ export interface SkippableTest {
 
 /** Only meant to catch what hangs, so it is far longer than anything takes on a busy machine. */
 const waitMsMax = 60_000;
-const pollIntervalMs = 20;
+/** Most polls are HTTP requests, which at a higher rate would take much of the CPU time of a test. */
+const pollIntervalMs = 50;
 /** Number of characters of each output stream that are kept at least. */
 const outputLengthMax = 2 ** 24;
 /**
@@ -85,6 +87,8 @@ export class Subprocess {
   readonly #options: SubprocessOptions;
   #run: { readonly child: ChildProcessWithoutNullStreams; readonly ended: Promise<Exited> };
   #isRunning = true;
+  /** Emits `change` after new output and at the end of the process. */
+  readonly #changes = new EventEmitter();
 
   constructor(command: readonly string[], options: SubprocessOptions = {}) {
     this.command = command;
@@ -125,7 +129,9 @@ export class Subprocess {
   async printed(pattern: string | RegExp): Promise<readonly string[]> {
     const find = () =>
       typeof pattern === 'string' ? this.output.includes(pattern) && [pattern] : pattern.exec(this.output);
-    await waitFor('output', () => find() || !this.#isRunning).catch(() => {});
+    const signal = AbortSignal.timeout(waitMsMax);
+    while (!find() && this.#isRunning && !signal.aborted)
+      await once(this.#changes, 'change', { signal }).catch(() => {});
     const match = find();
     if (!match) throw this.#error(`did not print ${pattern}`);
     return match;
@@ -165,6 +171,7 @@ export class Subprocess {
     const ended = new Promise<Exited>((resolve) =>
       child.once('close', (code, signal) => {
         this.#isRunning = false;
+        this.#changes.emit('change');
         updateWatchdog();
         resolve({ code, signal, stdout: this.stdout, stderr: this.stderr });
       }),
@@ -179,6 +186,7 @@ export class Subprocess {
       this[name] += text;
       if (this[name].length > 2 * outputLengthMax) this[name] = this[name].slice(-outputLengthMax);
     }
+    this.#changes.emit('change');
   }
 
   #error(problem: string): Error {
