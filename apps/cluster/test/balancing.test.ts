@@ -1,4 +1,4 @@
-// Compares load balancing strategies with five real nodes, one of which responds 200 ms late and one is killed.
+// Compares load balancing strategies with five real nodes, one of which answers reads a second late and one is killed.
 
 import { once } from 'node:events';
 import * as net from 'node:net';
@@ -6,10 +6,11 @@ import { cleanUp, reserveAddress, reservePorts, waitFor } from '@synod/testing/p
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, Program } from './cluster-process.js';
 
-const slowMs = 200;
+/** Far above what a read takes on a busy machine. Otherwise peak EWMA would rightly use the slow node too. */
+const slowMs = 1_000;
 const clients = 8;
 /** Reads per strategy. Each client sends them one after the other, so in the same time there are fewer with round robin. */
-const reads = { 'round-robin': 600, 'peak-ewma': 2_400 };
+const reads = { 'round-robin': 120, 'peak-ewma': 2_400 };
 const readsBefore = 200;
 
 let cluster: ClusterProcess;
@@ -49,13 +50,16 @@ afterAll(async () => {
   await cleanUp();
 });
 
-/** Returns a TCP proxy that delays the responses of a port. */
+/** Returns a TCP proxy that delays reads, but not the gateway's status requests. */
 function delayingProxy(port: number): net.Server {
   return net.createServer({ noDelay: true }, (client) => {
     const upstream = net.connect({ port, host: '127.0.0.1', noDelay: true });
     client.on('error', () => {}).on('close', () => upstream.destroy());
     upstream.on('error', () => {}).on('close', () => client.destroy());
-    client.pipe(upstream).on('data', (bytes) => setTimeout(() => client.write(bytes), slowMs));
+    client.on('data', (bytes) =>
+      setTimeout(() => upstream.write(bytes), bytes.includes('/v1/kv/') ? slowMs : 0),
+    );
+    upstream.pipe(client);
   });
 }
 
@@ -104,7 +108,7 @@ describe('reads while one node is slow and another is killed', () => {
     for (const strategy of ['round-robin', 'peak-ewma'] as const) {
       await setStrategy(strategy);
       // Warm-up, in which the balancer detects the slow node. It is not measured.
-      await read(readsBefore);
+      if (strategy === 'peak-ewma') await read(readsBefore);
       const during = await read(reads[strategy], async () => await cluster.kill(killed));
       expect([strategy, [...during.statuses]]).toEqual([strategy, [200]]);
       measured.set(strategy, during);
