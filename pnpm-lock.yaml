@@ -314,6 +314,9 @@ importers:
         specifier: workspace:^
         version: link:../core
     devDependencies:
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../testing
       undici:
         specifier: 7.30.2
         version: 7.30.2
