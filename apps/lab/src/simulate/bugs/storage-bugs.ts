@@ -43,7 +43,7 @@ export const storageBugs: readonly PlantedBug[] = [
   ),
   inWal('checksum-not-checked', 'accepts a record with a wrong checksum (Ganesan and others, FAST 2017)', {
     file: 'integrity/frame.ts',
-    from: 'if (!frameCheckHolds(bytes, offset, end, expectation)) return damaged.payload;',
+    from: 'if (!frameCheckHolds(bytes, offset, end)) return damaged.payload;',
     to: '',
   }),
   inWal(
