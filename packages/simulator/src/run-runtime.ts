@@ -1,12 +1,11 @@
 /** Runs one simulation of the real runtime: faults under load, then recovery, then the final checks. */
 
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
-import { checkDamage } from './check-damage.js';
 import { injectFault } from './inject-fault.js';
-import { closeAll, recover } from './recovery.js';
+import { checkDamage, closeAll, recover } from './recovery.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
-import { drawnWal, type RuntimeSubject } from './runtime-subject.js';
+import { drawnWal, type OpenStorage, type RuntimeSubject } from './runtime-subject.js';
 import { describeError, type LogListener, promiseSettler, type RuntimeFinding, World } from './world.js';
 
 /** Options of {@link runRuntime}. */
@@ -58,7 +57,7 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   const world = new World(promiseSettler(), options.log);
   const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'), script.nodes);
   const run = new RuntimeRun(script, cluster);
-  await world.runUntil(run.run().then(() => checkDamage(cluster, subject.storage ?? drawnWal())));
+  await world.runUntil(run.run(subject.storage ?? drawnWal()));
   return {
     script,
     finding: world.finding,
@@ -89,7 +88,7 @@ class RuntimeRun {
     return this.#cluster.workloads.reduce((sum, workload) => sum + workload.answered(), 0);
   }
 
-  async run(): Promise<void> {
+  async run(openStorage: OpenStorage): Promise<void> {
     const { world, founders, nodes } = this.#cluster;
     // Skipped for a cluster with one founding member, where starting alone is not a misconfiguration.
     if (this.#script.startsAlone && founders.length > 1) {
@@ -116,6 +115,7 @@ class RuntimeRun {
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
+    await checkDamage(this.#cluster, openStorage);
     await closeAll(this.#cluster);
     this.#checkHistories();
   }
