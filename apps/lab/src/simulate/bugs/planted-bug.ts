@@ -19,6 +19,12 @@ export interface PlantedBug {
   readonly about: string;
   /** Options of the runs that find the bug, where they differ from the defaults. */
   readonly options?: Partial<RunOptions>;
+  /** The package and its changes, unless the bug is a modified state machine. */
+  readonly source?: {
+    readonly packageName: string;
+    readonly entry: string;
+    readonly changes: readonly SourceChange[];
+  };
   /** Builds the component that contains the bug. */
   load(): Promise<Parts>;
 }
@@ -64,6 +70,7 @@ export function bugsIn<Module>(
     name,
     about,
     options,
+    source: { packageName, entry, changes },
     load: async () => partsOf(await loadChanged<Module>(packageName, entry, changes)),
   });
 }

@@ -127,11 +127,6 @@ describe('bugs planted into the runtime', () => {
     );
   });
 
-  it('all apply to the current source', async () => {
-    for (const bug of runtimeBugs) await expect(bug.load()).resolves.toBeDefined();
-    expect(new Set(runtimeBugs.map(({ name }) => name)).size).toBe(runtimeBugs.length);
-  }, 60_000);
-
   it('a failing script is reduced while it violates the same rule', async () => {
     const bug = bugNamed('read-without-barrier', runtimeBugs);
     const { run } = await searchBug(bug, runtime);

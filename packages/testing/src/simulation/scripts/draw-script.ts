@@ -4,8 +4,7 @@
  * of fault has its own random stream, so that adding a new kind does not change the faults of the other kinds.
  */
 import { type Random, Random as SeededRandom } from '@synod/core';
-import { exponential, pick } from '../drawing.js';
-import { drawPlan, type NodesOfScript } from './draw-plan.js';
+import { drawPlan, exponential, type NodesOfScript, pick } from '../drawing.js';
 import {
   drawLeaseFaults,
   drawMembershipFaults,

@@ -5,8 +5,7 @@
  * and leaders that are paused during the next election.
  */
 import type { NodeId, Random } from '@synod/core';
-import { pick } from '../drawing.js';
-import { drawPlan, type NodesOfScript } from './draw-plan.js';
+import { drawPlan, type NodesOfScript, pick } from '../drawing.js';
 import type { PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from './script.js';
 
 const second = 1_000_000;

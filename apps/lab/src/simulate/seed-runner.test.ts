@@ -1,6 +1,6 @@
 import { expectedSituations, faultKinds } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
-import { Batch, failureLines } from './batch-report.js';
+import { Batch, failureLines } from './seed-runner.js';
 
 const countsOf = (names: readonly string[]) => Object.fromEntries(names.map((name) => [name, 1_234_567]));
 const explanation = Array.from({ length: 40 }, (_, line) => `fault ${line} ${'word '.repeat(30)}`).join('\n');

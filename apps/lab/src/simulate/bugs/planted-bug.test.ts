@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { runtimeBugs } from '../runtime/runtime-bugs.js';
+import { bugBank } from './bug-bank.js';
+import { paxosBugs } from './paxos-bugs.js';
+import { loadChanged, type SourceChange } from './planted-bug.js';
+
+interface Build {
+  readonly packageName: string;
+  readonly entry: string;
+  readonly changes: SourceChange[];
+}
+
+it.each([
+  ['Raft', bugBank],
+  ['Multi-Paxos', paxosBugs],
+  ['the runtime', runtimeBugs],
+])('all planted bugs of %s apply to the current source, and have unique names', async (_, bugs) => {
+  expect(new Set(bugs.map(({ name }) => name)).size).toBe(bugs.length);
+  // Bugs in different files of a package share a build, because a build for each would take several times as long.
+  const builds: Build[] = [];
+  for (const { source, load } of bugs) {
+    if (source === undefined) {
+      await expect(load()).resolves.toBeDefined();
+      continue;
+    }
+    const files = source.changes.map(({ file }) => file);
+    const shared = builds.find(
+      ({ packageName, entry, changes }) =>
+        packageName === source.packageName &&
+        entry === source.entry &&
+        !changes.some(({ file }) => files.includes(file)),
+    );
+    if (shared === undefined) builds.push({ ...source, changes: [...source.changes] });
+    else shared.changes.push(...source.changes);
+  }
+  for (const { packageName, entry, changes } of builds)
+    await expect(loadChanged(packageName, entry, changes)).resolves.toBeDefined();
+});
