@@ -15,7 +15,7 @@ const wholePrograms = [
 
 /** One short path through each product. Of the tests of whole programs, only these are part of a plain `npm test`. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
-const simulations = ['apps/lab/src/simulate/*/*.test.ts'];
+const simulations = ['apps/lab/src/simulate/*/*.test.ts', 'packages/raft/test/simulation/*.test.ts'];
 const timed = ['apps/cluster/test/balancing.test.ts', 'apps/lab/test/*.test.ts'];
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;

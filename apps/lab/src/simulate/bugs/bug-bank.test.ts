@@ -14,15 +14,15 @@ const searched = [
   ['vote-before-save', 'durable before promised', 1],
   ['small-majority', 'committed is durable', 1],
   ['any-log-wins', 'leader completeness', 1],
-  ['conflict-kept', 'state machine safety', 1],
-  ['applied-twice', 'user check', 1],
+  ['conflict-kept', 'state machine safety', 6],
+  ['applied-twice', 'user check', 4],
   ['reads-without-leader', 'read freshness', 1],
   ['stale-cache', 'history', 1],
   ['commit-old-term', 'leader completeness', 1],
-  ['joint-by-all', 'committed is durable', 1],
-  ['members-not-rolled-back', 'membership', 1],
-  ['lease-from-answer', 'one lease', 1],
-  ['uncommitted-bytes-leak', 'liveness', 1],
+  ['joint-by-all', 'committed is durable', 3],
+  ['members-not-rolled-back', 'membership', 6],
+  ['lease-from-answer', 'one lease', 28],
+  ['uncommitted-bytes-leak', 'liveness', 2],
 ] as const;
 
 describe('planted bugs in Raft', () => {

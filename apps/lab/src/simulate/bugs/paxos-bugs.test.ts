@@ -1,4 +1,4 @@
-import { drawScript, runScript } from '@synod/testing/simulation';
+import { drawScript, runScript, type ScriptStep } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { paxosSubject } from '../engine-subjects.js';
 import { pageIntroduction, searchBug } from './bug-search.js';
@@ -12,8 +12,8 @@ import { bugNamed, loadChanged } from './planted-bug.js';
 const searched = [
   ['vote-before-save', 'durable before promised', 1],
   ['promise-forgotten', 'monotonicity', 1],
-  ['shared-ballot', 'one proposer', 1],
-  ['new-members-without-promise', 'promised by a quorum', 1],
+  ['shared-ballot', 'one proposer', 3],
+  ['new-members-without-promise', 'promised by a quorum', 5],
   ['quorum-read-unrinsed', 'read freshness', 1],
 ] as const;
 
@@ -28,18 +28,23 @@ describe('planted bugs in Multi-Paxos', () => {
     120_000,
   );
 
-  it.each(['lowest-vote', 'first-page-only'])(
+  it.each([
+    ['lowest-vote', 112],
+    ['first-page-only', 184],
+  ])(
     '%s is found by runs that delay messages to a new leader',
-    async (name) => {
+    async (name, knownSeed) => {
       const subject = paxosSubject(await bugNamed(name, paxosBugs).load());
-      const scripts = Array.from({ length: 500 }, (_, seed) => drawScript(seed)).filter(({ steps }) =>
-        steps.some(
-          ({ fault }) => fault.type === 'triggered' && fault.when === 'leads' && fault.fault.type === 'clog',
-        ),
-      );
-      expect(
-        scripts.some((script) => runScript(script, subject).finding?.invariant === 'one value chosen'),
-      ).toBe(true);
+      const delaysNewLeader = ({ fault }: ScriptStep) =>
+        fault.type === 'triggered' && fault.when === 'leads' && fault.fault.type === 'clog';
+      const isFound = Array.from({ length: 500 }, (_, count) => (knownSeed + count) % 500).some((seed) => {
+        const script = drawScript(seed);
+        return (
+          script.steps.some(delaysNewLeader) &&
+          runScript(script, subject).finding?.invariant === 'one value chosen'
+        );
+      });
+      expect(isFound).toBe(true);
     },
     120_000,
   );

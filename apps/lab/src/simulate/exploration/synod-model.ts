@@ -156,8 +156,14 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     this.#checker = new SynodChecker(budget.servers, budget.clients);
     this.#messagesFrom = budget.servers + 1 + spendable.length;
     const rules = budget.past ? synodRules : [];
+    // The explorer checks all rules on one state before it goes on to the next.
+    let latest: { readonly state: SynodState; readonly violation: SynodRule | undefined } | undefined;
+    const violationOf = (state: SynodState) => {
+      if (latest?.state !== state) latest = { state, violation: this.#violationOf(state) };
+      return latest.violation;
+    };
     this.always = [
-      ...rules.map((name) => ({ name, holds: (state: SynodState) => this.#violationOf(state) !== name })),
+      ...rules.map((name) => ({ name, holds: (state: SynodState) => violationOf(state) !== name })),
       { name: 'linearizable', holds: (state) => this.#isLinearizable(state) },
     ];
     this.sometimes = [
@@ -198,8 +204,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     for (let server = 0; server < this.#budget.servers; server++) {
       const { saves, node } = this.#server(state, server);
       if (saves.length > 0) yield { type: 'save', server };
-      const { decided } = node.status();
-      if (decided === undefined && this.#left(state, 'retries') > 0) yield { type: 'retry', server };
+      if (this.#left(state, 'retries') > 0 && node.status().decided === undefined)
+        yield { type: 'retry', server };
       if (this.#left(state, 'crashes') === 0) continue;
       for (let savesKept = 0; savesKept <= saves.length; savesKept++)
         yield { type: 'crash', server, savesKept };
