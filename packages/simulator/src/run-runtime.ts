@@ -346,7 +346,9 @@ async function checkDamage({ nodes, options, world }: RuntimeCluster, open: Open
     const bit = damaged.corruptBit();
     if (bit === undefined) continue;
     damaged.crash();
-    const expected = await read(intact);
+    const expected = await read(intact).catch((error: unknown) =>
+      world.fail('nodes start', `${id} cannot read its disk after a power loss: ${describeError(error)}`),
+    );
     const where = `${id}, with a flipped bit at offset ${bit.offset} of ${bit.path},`;
     try {
       if ((await read(damaged)) !== expected) world.fail('damage detected', `${where} recovers other data`);

@@ -342,7 +342,7 @@ export class RuntimeNode {
       ...drawHostOptions(random),
       id: this.id,
       membershipIds: membershipIds ?? options.founders,
-      storage,
+      storage: checkingOrder(storage, (message) => world.fail('saves in order', `${this.id}: ${message}`)),
       transport: this.#createTransport(random),
       clock: machine.clock,
       defer: machine.defer,
@@ -488,6 +488,40 @@ export class RuntimeNode {
     if (!world.isLogged || quietEvents.includes(event.type)) return;
     world.log(this.id, () => `${group === undefined ? '' : `group ${group}: `}${eventText(event)}`);
   }
+}
+
+/** Wraps a storage, and reports a save that is confirmed before an earlier one of its group. */
+function checkingOrder(storage: NodeStorage, report: (message: string) => void): NodeStorage {
+  const { incarnations, space, writeBytesMax } = storage;
+  return {
+    incarnations,
+    ...(space === undefined ? {} : { space }),
+    ...(writeBytesMax === undefined ? {} : { writeBytesMax }),
+    close: () => storage.close(),
+    group: (group) => {
+      const own = storage.group(group);
+      let started = 0;
+      let confirmed = 0;
+      return {
+        group,
+        recover: () => own.recover(),
+        beginSnapshot: (meta) => own.beginSnapshot(meta),
+        openSnapshot: () => own.openSnapshot(),
+        save: (write) => {
+          const number = ++started;
+          const saved = own.save(write);
+          const check = () => {
+            if (number < confirmed)
+              report(`save ${confirmed} of group ${group} was confirmed before save ${number}`);
+            confirmed = number;
+          };
+          // The runtime handles a rejection.
+          saved.then(check, () => undefined);
+          return saved;
+        },
+      };
+    },
+  };
 }
 
 function eventText({ type, ...details }: HostEvent['event']): string {

@@ -26,6 +26,8 @@ export type RuntimeRule =
   | 'nodes start'
   /** No node starts on the disk of another node, or works with a node that has other founding members. */
   | 'identities checked'
+  /** A storage confirms the saves of a group in the order of the calls. */
+  | 'saves in order'
   /** After a bit on its disk was flipped, a storage reports the damage or returns the same data as before. */
   | 'damage detected'
   /** The answers of all clients are consistent, for example linearizable. */
