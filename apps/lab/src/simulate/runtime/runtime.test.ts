@@ -18,11 +18,21 @@ describe('the real runtime in virtual time', () => {
   it.each(['raft', 'paxos'] as const)(
     'violates no rule under faults with %s',
     async (engine) => {
+      const reached: string[] = [];
       for (let seed = 1001; seed <= 1006; seed++) {
         const report = await runRuntimeOn(drawRuntimeScript(seed, { durationMs: 8000 }), engine);
         expect(report.finding, `seed ${seed}`).toBeUndefined();
         expect(report.answered).toBeGreaterThan(0);
+        reached.push(...Object.keys(report.coverage));
       }
+      const ofLog = [
+        'log tornTailCut',
+        'log full',
+        'log spaceAvailable',
+        'log segmentRemoved',
+        'damaged storage refused',
+      ];
+      expect(reached).toEqual(expect.arrayContaining(ofLog));
     },
     120_000,
   );
@@ -106,15 +116,19 @@ describe('the real runtime in virtual time', () => {
 });
 
 describe('bugs planted into the runtime', () => {
+  // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
   it.each([
-    ['read-without-barrier', 'history'],
-    ['retry-applied-twice', 'history'],
-    ['close-called-definite', 'history'],
-    ['segment-not-named', 'nodes start'],
+    ['read-without-barrier', 'history', 2],
+    ['retry-applied-twice', 'history', 3],
+    ['close-called-definite', 'history', 6],
+    ['segment-not-named', 'nodes start', 4],
+    ['tail-cut-too-far', 'nodes start', 9],
+    ['tail-cut-at-damage', 'damage detected', 5],
+    ['held-write-overtaken', 'saves in order', 21],
   ])(
     '%s is found as a violation of: %s',
-    async (name, rule) => {
-      const result = await searchBug(bugNamed(name, runtimeBugs), runtime);
+    async (name, rule, seed) => {
+      const result = await searchBug(bugNamed(name, runtimeBugs), runtime, seed);
       expect(result.run?.result.rule).toBe(rule);
       expect(bugRow(result)).toContain(rule);
     },
@@ -129,7 +143,7 @@ describe('bugs planted into the runtime', () => {
 
   it('a failing script is reduced while it violates the same rule', async () => {
     const bug = bugNamed('read-without-barrier', runtimeBugs);
-    const { run } = await searchBug(bug, runtime);
+    const { run } = await searchBug(bug, runtime, 2);
     if (run === undefined) return expect.unreachable('the bug is found');
     const smallest = await run.shrink(true);
     expect(smallest.result.rule).toBe(run.result.rule);
