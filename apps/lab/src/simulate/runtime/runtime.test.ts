@@ -18,24 +18,34 @@ describe('the real runtime in virtual time', () => {
   it.each(['raft', 'paxos'] as const)(
     'violates no rule under faults with %s',
     async (engine) => {
-      const reached: string[] = [];
       for (let seed = 1001; seed <= 1006; seed++) {
         const report = await runRuntimeOn(drawRuntimeScript(seed, { durationMs: 8000 }), engine);
         expect(report.finding, `seed ${seed}`).toBeUndefined();
         expect(report.answered).toBeGreaterThan(0);
-        reached.push(...Object.keys(report.coverage));
       }
-      const ofLog = [
-        'log tornTailCut',
-        'log full',
-        'log spaceAvailable',
-        'log segmentRemoved',
-        'damaged storage refused',
-      ];
-      expect(reached).toEqual(expect.arrayContaining(ofLog));
     },
     120_000,
   );
+
+  it('violates no rule when disks fail, fill up, tear writes and corrupt data', async () => {
+    const faults = ['powerLoss', 'diskError', 'fullDisk', 'slowDisk', 'snapshot', 'cut'] as const;
+    const missing = new Set([
+      'log tornTailCut',
+      'log failed',
+      'log full',
+      'log spaceAvailable',
+      'log segmentRemoved',
+      'storageFull',
+      'damaged storage refused',
+    ]);
+    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
+      const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults });
+      const { finding, coverage } = await runRuntimeOn(script, 'raft');
+      expect(finding, `seed ${seed}`).toBeUndefined();
+      for (const situation of Object.keys(coverage)) missing.delete(situation);
+    }
+    expect([...missing]).toEqual([]);
+  });
 
   it.each(['raft', 'paxos'] as const)(
     'refuses wrong options with %s',
