@@ -30,7 +30,7 @@ export function quantile(values: readonly number[], share: number): number {
 
 /** Formats a ratio, such as `1.25x`. */
 export function times(ratio: number): string {
-  return `${show(ratio)}x`;
+  return `${ratio.toFixed(ratio < 100 ? 2 : 0)}x`;
 }
 
 /**

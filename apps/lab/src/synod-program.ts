@@ -20,22 +20,16 @@ export function programFile(): string {
 /** Sends requests over persistent connections. */
 export class HttpClient {
   readonly #agent: http.Agent;
-  readonly #headers: http.OutgoingHttpHeaders;
 
-  /**
-   * @param connections - Maximum number of connections to one address. Default: no limit.
-   * @param headers - Headers of all requests.
-   */
-  constructor(connections = Number.POSITIVE_INFINITY, headers: http.OutgoingHttpHeaders = {}) {
-    this.#headers = headers;
+  /** @param connections - Maximum number of connections to one address. Default: no limit. */
+  constructor(connections = Number.POSITIVE_INFINITY) {
     this.#agent = new http.Agent({ keepAlive: true, maxSockets: connections, maxFreeSockets: connections });
   }
 
   /** Sends a request and reads the whole response. The status is 0 if no response arrived. */
   async send(method: string, url: string, body?: Uint8Array | string, timeoutMs = 10_000): Promise<Answer> {
     return await new Promise((resolve) => {
-      const headers =
-        body === undefined ? this.#headers : { 'content-length': Buffer.byteLength(body), ...this.#headers };
+      const headers = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
       const outgoing = http.request(url, { agent: this.#agent, method, headers, timeout: timeoutMs });
       outgoing.on('error', (error) => resolve({ status: 0, body: error.message }));
       outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)));

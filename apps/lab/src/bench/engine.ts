@@ -2,9 +2,11 @@
  * Measures the commits per second of an engine alone: three nodes in one thread, without a disk, with every message
  * encoded and decoded as on the wire. Includes only the protocol and its codec.
  */
+import type { EngineMessage } from '@synod/core';
 import { cpuSeconds, type Row, times } from '../measuring.js';
 import { type BenchOptions, takeTurns } from './harness.js';
-import { type DrivenCluster, measuredEngines } from './measured-engines.js';
+import type { InMemoryCluster } from './in-memory-cluster.js';
+import { measuredEngines } from './measured-engines.js';
 
 interface Round {
   readonly perSecond: number;
@@ -46,7 +48,7 @@ export async function measureEngines({ durationMs }: BenchOptions): Promise<Row[
 }
 
 /** Keeps commands in flight for some time. At the end, all proposed commands are committed on all nodes. */
-function run(cluster: DrivenCluster, inFlight: number, durationMs: number): Round {
+function run(cluster: InMemoryCluster<EngineMessage>, inFlight: number, durationMs: number): Round {
   const commands = Array.from({ length: inFlight }, (_, proposal) => ({ proposal, data: command }));
   const { committed, messages, messageBytes, saves, savedEntries } = cluster;
   let untilSnapshot = snapshotCommands;

@@ -60,7 +60,8 @@ export async function takeTurns<Candidate, Round>(
     median: (figure) => median(rounds.map(figure)),
     ofFirst(figure, share = 0.5) {
       const firsts = measured[0]?.rounds.map(figure) ?? [];
-      const ratios = rounds.map((own, round) => figure(own) / (firsts[round] ?? Number.NaN));
+      // On a busy machine, a short round may complete no operation.
+      const ratios = rounds.flatMap((own, round) => (firsts[round] ? [figure(own) / firsts[round]] : []));
       return quantile(ratios, share);
     },
   }));

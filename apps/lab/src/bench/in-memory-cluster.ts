@@ -17,8 +17,9 @@ import {
   type NodeId,
   type PendingSave,
   type ProposedCommand,
+  type StateMachine,
+  type StateMachineRestore,
 } from '@synod/core';
-import { CommandCounter } from './command-counter.js';
 
 /** The engine to measure. */
 export interface EngineUnderTest<Message extends EngineMessage> {
@@ -192,4 +193,29 @@ function apply<Message extends EngineMessage>(node: Node<Message>, committed: re
     if (kind === 'command') node.applied = node.stateMachine.apply();
   }
   node.engine.step({ type: 'applied', through });
+}
+
+/** A state machine that only counts commands, so that only the replication is measured. */
+export class CommandCounter implements StateMachine<number> {
+  #commands = 0;
+
+  apply(): number {
+    return ++this.#commands;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return [new Uint8Array(new Float64Array([this.#commands]).buffer)];
+  }
+
+  restore(): StateMachineRestore {
+    const bytes: number[] = [];
+    return {
+      write: (chunk) => {
+        bytes.push(...chunk);
+      },
+      finish: () => {
+        this.#commands = new Float64Array(new Uint8Array(bytes).buffer)[0] ?? 0;
+      },
+    };
+  }
 }
