@@ -8,6 +8,7 @@ import {
   type NodeStorage,
   Random,
   type StateMachine,
+  votersOf,
 } from '@synod/core';
 import type { SimulatedDrive } from '@synod/testing';
 import { injectFault } from './inject-fault.js';
@@ -124,6 +125,7 @@ class RuntimeRun {
     await recover(this.#cluster);
     await this.#crashLast();
     await recover(this.#cluster);
+    await checkRemovedNodes(this.#cluster);
     await checkDamage(this.#cluster, openStorage);
     await closeAll(this.#cluster);
     this.#checkHistories();
@@ -324,6 +326,33 @@ function checkStates(cluster: RuntimeCluster): void {
         );
     }
   });
+}
+
+/** Waits until no removed node that knows the leader has campaigned for longer than an election timeout. */
+async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> {
+  const { world, nodes, options } = cluster;
+  const silenceMs = 2.5 * options.timing.electionTicks * options.tickMs;
+  const campaigning = () =>
+    nodes.find(({ id, groups, host }) =>
+      [...groups.values()].some(({ replica, campaignedMs = -silenceMs }) => {
+        const leader = cluster.leaderOf(replica.group)?.replica;
+        if (leader === undefined || world.nowMs - campaignedMs >= silenceMs) return false;
+        return (
+          !leader.status().engine.membership.members.some((member) => member.id === id) &&
+          votersOf(replica.status().engine.membership).includes(leader.id) &&
+          host?.status().connected.includes(leader.id) === true
+        );
+      }),
+    );
+  const startMs = world.nowMs;
+  for (let node = campaigning(); node !== undefined; node = campaigning()) {
+    if (world.nowMs - startMs > recoveryMsMax)
+      return world.fail(
+        'removed nodes stay silent',
+        `${node.id} still campaigns ${recoveryMsMax} ms after the recovery`,
+      );
+    await world.pause(pollIntervalMs);
+  }
 }
 
 /**

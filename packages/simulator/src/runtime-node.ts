@@ -59,6 +59,8 @@ export interface OpenReplica {
   readonly watch: ReplicaWatch;
   /** Number of calls that the replica has not answered yet. */
   calls: number;
+  /** Virtual time at which the replica last started a campaign, in milliseconds. */
+  campaignedMs?: number;
 }
 
 /** Wrong options with which a node is started. Omitted options keep their correct values. */
@@ -466,6 +468,8 @@ export class RuntimeNode {
   #onEvent({ group, event }: HostEvent): void {
     const { world, commands } = this.#parts;
     world.reach(event.type);
+    const open = group === undefined ? undefined : this.groups.get(group);
+    if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
     if (event.type === 'snapshotReceiveStarted') {
       if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);

@@ -34,6 +34,8 @@ export type RuntimeRule =
   | 'history'
   /** After the faults have ended, all members reach the same state within a time limit. */
   | 'recovery'
+  /** A removed node stops campaigning once it can reach the leader. */
+  | 'removed nodes stay silent'
   /** Members that applied the same entries have the same state. */
   | 'equal states'
   /** Every state machine applies commands in ascending order, each once. */
