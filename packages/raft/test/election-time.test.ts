@@ -3,19 +3,10 @@
  * Five servers have logs of different lengths, so that some cannot be elected. The leader broadcasts its heartbeats and
  * then crashes at a random time within half of the minimum election timeout.
  */
-import {
-  type ConsensusEngine,
-  createMembership,
-  EffectExecutor,
-  type Entry,
-  logStart,
-  type Membership,
-  type PendingSave,
-  Random,
-  type RecoveredState,
-} from '@synod/core';
+import { Random } from '@synod/core';
+import { DiskModel, SteppedCluster, type SteppedNode } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
-import { createRaftEngine, type RaftMessage } from '../src/index.js';
+import { createRaftEngine, type RaftMessage, raftMessageCodec } from '../src/index.js';
 
 /** Parameters of a trial. */
 interface TrialOptions {
@@ -24,14 +15,6 @@ interface TrialOptions {
   readonly seed: number;
   /** Whether pre-vote is used. It was not used in the paper. */
   readonly preVote: boolean;
-}
-
-interface Server {
-  readonly id: string;
-  readonly engine: ConsensusEngine<RaftMessage>;
-  readonly executor: EffectExecutor<RaftMessage>;
-  /** Time at which the server's disk will have finished all writes. */
-  diskIdleAtMs: number;
 }
 
 interface Planned {
@@ -100,7 +83,9 @@ function quantile(sorted: readonly number[], share: number): number {
 class Trial {
   readonly #options: TrialOptions;
   readonly #random: Random;
-  readonly #servers: readonly Server[];
+  readonly #cluster: SteppedCluster<RaftMessage>;
+  /** Time at which each server's disk will have finished all writes. */
+  readonly #diskIdleAtMs = new Map<string, number>();
   /** Scheduled events, ordered by time. */
   readonly #planned: Planned[] = [];
   #nowMs = 0;
@@ -113,50 +98,35 @@ class Trial {
     this.#options = options;
     this.#random = new Random(`${options.seed}/world`);
     this.#settledAtMs = 4 * options.range.mostMs;
-    const membership = createMembership(logLengths.map((_, position) => `s${position + 1}`));
-    this.#servers = logLengths.map((length, position) =>
-      this.#newServer(`s${position + 1}`, membership, logOf(length)),
-    );
-  }
-
-  run(): number {
-    const [leader] = this.#servers;
-    if (leader === undefined) return Number.POSITIVE_INFINITY;
-    leader.engine.step({ type: 'campaign' });
-    this.#settle(leader);
-    while (this.#nowMs < this.#settledAtMs + 2 * this.#options.range.mostMs + giveUpMs) {
-      this.#oneMillisecond();
-      const successor = this.#servers.slice(1).find(({ engine }) => engine.status().role === 'leader');
-      if (successor !== undefined && this.#nowMs > this.#crashAtMs) return this.#nowMs - this.#crashAtMs;
-    }
-    return Number.POSITIVE_INFINITY;
-  }
-
-  #newServer(id: string, membership: Membership, recovered: RecoveredState): Server {
-    const { range, seed, preVote } = this.#options;
-    const engine = createRaftEngine({
-      id,
-      group: 0,
-      membership,
-      recovered,
-      seed: `${seed}/${id}`,
-      preVote,
+    const { range, seed, preVote } = options;
+    const disks = Object.fromEntries(logLengths.map((length, position) => [`s${position + 1}`, diskOf(length)]));
+    const timing = {
       electionTicks: range.leastMs,
       electionSpreadTicks: range.mostMs - range.leastMs + 1,
       heartbeatTicks: Math.floor(range.leastMs / 3),
+    };
+    this.#cluster = new SteppedCluster({
+      create: (start) => createRaftEngine({ ...start, ...timing, preVote, seed: `${seed}/${start.id}` }),
+      codec: raftMessageCodec,
+      ids: Object.keys(disks),
+      disks,
+      checks: false,
+      observe: (server, activity) => {
+        if (activity.type === 'saving') this.#save(server, activity.save.write !== undefined);
+      },
     });
-    const executor = new EffectExecutor<RaftMessage>({
-      step: (input) => engine.step(input),
-      send: (messages) => this.#send(server, messages),
-      save: (save) => this.#save(server, save),
-      // The servers have no state machine.
-      sendSnapshot: () => undefined,
-      install: () => undefined,
-      apply: () => undefined,
-      answer: () => undefined,
-    });
-    const server: Server = { id, engine, executor, diskIdleAtMs: 0 };
-    return server;
+    this.#cluster.autoSave = false;
+  }
+
+  run(): number {
+    const [, ...others] = this.#cluster.nodes.values();
+    this.#act('s1', (leader) => leader.step({ type: 'campaign' }));
+    while (this.#nowMs < this.#settledAtMs + 2 * this.#options.range.mostMs + giveUpMs) {
+      this.#oneMillisecond();
+      if (this.#nowMs > this.#crashAtMs && others.some(({ role }) => role === 'leader'))
+        return this.#nowMs - this.#crashAtMs;
+    }
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Advances the time by one millisecond, which is one tick. */
@@ -167,30 +137,24 @@ class Trial {
       next.run();
     }
     this.#nowMs = endMs;
-    for (const server of this.#servers) {
-      if (this.#isDown(server)) continue;
-      server.engine.step({ type: 'tick' });
-      this.#settle(server);
-    }
+    for (const id of this.#cluster.nodes.keys()) this.#act(id, (server) => server.step({ type: 'tick' }));
   }
 
-  #settle(server: Server): void {
-    const { engine, executor } = server;
-    for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects())
-      executor.execute(effects);
+  /** Lets a server do something, unless it has crashed, and sends the resulting messages. */
+  #act(id: string, action: (server: SteppedNode<RaftMessage>) => void): void {
+    if (id === 's1' && this.#nowMs >= this.#crashAtMs) return;
+    action(this.#cluster.node(id));
+    this.#send(id === 's1', this.#cluster.network.splice(0));
   }
 
-  #save(server: Server, save: PendingSave<RaftMessage>): void {
-    if (save.write !== undefined) server.diskIdleAtMs = Math.max(this.#nowMs, server.diskIdleAtMs) + saveMs;
-    this.#plan(server.diskIdleAtMs, () => {
-      if (this.#isDown(server)) return;
-      server.executor.saved(save);
-      this.#settle(server);
-    });
+  #save({ id }: SteppedNode<RaftMessage>, hasWrite: boolean): void {
+    const idleAtMs = this.#diskIdleAtMs.get(id) ?? 0;
+    const doneAtMs = hasWrite ? Math.max(this.#nowMs, idleAtMs) + saveMs : idleAtMs;
+    this.#diskIdleAtMs.set(id, doneAtMs);
+    this.#plan(doneAtMs, () => this.#act(id, (server) => server.saveOldest()));
   }
 
-  #send(server: Server, messages: readonly RaftMessage[]): void {
-    const isLeader = server === this.#servers[0];
+  #send(isLeader: boolean, messages: readonly RaftMessage[]): void {
     if (isLeader && this.#isSilenced) return;
     let isLastBroadcast = false;
     for (const message of messages) {
@@ -198,22 +162,11 @@ class Trial {
       if (message.type === 'appendEntries' && isLeader) continue;
       if (message.type === 'heartbeat' && this.#nowMs >= this.#settledAtMs) isLastBroadcast = isLeader;
       const delayMs = leastDelayMs + this.#random.float() * delaySpreadMs;
-      this.#plan(this.#nowMs + delayMs, () => this.#deliver(message));
+      this.#plan(this.#nowMs + delayMs, () => this.#act(message.to, () => this.#cluster.deliver(message)));
     }
     if (!isLastBroadcast) return;
     this.#isSilenced = true;
     this.#crashAtMs = this.#nowMs + (this.#random.float() * this.#options.range.leastMs) / 2;
-  }
-
-  #deliver(message: RaftMessage): void {
-    const server = this.#servers.find(({ id }) => id === message.to);
-    if (server === undefined || this.#isDown(server)) return;
-    server.engine.step({ type: 'receive', message });
-    this.#settle(server);
-  }
-
-  #isDown(server: Server): boolean {
-    return server === this.#servers[0] && this.#nowMs >= this.#crashAtMs;
   }
 
   #plan(atMs: number, run: () => void): void {
@@ -223,9 +176,9 @@ class Trial {
   }
 }
 
-function logOf(length: number): RecoveredState {
-  const entries = Array.from({ length }, (_, position): Entry => {
-    return { index: position + 1, term: 1, kind: 'command', data: Uint8Array.of(position) };
-  });
-  return { discarded: logStart, entries };
+function diskOf(length: number): DiskModel {
+  const disk = new DiskModel();
+  for (let index = 1; index <= length; index++)
+    disk.entries.set(index, { index, term: 1, kind: 'command', data: Uint8Array.of(index - 1) });
+  return disk;
 }
