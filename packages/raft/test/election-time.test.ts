@@ -99,7 +99,9 @@ class Trial {
     this.#random = new Random(`${options.seed}/world`);
     this.#settledAtMs = 4 * options.range.mostMs;
     const { range, seed, preVote } = options;
-    const disks = Object.fromEntries(logLengths.map((length, position) => [`s${position + 1}`, diskOf(length)]));
+    const disks = Object.fromEntries(
+      logLengths.map((length, position) => [`s${position + 1}`, diskOf(length)]),
+    );
     const timing = {
       electionTicks: range.leastMs,
       electionSpreadTicks: range.mostMs - range.leastMs + 1,

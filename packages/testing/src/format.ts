@@ -104,17 +104,6 @@ export function describeEvent(event: EngineEvent): string {
       const end = event.stillLeads ? 'remains leader' : 'is no longer leader';
       return `ends the leadership transfer to ${event.to} and ${end}: ${event.reason}`;
     }
-    default:
-      return describeLogEvent(event);
-  }
-}
-
-function vote(preVote: boolean): string {
-  return preVote ? 'pre-vote' : 'vote';
-}
-
-function describeLogEvent(event: EngineEvent): string {
-  switch (event.type) {
     case 'entriesAppended':
       return `appends ${formatRange(event.from, event.to)}`;
     case 'logTruncated':
@@ -138,6 +127,10 @@ function describeLogEvent(event: EngineEvent): string {
     default:
       return describeOtherEvent(event);
   }
+}
+
+function vote(preVote: boolean): string {
+  return preVote ? 'pre-vote' : 'vote';
 }
 
 /** Fallback for event types that have no description of their own. Lists the event's name and fields. */

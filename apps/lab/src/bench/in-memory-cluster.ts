@@ -2,6 +2,8 @@
  * Runs three nodes in one thread, in the same way as `@synod/replica`: effects are taken after inputs, messages are
  * encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each node's state
  * machine applies committed entries. Only the disk and the sockets are missing.
+ *
+ * This loop does not use `SteppedCluster`, whose bookkeeping would add about 15 % to the time of a single commit.
  */
 import {
   ByteReader,

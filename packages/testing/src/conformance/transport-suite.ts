@@ -3,10 +3,9 @@
  * contract, which permits loss, duplication, reordering and delay.
  */
 
-import { type HelloRefusal, isSynodError } from '@synod/core';
+import { compareBytes, type HelloRefusal, isSynodError } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
 import {
-  assertBytes,
   incarnationOf,
   RecordingNode,
   type TransportCase,
@@ -151,7 +150,10 @@ const payloadCases: TransportCases = {
         for (const lane of ['protocol', 'snapshot'] as const) {
           const payload = pattern(group % 1000);
           const recorded = await trial.deliver(from, to, group, payload, lane);
-          assertBytes(recorded.bytes, payload, `the payload of ${payload.length} bytes arrives unchanged`);
+          assert(
+            compareBytes(recorded.bytes, payload) === 0,
+            `the payload of ${payload.length} bytes arrives unchanged`,
+          );
         }
       }
     }
@@ -161,9 +163,8 @@ const payloadCases: TransportCases = {
     const [a, b] = await trial.startPair();
     for (const [group, bytes] of [0, 64 * kibibyte].entries()) {
       const payload = pattern(bytes);
-      assertBytes(
-        (await trial.deliver(a, b, group, payload)).bytes,
-        payload,
+      assert(
+        compareBytes((await trial.deliver(a, b, group, payload)).bytes, payload) === 0,
         `${bytes} bytes arrive unchanged`,
       );
     }
@@ -179,7 +180,7 @@ const payloadCases: TransportCases = {
     await trial.until(() => b.payloads.length > 0 || !a.transport.connected().includes('b'), 'it arrives');
     const [recorded] = b.payloads;
     if (recorded !== undefined)
-      assertBytes(recorded.bytes, expected, 'later changes of the array have no effect');
+      assert(compareBytes(recorded.bytes, expected) === 0, 'later changes of the array have no effect');
   },
 
   'delivers only payloads that were sent': async (trial) => {
@@ -189,9 +190,8 @@ const payloadCases: TransportCases = {
     await trial.quiet();
     for (const { group, bytes } of b.payloads) {
       assert(group < 1000 || group === 5000, `group ${group} receives a payload only if one was sent to it`);
-      assertBytes(
-        bytes,
-        pattern(group === 5000 ? 1 : group % 257),
+      assert(
+        compareBytes(bytes, pattern(group === 5000 ? 1 : group % 257)) === 0,
         `group ${group} receives the payload that was sent to it`,
       );
     }

@@ -264,10 +264,3 @@ export function incarnationOf(id: NodeId): string {
   for (let position = 0; position < id.length; position++) digits += id.charCodeAt(position).toString(16);
   return digits.padEnd(32, '0').slice(0, 32);
 }
-
-/** Asserts that two byte arrays are equal. */
-export function assertBytes(found: Uint8Array, expected: Uint8Array, what: string): void {
-  const equal =
-    found.length === expected.length && found.every((byte, position) => byte === expected[position]);
-  assert(equal, what);
-}

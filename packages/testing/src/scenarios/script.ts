@@ -35,6 +35,7 @@ export interface Scenario {
 }
 
 const indented = /^\s+\S/;
+const word = /"[^"]*"|\S+/g;
 
 /**
  * Parses a scenario file. The expected results (the indented lines) are left out; see {@link Scenario}.
@@ -47,7 +48,13 @@ export function parseScenario(text: string): Scenario {
   for (const [offset, line] of text.trimEnd().split('\n').entries()) {
     if (indented.test(line)) continue;
     if (line.trim() === '' || line.startsWith('#')) lines.push({ type: 'prose', text: line.trimEnd() });
-    else lines.push({ type: 'directive', line: offset + 1, text: line.trimEnd(), words: wordsOf(line) });
+    else
+      lines.push({
+        type: 'directive',
+        line: offset + 1,
+        text: line.trimEnd(),
+        words: line.match(word) ?? [],
+      });
   }
   const opening = text.split('\n').filter((line) => line.startsWith('#'));
   const title = opening[0]?.slice(1).trim() ?? '';
@@ -60,15 +67,6 @@ export function parseScenario(text: string): Scenario {
   if (paper === undefined)
     throw new ScenarioError('the first comment must name its source, such as "# Paper: Raft §5.2"');
   return { title, paper, lines };
-}
-
-/**
- * Splits a line into words.
- *
- * @param line - A directive.
- */
-function wordsOf(line: string): readonly string[] {
-  return line.match(/"[^"]*"|\S+/g) ?? [];
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A cluster of engines in one thread, whose caller decides when messages arrive, time passes and nodes fail. The
- * conformance suite, the scenarios, the engine benchmark and the playground all run on it.
+ * conformance suite, the scenarios and the playground all run on it.
  */
 import {
   ByteReader,
@@ -38,7 +38,7 @@ export interface SteppedClusterOptions<Message extends EngineMessage> {
   readonly seed?: number | undefined;
   /** Initial disks, by node. Default: empty disks. */
   readonly disks?: Readonly<Record<NodeId, DiskModel>> | undefined;
-  /** Whether to check the engine contract at every step. Default `true`; benchmarks turn it off. */
+  /** Whether to check the engine contract at every step. Default `true`. Without the checks, steps are faster. */
   readonly checks?: boolean | undefined;
   /** Is told everything that a node does, in order, from the node's first start on. */
   readonly observe?: ((node: SteppedNode<Message>, activity: NodeActivity<Message>) => void) | undefined;

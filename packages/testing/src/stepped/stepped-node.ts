@@ -129,6 +129,11 @@ export class SteppedNode<Message extends EngineMessage> {
     return this.applied.filter((entry) => entry.kind === 'command').map((entry) => decodeUtf8(entry.data));
   }
 
+  /** Position and membership of the state machine, which a snapshot would have now. */
+  get machine(): SnapshotMeta {
+    return { index: this.machineIndex, term: this.#machineTerm, membership: this.#machineMembership };
+  }
+
   /** Saves that are not durable yet, oldest first. */
   get unsaved(): readonly PendingSave<Message>[] {
     return this.#executor.pending;
@@ -171,7 +176,10 @@ export class SteppedNode<Message extends EngineMessage> {
     this.executeEffects();
   }
 
-  /** Applies all waiting snapshots and entries. With `entriesMax`, applies only the next snapshot or a few entries. */
+  /**
+   * Applies all waiting snapshots and entries. With `entriesMax`, applies only the next snapshot, or at most that many
+   * entries of the next batch.
+   */
   apply(entriesMax?: number): void {
     if (entriesMax !== undefined) this.#applyNext(entriesMax);
     else while (this.#unapplied.length > 0) this.#applyNext();
@@ -184,11 +192,6 @@ export class SteppedNode<Message extends EngineMessage> {
     const meta = this.machine;
     this.disk.snapshot = meta;
     this.step({ type: 'snapshotSaved', meta });
-  }
-
-  /** Position and membership of the state machine, which a snapshot would have now. */
-  get machine(): SnapshotMeta {
-    return { index: this.machineIndex, term: this.#machineTerm, membership: this.#machineMembership };
   }
 
   /** Tells the engine how a snapshot transfer ended. Does not execute the resulting effects. */
