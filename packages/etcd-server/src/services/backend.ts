@@ -8,7 +8,7 @@ import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
-import type { Messages } from '../wire/messages.js';
+import type { ResponseHeader } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';
 
 /** A member as etcd's API describes it. */
@@ -72,7 +72,7 @@ export class Backend {
     this.#memberId = members.idOf(kv.replica.id);
   }
 
-  header(revision = this.machine.revision): Messages['ResponseHeader'] {
+  header(revision = this.machine.revision): ResponseHeader {
     return { clusterId: this.members.clusterId, memberId: this.#memberId, revision, raftTerm: this.term };
   }
 

@@ -17,7 +17,8 @@ import {
 import { rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type { EtcdServices, Messages } from '../wire/messages.js';
+import type * as wire from '../wire/messages.js';
+import type { EtcdServices } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -149,7 +150,7 @@ const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'le
 const compareResults = ['equal', 'greater', 'less', 'not-equal'] as const;
 
 /** Converts a range request. Negative numbers have the effect that they have in etcd. */
-function rangeOf(request: Messages['RangeRequest']): kv.RangeOperation<Uint8Array> {
+function rangeOf(request: wire.RangeRequest): kv.RangeOperation<Uint8Array> {
   const target = sortTargets[request.sortTarget];
   const order = sortOrders[request.sortOrder];
   if (target === undefined || order === undefined) throw etcdError('invalidSortOption');
@@ -171,7 +172,7 @@ function rangeOf(request: Messages['RangeRequest']): kv.RangeOperation<Uint8Arra
 }
 
 /** Converts a put request. */
-function putOf(request: Messages['PutRequest']): kv.PutOperation<Uint8Array> {
+function putOf(request: wire.PutRequest): kv.PutOperation<Uint8Array> {
   const { value, lease, prevKv, ignoreValue, ignoreLease } = request;
   const key = keyOf(request);
   if (ignoreValue && value.length > 0) throw etcdError('valueProvided');
@@ -181,7 +182,7 @@ function putOf(request: Messages['PutRequest']): kv.PutOperation<Uint8Array> {
 }
 
 /** Converts a delete request. */
-function deleteRangeOf(request: Messages['DeleteRangeRequest']): kv.DeleteRangeOperation<Uint8Array> {
+function deleteRangeOf(request: wire.DeleteRangeRequest): kv.DeleteRangeOperation<Uint8Array> {
   return { type: 'deleteRange', key: keyOf(request), rangeEnd: request.rangeEnd, prevKv: request.prevKv };
 }
 
@@ -190,18 +191,13 @@ function deleteRangeOf(request: Messages['DeleteRangeRequest']): kv.DeleteRangeO
  * minus the length of the parent's longest list.
  */
 function transactionOf(
-  { compare, success, failure }: Messages['TxnRequest'],
+  { compare, success, failure }: wire.TxnRequest,
   operationsMax: number,
   depth = 1,
 ): kv.TransactionOperation<Uint8Array> {
   const nestedMax = operationsMax - Math.max(compare.length, success.length, failure.length);
   if (nestedMax < 0 || depth > nestingDepthMax) throw etcdError('tooManyOps');
-  const operationOf = ({
-    requestRange,
-    requestPut,
-    requestDeleteRange,
-    requestTxn,
-  }: Messages['RequestOp']) => {
+  const operationOf = ({ requestRange, requestPut, requestDeleteRange, requestTxn }: wire.RequestOp) => {
     if (requestRange) return rangeOf(requestRange);
     if (requestPut) return putOf(requestPut);
     if (requestDeleteRange) return deleteRangeOf(requestDeleteRange);
@@ -217,7 +213,7 @@ function transactionOf(
 }
 
 /** Converts the result of an operation within a transaction. */
-function responseOf(response: kv.OperationResponse): Messages['ResponseOp'] {
+function responseOf(response: kv.OperationResponse): wire.ResponseOp {
   const header = { revision: response.revision };
   switch (response.type) {
     case 'range':
@@ -237,7 +233,7 @@ function responseOf(response: kv.OperationResponse): Messages['ResponseOp'] {
   }
 }
 
-function compareOf(compare: Messages['Compare']): kv.Compare<Uint8Array> {
+function compareOf(compare: wire.Compare): kv.Compare<Uint8Array> {
   const target = compareTargets[compare.target];
   const result = compareResults[compare.result];
   if (target === undefined || result === undefined) {

@@ -4,7 +4,7 @@ import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
-import type { EtcdServices, Messages } from '../wire/messages.js';
+import type { EtcdServices, LeaseGrantRequest } from '../wire/messages.js';
 import { type Call, RpcError } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { canWriteLease } from './kv-service.js';
@@ -58,8 +58,8 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
 export async function grantLease(
   backend: Backend,
   call: Call,
-  { ID, TTL }: Messages['LeaseGrantRequest'],
-): Promise<Messages['LeaseGrantRequest']> {
+  { ID, TTL }: LeaseGrantRequest,
+): Promise<LeaseGrantRequest> {
   if (TTL > ttlSecondsMax) throw etcdError('leaseTTLTooLarge');
   // Positive, and always 16 hexadecimal digits long.
   const id = ID === 0n ? (BigInt(randomInt(2 ** 28, 2 ** 31)) << 32n) | BigInt(randomInt(2 ** 32)) : ID;

@@ -16,7 +16,7 @@ import {
 } from '@synod/kv';
 import { etcdError } from '../errors.js';
 import type { Subscriber } from '../watch/change-feed.js';
-import type { EtcdServices, Messages } from '../wire/messages.js';
+import type { CampaignRequest, EtcdServices, LeaderKey } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { keyOf, transact } from './kv-service.js';
@@ -77,11 +77,7 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
 }
 
 /** Creates the caller's key and waits until the caller holds the lock or wins the election. */
-async function acquire(
-  backend: Backend,
-  call: Call,
-  request: Messages['CampaignRequest'],
-): Promise<Messages['LeaderKey']> {
+async function acquire(backend: Backend, call: Call, request: CampaignRequest): Promise<LeaderKey> {
   const { name, value } = request;
   const { machine } = backend;
   const range = contendersOf(name);
@@ -190,7 +186,7 @@ function ifCreatedAt(
   };
 }
 
-function required(leader: Messages['LeaderKey'] | undefined): Messages['LeaderKey'] {
+function required(leader: LeaderKey | undefined): LeaderKey {
   if (!leader) throw new RpcError(status.unknown, '"leader" field must be provided');
   return leader;
 }

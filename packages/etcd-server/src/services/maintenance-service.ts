@@ -5,7 +5,7 @@ import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { etcdVersion } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
-import type { EtcdServices, Messages } from '../wire/messages.js';
+import type { AlarmMember, AlarmRequest, EtcdServices, StatusResponse } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -58,7 +58,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
   };
 }
 
-function statusOf(backend: Backend): Messages['StatusResponse'] {
+function statusOf(backend: Backend): StatusResponse {
   const { machine, members, kv } = backend;
   const { engine, appliedIndex } = kv.replica.status();
   const dbSize = Math.max(1, Math.ceil(machine.stats().totalBytes / pageBytes)) * pageBytes;
@@ -79,11 +79,7 @@ function statusOf(backend: Backend): Messages['StatusResponse'] {
 }
 
 /** Lists, activates or deactivates alarms. Returns those that were listed or changed. */
-async function alarm(
-  backend: Backend,
-  request: Messages['AlarmRequest'],
-  call: Call,
-): Promise<readonly Messages['AlarmMember'][]> {
+async function alarm(backend: Backend, request: AlarmRequest, call: Call): Promise<readonly AlarmMember[]> {
   const { memberID } = request;
   const action = alarmActions[request.action];
   const type = alarmTypes[request.alarm];

@@ -6,7 +6,7 @@
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
-import type { Messages } from '../wire/messages.js';
+import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../wire/messages.js';
 import type { Sink } from '../wire/rpc.js';
 import {
   type ChangeFeed,
@@ -24,16 +24,14 @@ export interface WatchContext {
   readonly queues: BufferBudget;
   /** Size threshold for splitting a response into fragments, if its watch allows fragmentation. */
   readonly fragmentBytes: number;
-  header(revision?: number): Messages['ResponseHeader'];
+  header(revision?: number): ResponseHeader;
   /** Arranges a later call of the stream's `catchUp`. */
   schedule(stream: WatchStream): void;
   /** Reports that a watch was added (1) or removed (-1). */
   count(sign: 1 | -1, interval: KeyInterval): void;
 }
 
-interface Watch
-  extends Subscriber,
-    Pick<Messages['WatchCreateRequest'], 'prevKv' | 'fragment' | 'progressNotify'> {
+interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify'> {
   readonly id: bigint;
   readonly wants: Readonly<Record<Change['type'], boolean>>;
   /** The next revision to send. Events of earlier revisions were already sent or were not requested. */
@@ -46,7 +44,7 @@ interface Watch
 interface Step {
   /** The last revision that was read. */
   readonly through: number;
-  readonly events: ReadonlyMap<Watch, Messages['Event'][]>;
+  readonly events: ReadonlyMap<Watch, Event[]>;
   /** Watches whose events of revision `through` did not fit into this batch. */
   readonly postponed: ReadonlySet<Watch>;
 }
@@ -65,24 +63,24 @@ const changesPerStepMax = 5000;
 /** One call of `Watch`. */
 export class WatchStream implements Holder {
   readonly #context: WatchContext;
-  readonly #sink: Sink<Messages['WatchResponse']>;
+  readonly #sink: Sink<WatchResponse>;
   readonly #watches = new Map<bigint, Watch>();
   readonly #unsynced = new Set<Watch>();
   /** Watches whose start revision may still be in the future. */
   readonly #early = new Set<Watch>();
   /** Responses that wait for the sink, and the bytes that were added since the queue was last empty. */
-  #queue: Messages['WatchResponse'][] = [];
+  #queue: WatchResponse[] = [];
   #queuedBytes = 0;
   #isFull = false;
   #isProgressRequested = false;
   #nextId = 0n;
 
-  constructor(context: WatchContext, sink: Sink<Messages['WatchResponse']>) {
+  constructor(context: WatchContext, sink: Sink<WatchResponse>) {
     this.#context = context;
     this.#sink = sink;
   }
 
-  create(interval: KeyInterval, request: Messages['WatchCreateRequest']): void {
+  create(interval: KeyInterval, request: WatchCreateRequest): void {
     const { machine, feed, header, count } = this.#context;
     const problem = this.#problemOf(interval, request.watchId);
     if (problem !== undefined) {
@@ -239,7 +237,7 @@ export class WatchStream implements Holder {
   #readHistory(): Step {
     const { machine } = this.#context;
     const index = new IntervalIndex<Watch>();
-    const events = new Map<Watch, Messages['Event'][]>();
+    const events = new Map<Watch, Event[]>();
     const postponed = new Set<Watch>();
     let first = machine.revision;
     for (const watch of this.#unsynced) {
@@ -264,11 +262,11 @@ export class WatchStream implements Holder {
     return { through: machine.revision, events, postponed };
   }
 
-  #sendEvents(watch: Watch, revision: number, all: readonly Messages['Event'][]): void {
+  #sendEvents(watch: Watch, revision: number, all: readonly Event[]): void {
     if (all.length === 0) return;
     watch.isIdle = false;
     const header = this.#context.header(revision);
-    let events: Messages['Event'][] = [];
+    let events: Event[] = [];
     let bytes = 0;
     for (const event of all) {
       if (watch.fragment && events.length > 0 && bytes + bytesOf(event) > this.#context.fragmentBytes) {
@@ -282,7 +280,7 @@ export class WatchStream implements Holder {
     this.#send({ header, watchId: watch.id, events }, bytes);
   }
 
-  #send(response: Messages['WatchResponse'], bytes = 0): void {
+  #send(response: WatchResponse, bytes = 0): void {
     if (this.#isFull) {
       this.#queue.push(response);
       this.#queuedBytes += bytes;
@@ -295,12 +293,7 @@ export class WatchStream implements Holder {
  * Appends the events of a revision, and returns their size. Filtered changes count too, because filtering them takes
  * time.
  */
-function addEvents(
-  events: Messages['Event'][],
-  watch: Watch,
-  revision: number,
-  changes: readonly Change[],
-): number {
+function addEvents(events: Event[], watch: Watch, revision: number, changes: readonly Change[]): number {
   let bytes = changes.length;
   for (const event of eventsOf(watch, revision, changes)) {
     events.push(event);
@@ -313,7 +306,7 @@ function eventsOf(
   { wants, prevKv: wantsPrevious }: Watch,
   revision: number,
   changes: readonly Change[],
-): Messages['Event'][] {
+): Event[] {
   return changes
     .filter(({ type }) => wants[type])
     .map((change) => {
@@ -323,7 +316,7 @@ function eventsOf(
     });
 }
 
-function bytesOf({ kv, prevKv }: Messages['Event']): number {
+function bytesOf({ kv, prevKv }: Event): number {
   return (
     eventOverheadBytes +
     (kv?.key?.length ?? 0) +

@@ -1,5 +1,12 @@
 /** The services that gRPC servers offer besides their own: health and reflection. */
-import type { Messages, StandardServices } from './messages.js';
+import type {
+  EnumDescriptor,
+  FileDescriptor,
+  MessageDescriptor,
+  ServerReflectionRequest,
+  ServerReflectionResponse,
+  StandardServices,
+} from './messages.js';
 import { encode } from './protobuf.js';
 import { RpcError, status } from './rpc.js';
 import { type Field, files, messageType, methods, type SchemaFile } from './schema.js';
@@ -75,7 +82,7 @@ function answer({
   listServices,
   fileByFilename,
   fileContainingSymbol,
-}: Messages['ServerReflectionRequest']): Messages['ServerReflectionResponse'] {
+}: ServerReflectionRequest): ServerReflectionResponse {
   if (listServices !== undefined) {
     const names = new Set(methods.map(({ service }) => service));
     return { listServicesResponse: { service: [...names].map((name) => ({ name })) } };
@@ -97,7 +104,7 @@ function declares(file: SchemaFile, symbol = ''): boolean {
   );
 }
 
-function describeFile(file: SchemaFile): Messages['FileDescriptor'] {
+function describeFile(file: SchemaFile): FileDescriptor {
   return {
     name: file.name,
     package: file.package,
@@ -118,7 +125,7 @@ function describeFile(file: SchemaFile): Messages['FileDescriptor'] {
   };
 }
 
-function describeMessage(file: SchemaFile, name: string): Messages['MessageDescriptor'] {
+function describeMessage(file: SchemaFile, name: string): MessageDescriptor {
   const { fields, fullName } = messageType(name);
   const oneofs = [...new Set(fields.flatMap(({ oneof }) => oneof ?? []))];
   return {
@@ -137,7 +144,7 @@ function describeMessage(file: SchemaFile, name: string): Messages['MessageDescr
   };
 }
 
-function describeEnums(file: SchemaFile, scope: string): Messages['EnumDescriptor'][] {
+function describeEnums(file: SchemaFile, scope: string): EnumDescriptor[] {
   return Object.entries(file.enums)
     .filter(([fullName]) => fullName.slice(0, fullName.lastIndexOf('.')) === scope)
     .map(([fullName, labels]) => ({
