@@ -2,7 +2,6 @@
  * Measures the commits per second of an engine alone: three nodes in one thread, without a disk, with every message
  * encoded and decoded as on the wire. Includes only the protocol and its codec.
  */
-import type { EngineMessage } from '@synod/core';
 import { cpuSeconds, type Row, times } from '../measuring.js';
 import { type BenchOptions, takeTurns } from './harness.js';
 import type { InMemoryCluster } from './in-memory-cluster.js';
@@ -48,9 +47,10 @@ export async function measureEngines({ durationMs }: BenchOptions): Promise<Row[
 }
 
 /** Keeps commands in flight for some time. At the end, all proposed commands are committed on all nodes. */
-function run(cluster: InMemoryCluster<EngineMessage>, inFlight: number, durationMs: number): Round {
+function run(cluster: InMemoryCluster, inFlight: number, durationMs: number): Round {
   const commands = Array.from({ length: inFlight }, (_, proposal) => ({ proposal, data: command }));
-  const { committed, messages, messageBytes, saves, savedEntries } = cluster;
+  const { committed, messages, messageBytes, disk } = cluster;
+  const { saves, savedEntries } = disk;
   let untilSnapshot = snapshotCommands;
   const processorBefore = process.cpuUsage();
   const began = performance.now();
@@ -75,6 +75,6 @@ function run(cluster: InMemoryCluster<EngineMessage>, inFlight: number, duration
     perProcessorSecond: commits / cpuSeconds(processorBefore),
     messageBytesPerCommit: (cluster.messageBytes - messageBytes) / commits,
     messagesPerCommit: (cluster.messages - messages) / commits,
-    entriesPerSave: (cluster.savedEntries - savedEntries) / (cluster.saves - saves),
+    entriesPerSave: (disk.savedEntries - savedEntries) / (disk.saves - saves),
   };
 }

@@ -30,11 +30,12 @@ describe.each(measuredEngines)('three engines in one thread: $name', (engine) =>
 
   it('sends eight messages for one command, and saves it once on each node', () => {
     const cluster = newCluster();
-    const { messages, saves, savedEntries } = cluster;
+    const { messages, disk } = cluster;
+    const { saves, savedEntries } = disk;
     cluster.propose([command(1)]);
     cluster.settle();
     expect(cluster.messages - messages).toBe(8);
-    expect(cluster.saves - saves).toBe(3);
-    expect(cluster.savedEntries - savedEntries).toBe(3);
+    expect(disk.saves - saves).toBe(3);
+    expect(disk.savedEntries - savedEntries).toBe(3);
   });
 });

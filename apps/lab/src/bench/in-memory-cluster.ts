@@ -1,27 +1,18 @@
 /**
- * Runs three nodes in one thread, in the same way as `@synod/replica`: effects are taken after inputs, messages are
- * encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each node's state
- * machine applies committed entries. Only the disk and the sockets are missing.
- *
- * This loop does not use `SteppedCluster`, whose bookkeeping would add about 15 % to the time of a single commit.
+ * Runs three nodes in one thread, in the same way as `@synod/replica`: effects are taken after a turn of inputs,
+ * messages are encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each
+ * node applies committed entries. Only the disk and the sockets are missing.
  */
-import {
-  ByteReader,
-  ByteWriter,
-  type ConsensusEngine,
-  createMembership,
-  EffectExecutor,
-  type EngineMessage,
-  type EngineStart,
-  type Entry,
-  logStart,
-  type MessageCodec,
-  type NodeId,
-  type PendingSave,
-  type ProposedCommand,
-  type StateMachine,
-  type StateMachineRestore,
+import type {
+  ConsensusEngine,
+  DurableWrite,
+  EngineMessage,
+  EngineStart,
+  MessageCodec,
+  NodeId,
+  ProposedCommand,
 } from '@synod/core';
+import { DiskModel, SteppedCluster, type SteppedNode } from '@synod/testing';
 
 /** The engine to measure. */
 export interface EngineUnderTest<Message extends EngineMessage> {
@@ -29,172 +20,100 @@ export interface EngineUnderTest<Message extends EngineMessage> {
   readonly codec: MessageCodec<Message>;
 }
 
-interface Node<Message extends EngineMessage> {
-  readonly id: NodeId;
-  readonly engine: ConsensusEngine<Message>;
-  readonly executor: EffectExecutor<Message>;
-  readonly stateMachine: CommandCounter;
-  /** Number of commands that its state machine has applied. */
-  applied: number;
-  /** Whether there were inputs since the effects were last taken. */
-  hasInputs: boolean;
-}
-
-const ids = ['n1', 'n2', 'n3'];
-
-/** A group whose first node is the leader. */
-export class InMemoryCluster<Message extends EngineMessage> {
-  readonly #nodes: readonly Node<Message>[];
-  readonly #leader: Node<Message>;
-  readonly #codec: MessageCodec<Message>;
-  /** Encoded messages in flight, with the sender and receiver of each. */
-  readonly #sent = new ByteWriter(1 << 16);
-  readonly #senders: Node<Message>[] = [];
-  readonly #receivers: Node<Message>[] = [];
-  #inFlight = 0;
-  /** Number of delivered messages. */
-  messages = 0;
-  /** Total size of the delivered messages, in bytes. */
-  messageBytes = 0;
-  /** Number of saves on all nodes. */
+/** A disk that counts its writes and keeps nothing. */
+class CountingDisk extends DiskModel {
   saves = 0;
-  /** Total number of entries in all saves. */
   savedEntries = 0;
 
-  constructor({ create, codec }: EngineUnderTest<Message>) {
-    this.#codec = codec;
-    const membership = createMembership(ids);
-    const recovered = { discarded: logStart, entries: [] };
-    this.#nodes = ids.map((id) => this.#newNode(create({ id, group: 0, membership, recovered, seed: id })));
-    const [leader] = this.#nodes;
-    if (leader === undefined) throw new Error('the benchmark has no nodes');
-    this.#leader = leader;
-    leader.engine.step({ type: 'campaign' });
-    this.settle();
+  override apply({ entries }: DurableWrite): void {
+    this.saves++;
+    this.savedEntries += entries.length;
+  }
+}
+
+/** A group whose first node is the leader. */
+export class InMemoryCluster {
+  /** One disk for all nodes, which counts all their saves. */
+  readonly disk = new CountingDisk();
+  /** Number of delivered messages. */
+  messages = 0;
+  readonly #cluster: SteppedCluster<EngineMessage>;
+  readonly #leader: SteppedNode<EngineMessage>;
+  readonly #followers: readonly SteppedNode<EngineMessage>[];
+  /** Number of commands that each node has applied, without those that are still in its `applied` list. */
+  readonly #counted = new Map<NodeId, number>();
+
+  constructor({ create, codec }: EngineUnderTest<EngineMessage>) {
+    const disks = { n1: this.disk, n2: this.disk, n3: this.disk };
+    this.#cluster = new SteppedCluster({ create, codec, disks, checks: false });
+    this.#leader = this.#cluster.node('n1');
+    this.#followers = [this.#cluster.node('n2'), this.#cluster.node('n3')];
+    this.#cluster.elect('n1');
+    for (const node of this.#cluster.nodes.values()) node.autoExecute = false;
+  }
+
+  /** Total size of the delivered messages, in bytes. */
+  get messageBytes(): number {
+    return this.#cluster.receivedBytes;
   }
 
   /** Number of commands committed and applied on the leader. */
   get committed(): number {
-    return this.#leader.applied;
+    return this.#count(this.#leader);
   }
 
   /** Number of commands that every node has applied. */
   get committedEverywhere(): number {
-    return Math.min(...this.#nodes.map(({ applied }) => applied));
+    return Math.min(...[...this.#cluster.nodes.values()].map((node) => this.#count(node)));
   }
 
   /** Proposes commands to the leader. */
   propose(commands: readonly ProposedCommand[]): void {
-    this.#leader.engine.step({ type: 'propose', commands });
-    this.#leader.hasInputs = true;
+    this.#leader.step({ type: 'propose', commands });
   }
 
-  /** Executes effects and delivers messages until none are left. */
+  /** Executes effects and delivers messages until none are left. A node gets all its messages before its next turn. */
   settle(): void {
     do {
-      for (const node of this.#nodes) if (node.hasInputs) this.#turn(node);
+      turn(this.#leader);
+      this.#deliver();
+      for (const follower of this.#followers) turn(follower);
     } while (this.#deliver());
   }
 
-  /** Discards the applied part of the log, as a snapshot would. */
+  /** Discards the applied part of the log, as a snapshot does. */
   compact(): void {
-    for (const { engine } of this.#nodes) {
-      const { appliedIndex, term, membership } = engine.status();
-      engine.step({ type: 'snapshotSaved', meta: { index: appliedIndex, term, membership } });
+    for (const node of this.#cluster.nodes.values()) {
+      this.#count(node);
+      node.snapshot();
     }
   }
 
-  #newNode(engine: ConsensusEngine<Message>): Node<Message> {
-    const executor = new EffectExecutor<Message>({
-      step: (input) => engine.step(input),
-      send: (messages) => this.#send(node, messages),
-      save: (save) => {
-        this.#countSave(save);
-        executor.saved(save);
-      },
-      sendSnapshot: () => undefined,
-      install: () => undefined,
-      apply: (entries) => apply(node, entries),
-      answer: () => undefined,
-    });
-    const stateMachine = new CommandCounter();
-    const node: Node<Message> = {
-      id: engine.id,
-      engine,
-      executor,
-      stateMachine,
-      applied: 0,
-      hasInputs: true,
-    };
-    return node;
-  }
-
-  /**
-   * Executes the effects of a node until none are left. It must loop, because reporting a save as durable can let a
-   * leader commit, which produces further effects.
-   */
-  #turn(node: Node<Message>): void {
-    node.hasInputs = false;
-    const { engine, executor } = node;
-    for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects())
-      executor.execute(effects);
-  }
-
-  #countSave({ write }: PendingSave<Message>): void {
-    if (write === undefined) return;
-    this.saves++;
-    this.savedEntries += write.entries.length;
-  }
-
-  #send(from: Node<Message>, messages: readonly Message[]): void {
-    // Uses an index instead of `for...of`. An engine's empty lists may be frozen, and if the loop sees both frozen and
-    // normal arrays, V8 allocates an object at each step.
-    for (let position = 0; position < messages.length; position++) {
-      const message = messages[position];
-      if (message === undefined) break;
-      this.#codec.encode(message, this.#sent);
-      this.#senders[this.#inFlight] = from;
-      this.#receivers[this.#inFlight] = this.#node(message.to);
-      this.#inFlight++;
-    }
-  }
-
-  /**
-   * Delivers all messages of a turn. Their bytes are copied once, because the engine keeps views of them. A real
-   * replica copies each payload too.
-   */
+  /** Delivers the messages in flight. Returns whether there were any. */
   #deliver(): boolean {
-    const count = this.#inFlight;
-    if (count === 0) return false;
-    const reader = new ByteReader(this.#sent.copy());
-    this.messages += count;
-    this.messageBytes += this.#sent.length;
-    this.#sent.clear();
-    this.#inFlight = 0;
-    for (let position = 0; position < count; position++) {
-      const from = this.#senders[position];
-      const to = this.#receivers[position];
-      if (from === undefined || to === undefined) throw new Error('a message has no sender or no receiver');
-      to.engine.step({ type: 'receive', message: this.#codec.decode(reader, from.id, to.id) });
-      to.hasInputs = true;
-    }
-    reader.end();
+    const messages = this.#cluster.network;
+    if (messages.length === 0) return false;
+    this.#cluster.network = [];
+    this.#cluster.receive(messages);
+    this.messages += messages.length;
     return true;
   }
 
-  #node(id: NodeId): Node<Message> {
-    for (const node of this.#nodes) if (node.id === id) return node;
-    throw new Error(`the benchmark has no node ${id}`);
+  /** Returns the number of commands that a node has applied. Clears the node's lists, so that they stay short. */
+  #count(node: SteppedNode<EngineMessage>): number {
+    let count = this.#counted.get(node.id) ?? 0;
+    for (const { kind } of node.applied) if (kind === 'command') count++;
+    this.#counted.set(node.id, count);
+    node.applied = [];
+    node.events = [];
+    return count;
   }
 }
 
-function apply<Message extends EngineMessage>(node: Node<Message>, committed: readonly Entry[]): void {
-  let through = 0;
-  for (const { index, kind } of committed) {
-    through = index;
-    if (kind === 'command') node.applied = node.stateMachine.apply();
-  }
-  node.engine.step({ type: 'applied', through });
+function turn(node: SteppedNode<EngineMessage>): void {
+  node.autoExecute = true;
+  node.executeEffects();
+  node.autoExecute = false;
 }
 
 /** A state machine that only counts commands, so that only the replication is measured. */

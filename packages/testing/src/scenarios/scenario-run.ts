@@ -165,7 +165,7 @@ export class ScenarioRun {
     if (cluster.nodes.get(message.to)?.up !== true || cluster.isCut(message)) return this.drop(message);
     this.print(`${message.to} <- ${message.from}  ${this.engine.describeMessage(message)}`);
     this.#depth++;
-    cluster.receive(message);
+    cluster.receive([message]);
     this.#depth--;
   }
 

@@ -224,25 +224,31 @@ export class SteppedCluster<Message extends EngineMessage> {
 
   /** Delivers a message that the caller took from the network, or loses it if it cannot be delivered. */
   deliver(message: Message): void {
-    if (this.canDeliver(message)) this.receive(message);
+    if (this.canDeliver(message)) this.receive([message]);
     else this.lose(message);
   }
 
-  /** Encodes and decodes a message and passes it to its receiver, even over a cut link or from a crashed sender. */
-  receive(message: Message): void {
+  /**
+   * Passes messages to their receivers, even over a cut link or from a crashed sender. They are encoded together and
+   * decoded from one copy of the bytes, because engines keep views of them.
+   */
+  receive(messages: readonly Message[]): void {
+    const codec = this.#codec;
     this.#writer.clear();
-    this.#codec.encode(message, this.#writer);
+    for (const message of messages) codec.encode(message, this.#writer);
+    this.receivedBytes += this.#writer.length;
     const reader = new ByteReader(this.#writer.copy());
-    const decoded = this.#codec.decode(reader, message.from, message.to);
+    for (const { from, to } of messages) {
+      const node = this.node(to);
+      const message = codec.decode(reader, from, to);
+      const offered = codec.offeredSnapshot(message);
+      // A snapshot must be stored at the receiver before the message is passed to the engine.
+      if (offered !== undefined && offered.index > (node.disk.snapshot?.index ?? 0))
+        node.disk.snapshot = offered;
+      node.step({ type: 'receive', message });
+      if (offered !== undefined) this.#reportSnapshot(message, true);
+    }
     reader.end();
-    this.receivedBytes += reader.position;
-    const node = this.node(message.to);
-    const offered = this.#codec.offeredSnapshot(decoded);
-    // A snapshot must be stored at the receiver before the message is passed to the engine.
-    if (offered !== undefined && offered.index > (node.disk.snapshot?.index ?? 0))
-      node.disk.snapshot = offered;
-    node.step({ type: 'receive', message: decoded });
-    if (offered !== undefined) this.#reportSnapshot(message, true);
   }
 
   /** Drops a message. If it offered a snapshot, reports the failed transfer to the sender, as the contract requires. */

@@ -52,6 +52,9 @@ export interface NodeEnvironment<Message extends EngineMessage> {
   readonly observe: ((node: SteppedNode<Message>, activity: NodeActivity<Message>) => void) | undefined;
 }
 
+/** A snapshot to restore, or entries to apply. */
+type MachineWork = SnapshotMeta | readonly Entry[];
+
 /**
  * A node. It does all its work immediately, unless one of the `auto` fields is turned off; that work then waits for a
  * call. The caller may clear the lists of results.
@@ -89,8 +92,8 @@ export class SteppedNode<Message extends EngineMessage> {
   #restarts = 0;
   #machineTerm: Term = 0;
   #machineMembership: Membership;
-  /** Snapshots and entries that wait for the state machine, oldest first. */
-  #unapplied: (SnapshotMeta | readonly Entry[])[] = [];
+  /** Work that waits for the state machine, oldest first. */
+  #unapplied: MachineWork[] = [];
   /** Confirmed reads that wait for the state machine. */
   #unanswered: ReadReady[] = [];
 
@@ -159,9 +162,8 @@ export class SteppedNode<Message extends EngineMessage> {
     for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
       checker?.taken(this.id, this.disk, effects);
       observe?.(this, { type: 'effects', effects });
-      if (effects.events.length > 0) this.events.push(...effects.events);
+      if (effects.events.length > 0) for (const event of effects.events) this.events.push(event);
       this.#executor.execute(effects);
-      if (this.autoApply) while (this.#unapplied.length > 0) this.#applyNext();
       if (this.#unanswered.length > 0) this.#answerReads();
       if (effects.refused.length > 0) this.#refuse(effects.refused);
     }
@@ -181,8 +183,11 @@ export class SteppedNode<Message extends EngineMessage> {
    * entries of the next batch.
    */
   apply(entriesMax?: number): void {
-    if (entriesMax !== undefined) this.#applyNext(entriesMax);
-    else while (this.#unapplied.length > 0) this.#applyNext();
+    for (const work of this.#unapplied.splice(0, entriesMax === undefined ? Infinity : 1)) {
+      const isSplit = entriesMax !== undefined && isEntries(work) && work.length > entriesMax;
+      if (isSplit) this.#unapplied.unshift(work.slice(entriesMax));
+      this.#applyNow(isSplit ? work.slice(0, entriesMax) : work);
+    }
     this.#answerReads();
     this.executeEffects();
   }
@@ -226,15 +231,19 @@ export class SteppedNode<Message extends EngineMessage> {
     return new EffectExecutor({
       step: (input) => this.engine.step(input),
       send: (messages) => {
-        for (const message of messages) this.#send(message);
+        // Uses an index instead of `for...of`, which allocates at each step if V8 sees both frozen and normal arrays.
+        for (let position = 0; position < messages.length; position++) {
+          const message = messages[position];
+          if (message !== undefined) this.#send(message);
+        }
       },
       save: (save) => {
         if (this.autoSave && this.unsaved.length === 1) this.#finishSave(save, false);
         else this.#environment.observe?.(this, { type: 'saving', save });
       },
       sendSnapshot: ({ message }) => this.#send(message),
-      install: (meta) => this.#unapplied.push(meta),
-      apply: (entries) => this.#unapplied.push(entries),
+      install: (meta) => this.#applyOrQueue(meta),
+      apply: (entries) => this.#applyOrQueue(entries),
       answer: (reads) => {
         for (const { context, index } of reads) this.reads.set(context, index);
         this.#unanswered.push(...reads);
@@ -255,17 +264,18 @@ export class SteppedNode<Message extends EngineMessage> {
     this.#executor.saved(save);
   }
 
-  #applyNext(entriesMax = Number.POSITIVE_INFINITY): void {
-    const next = this.#unapplied.shift();
-    if (next === undefined) return;
-    if ('index' in next) {
-      this.#restore(next);
-      this.#environment.observe?.(this, { type: 'restored', snapshot: next });
+  #applyOrQueue(work: MachineWork): void {
+    if (this.autoApply && this.#unapplied.length === 0) this.#applyNow(work);
+    else this.#unapplied.push(work);
+  }
+
+  #applyNow(work: MachineWork): void {
+    if (!isEntries(work)) {
+      this.#restore(work);
+      this.#environment.observe?.(this, { type: 'restored', snapshot: work });
     } else {
-      if (next.length > entriesMax) this.#unapplied.unshift(next.slice(entriesMax));
-      const entries = next.length > entriesMax ? next.slice(0, entriesMax) : next;
-      for (const entry of entries) this.#applyEntry(entry);
-      this.#environment.observe?.(this, { type: 'applied', entries });
+      for (const entry of work) this.#applyEntry(entry);
+      this.#environment.observe?.(this, { type: 'applied', entries: work });
     }
     this.engine.step({ type: 'applied', through: this.machineIndex });
   }
@@ -296,6 +306,10 @@ export class SteppedNode<Message extends EngineMessage> {
     this.refused.push(...refusals);
     for (const refusal of refusals) this.#environment.observe?.(this, { type: 'refused', refusal });
   }
+}
+
+function isEntries(work: MachineWork): work is readonly Entry[] {
+  return Array.isArray(work);
 }
 
 function describeEntry(entry: Entry): string {
