@@ -99,6 +99,7 @@ function checkFile(file) {
   if (match === null || /\.test\.tsx?$/.test(file)) return;
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
   checkFunctionSizes(file, source);
+  checkParameterComments(file, text);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
     if (pure.includes(match[2])) checkPurity(file, source);
@@ -160,6 +161,11 @@ function checkFunctionSizes(file, source) {
       report(file, first, `this function has ${length} lines: at most ${functionLinesMax} are allowed`);
     return true;
   });
+}
+
+function checkParameterComments(file, text) {
+  for (const { 1: name, index } of text.matchAll(/@param (\w+) - (?:(?:The|An?|Its) )?\1[.]$/gim))
+    report(file, text.slice(0, index).split('\n').length, `@param ${name} only repeats the name: remove it`);
 }
 
 function checkEntryPoint(file, text) {

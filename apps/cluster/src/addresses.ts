@@ -51,7 +51,6 @@ export function parseHostPort(text: string, option: string): HostPort {
  *
  * @param scheme - Such as `http`.
  * @param host - Host name or IP address, without brackets.
- * @param port - The port.
  */
 export function urlOf(scheme: Scheme, host: string, port: number): string {
   return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;

@@ -97,7 +97,6 @@ export class FaultHistory {
   /**
    * Returns the number of writes with an outcome.
    *
-   * @param outcome - The outcome.
    * @param prefix - Counts only keys with this prefix.
    */
   count(outcome: WriteOutcome, prefix = ''): number {

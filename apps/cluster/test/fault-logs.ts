@@ -98,7 +98,6 @@ export interface LogComparison {
  * Compares the logs of stopped nodes.
  *
  * @param data - Data directory of the cluster.
- * @param ids - Ids of the nodes.
  * @param commitIndex - Index up to which all nodes know entries to be committed.
  */
 export async function compareLogs(

@@ -314,7 +314,6 @@ export class EndpointView {
 /**
  * Ensures that an array has an element for each slot of a view, and resets the elements of new endpoints.
  *
- * @param numbers - The current array.
  * @param newcomers - Initial value for new endpoints.
  * @returns The same array, or a longer copy of it.
  */

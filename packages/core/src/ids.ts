@@ -65,7 +65,6 @@ export function isNodeId(value: unknown): value is NodeId {
 /**
  * Checks a node id.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @returns The same id.
  * @throws {@link InvalidArgumentError} when it is not 1 to 64 of the characters `A-Z a-z 0-9 . _ -`.
@@ -89,7 +88,6 @@ export function isIncarnation(value: unknown): value is Incarnation {
 /**
  * Checks that a number is a safe integer within a range.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @param least - Minimum.
  * @param most - Maximum; default 2^53 - 1.

@@ -118,7 +118,6 @@ export class History<Input, Output> {
   /**
    * Records an answer.
    *
-   * @param call - Id of the call.
    * @param output - The answer; `undefined` if the operation has none.
    * @param at - Time of the answer.
    * @throws InvalidArgumentError when the call has already ended, or the time is before the call.
@@ -139,7 +138,6 @@ export class History<Input, Output> {
   /**
    * Records that an operation definitely had no effect and never will.
    *
-   * @param call - Id of the call.
    * @throws InvalidArgumentError when the call has already ended.
    */
   fail(call: CallId): void {
@@ -149,7 +147,6 @@ export class History<Input, Output> {
   /**
    * Records that the outcome of an operation is unknown.
    *
-   * @param call - Id of the call.
    * @throws InvalidArgumentError when the call has already ended.
    */
   info(call: CallId): void {

@@ -95,7 +95,6 @@ export interface Model<State, Input, Output> {
    * search can backtrack long before it reaches the answer. It is always safe to return `true`, or to omit this
    * function.
    *
-   * @param state - Current state.
    * @param input - Arguments of an operation that does not fit every state.
    * @param output - Answer of this operation.
    * @param before - Arguments of all operations that may take effect before this operation. They may do so in any

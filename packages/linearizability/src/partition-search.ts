@@ -81,7 +81,6 @@ export class PartitionSearch<State, Input, Output> {
   /**
    * @param operations - Operations of the partition.
    * @param transitions - The model as a table. Searches of the same partition can share it.
-   * @param options - Options.
    */
   constructor(
     operations: readonly Operation<Input, Output>[],

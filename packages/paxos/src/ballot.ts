@@ -66,11 +66,7 @@ export function nextBallot(above: Term, ordinal: Member['ordinal']): Term {
   return ballotOf(ordinalOf(above) < ordinal && round > 0 ? round : round + 1, ordinal);
 }
 
-/**
- * Returns whether a value is a ballot: an integer with a round and an ordinal of at least 1.
- *
- * @param value - Any value.
- */
+/** Returns whether a value is a ballot: an integer with a round and an ordinal of at least 1. */
 export function isBallot(value: unknown): value is Term {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value > ballotMax) return false;
   return value >= ordinals && value % ordinals !== 0;

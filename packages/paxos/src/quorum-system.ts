@@ -156,11 +156,7 @@ export class QuorumSystem {
     return reached(this.#phase2, this.voters, progressOf);
   }
 
-  /**
-   * Returns whether a node is a voter.
-   *
-   * @param id - Id of the node.
-   */
+  /** Returns whether a node is a voter. */
   isVoter(id: NodeId): boolean {
     return this.#positions.has(id);
   }

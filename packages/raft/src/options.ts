@@ -41,7 +41,6 @@ const mebibyte = 1024 * 1024;
  * Validates options and applies defaults. The order of the returned fields matters, because state fingerprints hash
  * them in that order.
  *
- * @param options - The caller's options.
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: RaftOptions): RaftSettings {

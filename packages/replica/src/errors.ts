@@ -148,7 +148,6 @@ export class IncarnationLostError extends SynodError {
   readonly reason: string;
 
   /**
-   * @param id - This node.
    * @param peer - The peer that refused it.
    * @param reason - Reason that the peer gave.
    */
@@ -197,7 +196,6 @@ export class StateDivergedError extends SynodError {
   readonly index: LogIndex;
 
   /**
-   * @param id - The node.
    * @param index - Index at which the states were compared.
    * @param engine - Engine of the group. The recommended remedy depends on it.
    */

@@ -106,7 +106,6 @@ const payloadBytesMin = 768;
 /**
  * Checks the limits against each other and against those of transport and storage, and fills in suitable defaults.
  *
- * @param limits - Limits from the caller.
  * @param externalLimits - Limits of transport and storage.
  * @throws InvalidArgumentError that names the first limit that is out of range, or two that are incompatible.
  */
@@ -199,7 +198,6 @@ function formatBytes(bytes: number): string {
 /**
  * Returns the maximum sizes of an engine's entries, saves and messages, such that transport and storage accept them.
  *
- * @param settings - Limits of the replica.
  * @param externalLimits - Limits of transport and storage.
  */
 export function engineLimits(settings: ReplicaSettings, externalLimits: ExternalLimits): EngineLimits {
@@ -215,7 +213,6 @@ export function engineLimits(settings: ReplicaSettings, externalLimits: External
  * Checks that the existing entries of a group can be sent and stored under the current limits, which may have been
  * lowered since the entries were written.
  *
- * @param limits - The limits.
  * @param recovered - Content of the storage.
  * @param founders - Members of a new group.
  * @returns The largest data length among the entries.

@@ -51,7 +51,6 @@ export class TestCluster {
   /**
    * Starts a node, or restarts it with its storage after {@link stop}.
    *
-   * @param id - The node.
    * @param settings - Settings that differ from those of the cluster.
    */
   async start(id: NodeId, settings: GroupSettings = {}): Promise<TestNode> {

@@ -149,8 +149,6 @@ export class ThrowingCommands {
   /**
    * Makes state machines throw on a command.
    *
-   * @param group - Group of the command.
-   * @param index - Index of the command.
    * @param node - The node that throws, only once; `undefined` if all nodes always throw.
    * @param isSkippedByMistake - Whether an operator then makes this node skip the command.
    */

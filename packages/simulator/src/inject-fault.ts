@@ -145,8 +145,6 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
 /**
  * Injects a fault.
  *
- * @param cluster - The cluster.
- * @param fault - The fault.
  * @returns Resolves when the fault has ended.
  */
 export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault): Promise<void> {

@@ -360,7 +360,6 @@ async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> {
  * `STORAGE_CORRUPT` or `STORAGE_VERSION`, or return the same data as from the intact disk.
  *
  * @param cluster - The cluster, while its nodes run: a storage that was closed can detect damage more easily.
- * @param open - Opens a storage.
  */
 async function checkDamage({ nodes, options, world }: RuntimeCluster, open: OpenStorage): Promise<void> {
   for (const { id, machine } of nodes) {

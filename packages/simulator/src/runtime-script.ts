@@ -146,7 +146,6 @@ export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = 
 /**
  * Describes a script as text.
  *
- * @param script - The script.
  * @param nodes - Ids of the nodes of its cluster, in order.
  * @returns A line for the cluster, and one for each fault.
  */

@@ -37,7 +37,6 @@ export interface RuntimeEngine<Message extends EngineMessage> {
    * Creates an engine.
    *
    * @param start - Start options from the runtime, with the recovered state.
-   * @param timing - Timing of the engine.
    * @param random - Random generator for the other options, which may differ at every start.
    */
   readonly create: (start: EngineStart, timing: ClusterTiming, random: Random) => ConsensusEngine<Message>;
@@ -89,7 +88,6 @@ export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
   /**
    * Calls a node.
    *
-   * @param node - Id of the node.
    * @param run - Function that runs on the node. It may use only `replica` and `machine`.
    * @returns The result of `run`. Rejects with the error that `run` throws, or with {@link NoAnswerError} when the node
    * is down or its process ended before it answered.

@@ -157,7 +157,6 @@ const shortRunMs = 3000;
  * Reduces a run that violates a rule: first searches for a short run of another seed that violates the same rule, then
  * shortens the run and removes faults as long as the rule is still violated.
  *
- * @param failing - Report of the run.
  * @param run - Runs a script with the same subject as the original run.
  * @param options - Maximum number of runs, and kinds of faults.
  * @returns The shortest run found that violates the same rule.

@@ -36,7 +36,6 @@ const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
  * Creates the workload of one group.
  *
  * @param workload - The user's state machine and requests.
- * @param report - Reports failures.
  */
 export function workloadClients<Machine extends StateMachine<Output>, Input, Output>(
   workload: Workload<Machine, Input, Output>,

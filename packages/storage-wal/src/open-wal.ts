@@ -83,7 +83,6 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
 /**
  * Reads the identity file of a storage.
  *
- * @param fileSystem - File system of the storage.
  * @param names - Names in the root directory of the storage.
  * @returns `undefined` when the storage has no identity file yet.
  * @throws {@link StorageCorruptError} when the file is damaged, or when it exists but the log does not.
@@ -119,7 +118,6 @@ async function createIdentity(fileSystem: FileSystem, incarnation: Incarnation):
  * Returns the incarnation of a storage whose creation was interrupted by a crash. Such a storage has exactly one
  * segment, which is empty.
  *
- * @param fileSystem - File system of the storage.
  * @returns `undefined` when there is no log either.
  * @throws {@link StorageCorruptError} when the log is not empty, because then the identity file must have existed.
  */

@@ -46,7 +46,6 @@ export interface Client<Commands, Views> {
    * with the newest value. If the value changes several times before the consumer asks for the next one, only the
    * latest value is yielded.
    *
-   * @param view - Name of the view.
    * @param options - Abort signal that stops the watch.
    */
   watch<Name extends keyof Views & string>(

@@ -7,7 +7,6 @@ export class CommandFailedError extends SynodError {
   readonly command: string;
 
   /**
-   * @param command - Name of the command.
    * @param reason - What the handler threw, as text.
    * @param cause - What the handler threw, if the command ran on this node.
    */

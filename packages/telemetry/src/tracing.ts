@@ -210,7 +210,6 @@ let originMs = performance.timeOrigin;
 /**
  * Runs a function in a new active span, which ends when the function's result has settled.
  *
- * @param name - Name of the span.
  * @param options - Its kind and attributes.
  * @param run - The function. If it throws, only the error code is recorded, because the message may contain a key.
  * @param parent - Context of the parent span. Default: the active one.

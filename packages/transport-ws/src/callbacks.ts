@@ -94,7 +94,6 @@ export const platformClock: Clock = {
  * Guards the user's clock. If `now` goes backwards or does not return a finite number, its last valid result is used
  * instead. If a timer cannot be set, it is set on the platform's clock.
  *
- * @param clock - The user's clock.
  * @param callbacks - Receives the failures.
  * @throws InvalidArgumentError when the clock lacks a function.
  */
@@ -191,7 +190,6 @@ export function createGuardedController(guard: CallbackGuard): AbortController {
 /**
  * Checks that a caller's value is an abort signal, possibly from another realm.
  *
- * @param signal - The signal.
  * @throws InvalidArgumentError when it is neither `undefined` nor an `AbortSignal`.
  */
 export function checkSignal(signal: AbortSignal | undefined): void {

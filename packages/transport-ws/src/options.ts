@@ -102,8 +102,6 @@ export interface ReconnectOptions {
  * Answers HTTP requests on the port of the transport. These requests come from unauthenticated clients, and their
  * connections are closed after `handshakeTimeoutMs`.
  *
- * @param request - The request.
- * @param response - Its response.
  * @param certificateNames - Tells whether the client's certificate was issued for a given node; `undefined` when none
  * is required.
  */
@@ -303,8 +301,6 @@ function parseAddress(id: NodeId, address: string, scheme: 'ws' | 'wss' | undefi
  * wire, and lets a peer control memory use. Pings are not answered, because a peer could make this side queue answers
  * without limit. A message may be at most `frameBytesMax` long and have only a few fragments. Nodes never fragment
  * their messages, and each fragment costs extra memory.
- *
- * @param limits - The limits.
  */
 export function socketOptions(limits: TransportLimits): {
   perMessageDeflate: false;

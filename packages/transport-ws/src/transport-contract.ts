@@ -38,7 +38,6 @@ export interface WebSocketTransport extends Transport {
    * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
    * aborted, the connection is lost, or the transport is closed.
    *
-   * @param peer - The peer to call.
    * @param method - Name of the peer's handler, 1 to 128 bytes of UTF-8.
    * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied.
    * @param options - Timeout and abort signal.
@@ -57,7 +56,6 @@ export interface WebSocketTransport extends Transport {
    * Registers the handler for calls of a method from any peer.
    *
    * @param method - Its name, 1 to 128 bytes of UTF-8.
-   * @param handler - The handler.
    * @returns A function that removes the handler.
    * @throws InvalidArgumentError when the name is invalid or already has a handler.
    */
@@ -74,7 +72,6 @@ export interface WebSocketTransport extends Transport {
   /**
    * Waits until a lane has room. Use it after `send` returned `false`, or before sending much data.
    *
-   * @param peer - The peer.
    * @param lane - The lane. Default `protocol`.
    * @returns `true` once the lane is at most half full; `false` when no connection is up, or the connection ended.
    *

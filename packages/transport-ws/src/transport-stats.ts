@@ -111,10 +111,7 @@ export class Refusals {
   );
   readonly #lastEvents = new Map<RefusalReason, { readonly atMs: number; readonly count: number }>();
 
-  /**
-   * @param clock - The clock.
-   * @param onEvent - Receives the events.
-   */
+  /** @param onEvent - Receives the events. */
   constructor(clock: Clock, onEvent: (event: TransportEvent) => void) {
     this.#clock = clock;
     this.#onEvent = onEvent;
@@ -151,11 +148,7 @@ export class Refusals {
   }
 }
 
-/**
- * Returns the refusal to send to a peer that was removed while its connection was being opened.
- *
- * @param peer - The peer.
- */
+/** Returns the refusal to send to a peer that was removed while its connection was being opened. */
 export function removedDuringHandshake(peer: NodeId): HelloRefusal {
   return {
     code: 'UNKNOWN_NODE',

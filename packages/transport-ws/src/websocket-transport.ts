@@ -78,7 +78,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
 
   /**
    * @param settings - Validated options.
-   * @param peers - The peers.
    * @param platform - Functions of the platform.
    */
   constructor(settings: TransportSettings, peers: readonly PeerAddress[], platform: Platform) {

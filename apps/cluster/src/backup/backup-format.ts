@@ -98,7 +98,6 @@ export class BackupDamagedError extends SynodError {
 /**
  * Yields the bytes of a backup as a stream, so that it is never completely in memory.
  *
- * @param header - The header.
  * @param content - A snapshot of the store, in pieces of any size.
  * @returns The header, then a frame for each chunk, then the trailer.
  */

@@ -52,7 +52,6 @@ export class RestClient {
   /**
    * Reads a key.
    *
-   * @param key - The key.
    * @param consistency - `linearizable` or `stale`.
    */
   async get(key: Uint8Array, consistency: string): Promise<RestResult<ReadDocument>> {

@@ -40,7 +40,6 @@ export async function shutdownRequested(): Promise<void> {
 /**
  * Waits for a shutdown request, then drains and closes the node.
  *
- * @param node - The node.
  * @param requested - Resolves when the node must stop.
  * @throws The error with which the node failed.
  */

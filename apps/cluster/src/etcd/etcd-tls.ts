@@ -29,7 +29,6 @@ const restrictions = {
 /**
  * Returns the TLS settings for clients or peers.
  *
- * @param flags - The flags.
  * @param side - Selects client connections or peer connections.
  * @param urls - The URLs to listen on.
  * @param data - Data directory, for generated certificates.

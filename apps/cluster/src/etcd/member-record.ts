@@ -58,7 +58,6 @@ export async function readMemberRecord(data: string): Promise<MemberRecord | und
  * Stores a record durably.
  *
  * @param data - The data directory.
- * @param record - The record.
  */
 export async function writeMemberRecord(data: string, record: MemberRecord): Promise<void> {
   await createDirectory(data);
@@ -77,8 +76,6 @@ export async function removeMemberRecord(data: string): Promise<void> {
 /**
  * Returns the record for a first start. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
- * @param flags - The flags.
- * @param data - The data directory.
  * @param security - TLS settings for connections to other members.
  * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
  */

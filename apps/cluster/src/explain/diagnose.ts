@@ -107,7 +107,6 @@ const meanings: readonly (readonly [RegExp, string])[] = [
  * Uses the findings to answer four questions of an operator: why there is no leader, why writes wait, why a node is
  * behind, and why requests were refused.
  *
- * @param view - The cluster.
  * @param faults - All findings except the outage.
  * @param outage - The finding that explains why writes cannot commit, if there is one.
  */

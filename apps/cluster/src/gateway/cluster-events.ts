@@ -28,10 +28,7 @@ export class NodeEventsFollower {
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
-  /**
-   * @param node - The node.
-   * @param feed - The feed to publish to.
-   */
+  /** @param feed - The feed to publish to. */
   constructor(node: KnownNode, feed: EventFeed) {
     this.#node = node;
     this.#feed = feed;

@@ -28,7 +28,6 @@ export class ClusterSamples {
   #slowWrite: string | undefined;
 
   /**
-   * @param directory - The nodes.
    * @param publish - Called at most once per second, if a write was delayed by a leader change.
    * @param traffic - Returns the recent traffic of the gateway's own port.
    */

@@ -20,8 +20,6 @@ const stallMs = 15_000;
  * Responds to a request for a backup. Followers are asked first because the leader has the highest load. A node that
  * cannot make a backup now is skipped.
  *
- * @param directory - The nodes.
- * @param request - The request.
  * @param outgoing - The response to write to.
  * @throws {@link RestError} `NO_HEALTHY_NODE`, or the error of the last node, when no node made a backup.
  */

@@ -68,20 +68,13 @@ export class Forwarder {
   /** Counters since the start. */
   readonly counters: ForwarderCounters = { reads: 0, writes: 0, retries: 0, failed: 0 };
 
-  /**
-   * @param directory - The nodes.
-   * @param balancer - Selects nodes for reads.
-   */
+  /** @param balancer - Selects nodes for reads. */
   constructor(directory: NodeDirectory, balancer: ReadBalancer) {
     this.#directory = directory;
     this.#balancer = balancer;
   }
 
-  /**
-   * Returns the load of one node.
-   *
-   * @param id - The node.
-   */
+  /** Returns the load of one node. */
   load(id: NodeId): NodeLoad {
     const load = this.#load.get(id) ?? { picks: 0, inFlight: 0 };
     this.#load.set(id, load);

@@ -76,10 +76,7 @@ export class NodeDirectory {
   #term = 0;
   #closed = false;
 
-  /**
-   * @param addresses - Addresses of the nodes.
-   * @param options - Timing and callbacks.
-   */
+  /** @param options - Timing and callbacks. */
   constructor(addresses: readonly NodeAddress[], options: DirectoryOptions = {}) {
     this.#options = options;
     const { pollMs = pollMsDefault } = options;
@@ -126,11 +123,7 @@ export class NodeDirectory {
     return [...this.#nodes.values()];
   }
 
-  /**
-   * Returns one node.
-   *
-   * @param id - Id of the node.
-   */
+  /** Returns one node. */
   node(id: NodeId): KnownNode | undefined {
     return this.#nodes.get(id);
   }
@@ -160,7 +153,6 @@ export class NodeDirectory {
   /**
    * Records that a request to a node failed.
    *
-   * @param id - The node.
    * @param reason - What went wrong.
    */
   failed(id: NodeId, reason: string): void {

@@ -115,7 +115,6 @@ export class ReadBalancer {
   /**
    * Sets whether a node is healthy.
    *
-   * @param id - The node.
    * @param healthy - Whether reads may be sent to it.
    */
   mark(id: NodeId, healthy: boolean): void {
@@ -169,7 +168,6 @@ function endpointsOf(ids: readonly NodeId[]): readonly { readonly id: NodeId }[]
 /**
  * Creates a strategy.
  *
- * @param name - Name of the strategy.
  * @param random - Source of randomness.
  */
 function createStrategy(name: ReadStrategy, random: Random): Strategy {

@@ -21,7 +21,6 @@ export class ClientAccess {
   /**
    * Authenticates a request.
    *
-   * @param request - The request.
    * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
    * @throws {@link RestError} `ORIGIN_REFUSED` for a write from a web page of another origin. The token is not enough,
    * because a browser that knows it also adds it to requests that other pages send.
@@ -81,7 +80,6 @@ function unauthorized(what: string): RestError {
 /**
  * Refuses a write that was sent by a web page of another origin.
  *
- * @param request - The request.
  * @throws {@link RestError} `ORIGIN_REFUSED`.
  */
 export function checkOrigin(request: HttpRequest): void {
@@ -98,7 +96,6 @@ export function checkOrigin(request: HttpRequest): void {
 /**
  * Refuses a request whose `Host` header is not a name of this gateway.
  *
- * @param request - The request.
  * @param boundHost - Host that the gateway is bound to.
  * @throws {@link RestError} `HOST_REFUSED`.
  */
@@ -114,7 +111,6 @@ export function checkHost(request: HttpRequest, boundHost: string): void {
 /**
  * Refuses a request whose `Host` header is not listed.
  *
- * @param request - The request.
  * @param hosts - The allowed host names.
  * @throws {@link RestError} `HOST_REFUSED`.
  */

@@ -23,10 +23,7 @@ export class Downloads {
   readonly #limits: DownloadLimits;
   #running = 0;
 
-  /**
-   * @param noun - Plural name of the downloads, for errors.
-   * @param limits - Limits.
-   */
+  /** @param noun - Plural name of the downloads, for errors. */
   constructor(noun: string, limits: DownloadLimits) {
     this.#noun = noun;
     this.#limits = limits;

@@ -39,11 +39,7 @@ export class EventFeed {
     this.#lastId = startedAtMs * 1000;
   }
 
-  /**
-   * Adds an event and passes it to the readers.
-   *
-   * @param event - The event.
-   */
+  /** Adds an event and passes it to the readers. */
   publish(event: FeedEvent): void {
     this.#lastId += 1;
     const numbered: EventDocument = { id: this.#lastId, ...event };
@@ -105,11 +101,9 @@ export const eventStreamLimits: EventStreamLimits = {
  * event, and `Last-Event-ID` to resume after a disconnect. A client that reads too slowly is disconnected to limit
  * memory use; it can reconnect and resume.
  *
- * @param feed - The feed.
  * @param request - The request. Its `Last-Event-ID` header or `since` parameter is the last event that the client has.
  * If both are absent, the whole history is sent.
  * @param outgoing - The response to write to.
- * @param limits - Limits.
  * @throws {@link RestError} `TOO_MANY_STREAMS` when there are too many readers.
  */
 export function streamEvents(

@@ -115,7 +115,6 @@ export function nodeConnections(
 /**
  * Divides the file descriptors of a gateway. Each client request also needs a connection to a node.
  *
- * @param nodes - Number of nodes.
  * @param limit - Maximum number of descriptors of the process.
  * @throws {@link InvalidArgumentError} when the limit is too low for a gateway.
  */

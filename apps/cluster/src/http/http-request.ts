@@ -95,7 +95,6 @@ const timeoutMsMax = 60_000;
 /**
  * Returns the remaining timeout of a request in milliseconds, from its header `Synod-Timeout-Ms`. Default 5000.
  *
- * @param request - The request.
  * @throws InvalidArgumentError when the header is not an integer from 1 to 60000.
  */
 export function readTimeoutMs(request: HttpRequest): number {
@@ -125,7 +124,6 @@ export class BodyBudget {
   /**
    * Reserves bytes.
    *
-   * @param bytes - Number of bytes.
    * @returns `false`, without reserving any, when the budget does not have enough left.
    */
   tryReserve(bytes: number): boolean {
@@ -134,11 +132,7 @@ export class BodyBudget {
     return true;
   }
 
-  /**
-   * Releases reserved bytes.
-   *
-   * @param bytes - Number of bytes.
-   */
+  /** Releases reserved bytes. */
   release(bytes: number): void {
     this.#bytes -= bytes;
   }

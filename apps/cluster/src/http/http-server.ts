@@ -348,7 +348,6 @@ export class HttpServer {
 /**
  * Returns a response with a JSON document.
  *
- * @param document - The document.
  * @param status - HTTP status. Default 200.
  * @param headers - Additional headers.
  */

@@ -12,7 +12,6 @@ const tlsHandshakeType = 22;
 /**
  * Starts listening.
  *
- * @param address - The address.
  * @param option - Option of the command line that sets the address, for errors.
  * @param accept - Called with each connection.
  * @throws {@link ListenError} when the address cannot be bound.

@@ -40,7 +40,6 @@ async function tryPort(host: string, port: number): Promise<Error | undefined> {
  * node's client port.
  *
  * @param host - Host of the gateway; the nodes listen on 127.0.0.1.
- * @param nodes - Number of nodes.
  * @param port - Port of the gateway; 0 for any.
  * @param exact - Whether the user requested this port, so that no other may be used.
  * @throws {@link ListenError} when the requested port is in use.

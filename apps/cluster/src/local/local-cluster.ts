@@ -90,7 +90,6 @@ export interface LocalCluster {
 /**
  * Starts a cluster. It may not have a leader yet when the promise resolves.
  *
- * @param options - Options.
  * @throws InvalidArgumentError when the directory belongs to another cluster.
  * @throws ListenError when the port is in use.
  */

@@ -23,11 +23,7 @@ const routine: ReadonlySet<string> = new Set([
   'handshakeFailed',
 ]);
 
-/**
- * Returns whether an event is rare enough to be shown individually.
- *
- * @param type - Type of the event.
- */
+/** Returns whether an event is rare enough to be shown individually. */
 export function isNoteworthy(type: string): boolean {
   return !routine.has(type);
 }

@@ -31,7 +31,6 @@ export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
 /**
  * Returns a member's transport address, which is derived from its first peer URL.
  *
- * @param peerURLs - Peer URLs of the member.
  * @param isSecure - Whether this node uses TLS between nodes. An `http` URL does not turn TLS off.
  * @throws InvalidArgumentError when there is no URL, or one is malformed.
  */
@@ -44,7 +43,6 @@ export function transportAddressOf(peerURLs: readonly string[], isSecure: boolea
 /**
  * Returns the id that etcd gives a founding member, as 16 hexadecimal digits.
  *
- * @param peerURLs - Peer URLs of the member.
  * @param token - Value of `--initial-cluster-token`.
  */
 export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId {

@@ -74,7 +74,6 @@ export class MemberService {
   /**
    * Executes a request on the leader.
    *
-   * @param request - The request.
    * @param timeoutMs - Timeout. If a change is not complete by then, `waitsFor` says why; send the request again to continue.
    * @throws SynodError; its `effect` says whether the members may have changed.
    */

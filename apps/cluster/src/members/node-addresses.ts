@@ -71,18 +71,13 @@ export class NodeAddresses {
    * Updates the members.
    *
    * @param membership - The current members.
-   * @param index - Log index of this membership.
    */
   setMembership(membership: Membership, index: LogIndex): void {
     this.#membership = membership;
     this.#index = index;
   }
 
-  /**
-   * Returns the addresses of one node.
-   *
-   * @param id - The node.
-   */
+  /** Returns the addresses of one node. */
   of(id: NodeId): NodeUrls {
     const member = this.#membership?.members.find((each) => each.id === id);
     const logged = this.#usable(readAddress(member?.address));
@@ -95,8 +90,6 @@ export class NodeAddresses {
   /**
    * Returns the peers to connect to. These are the members, including voters that are leaving. If this node is not a
    * member, all known nodes are returned.
-   *
-   * @param self - This node.
    */
   peers(self: NodeId): readonly PeerAddress[] {
     const members = this.#membership?.members.map(({ id }) => id) ?? [];

@@ -31,7 +31,6 @@ export class ClientPorts {
   readonly #protocols: ClientProtocols;
 
   /**
-   * @param options - Options of the node.
    * @param restRoutes - Routes of the REST interface.
    * @param etcd - The etcd services of the node.
    * @param connectionsMax - Maximum number of client connections.

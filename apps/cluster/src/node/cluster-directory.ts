@@ -27,7 +27,6 @@ const fileName = 'cluster.json';
  *
  * @param directory - Path of the directory.
  * @param nodes - Number of nodes. Default: as stored in the directory, or 3 for a new one.
- * @param engine - The engine.
  * @throws {@link InvalidArgumentError} when the directory's cluster has another number of nodes or another engine.
  */
 export async function openClusterDirectory(

@@ -30,7 +30,6 @@ export class WrongDirectoryError extends SynodError {
  *
  * @param recorded - Identity stored in the directory; `undefined` when the directory is new, or was created before
  * identities were stored.
- * @param options - Options from the command line.
  * @returns The founding members, or `undefined` when the node joins a cluster and does not know them yet.
  * @throws WrongDirectoryError when the directory belongs to another node or cluster.
  */

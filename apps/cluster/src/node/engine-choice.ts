@@ -57,7 +57,6 @@ const paxos = {
 /**
  * Calls a function with the engine of the given kind.
  *
- * @param kind - The kind of engine.
  * @param use - The function.
  */
 export function withEngine<Result>(kind: EngineKind, use: EngineUse<Result>): Result {
@@ -79,7 +78,6 @@ export function parseEngineKind(text: string): EngineKind {
  * Formats a term with its noun: `term 5` for Raft, `ballot 3.1` for Paxos (round 3 of the first member).
  *
  * @param kind - The engine whose term it is.
- * @param term - The term.
  */
 export function formatTerm(kind: string | undefined, term: number): string {
   return kind === 'paxos' ? `ballot ${formatBallot(term)}` : `term ${term}`;

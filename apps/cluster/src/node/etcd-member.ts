@@ -62,10 +62,7 @@ export class EtcdMember {
   #wasReady = false;
   #isClosed = false;
 
-  /**
-   * @param options - Options of the node.
-   * @param machine - Its store.
-   */
+  /** @param machine - Its store. */
   constructor(options: NodeOptions, machine: KvStateMachine) {
     this.#options = options;
     this.#machine = machine;

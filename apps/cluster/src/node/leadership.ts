@@ -23,7 +23,6 @@ export function leadIfAlone(replica: Replica<unknown>): void {
 /**
  * Schedules a campaign if an event reports the loss of the connection to the leader.
  *
- * @param replica - The replica.
  * @param event - Any event from the replica's host.
  */
 export function campaignIfLeaderLost(replica: Replica<unknown>, event: HostEvent['event']): void {
@@ -59,7 +58,6 @@ const pauseMs = 20;
  * Transfers the leadership to another node, provided that this replica is the leader and the other connected voters
  * form a majority.
  *
- * @param replica - The replica.
  * @param connected - Returns the peers that are connected now.
  * @param timeoutMs - Maximum time to wait for another leader.
  * @returns `false` when this node still leads, otherwise `true`.

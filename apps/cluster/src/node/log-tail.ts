@@ -38,11 +38,7 @@ export class LogTail {
     this.#entriesMax = entriesMax;
   }
 
-  /**
-   * Wraps an engine so that its committed entries are added to this log tail.
-   *
-   * @param engine - The engine.
-   */
+  /** Wraps an engine so that its committed entries are added to this log tail. */
   watch<Message extends EngineMessage>(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
     return wrapEngine(engine, {
       takeEffects: () => {
@@ -91,12 +87,7 @@ export class LogTail {
   }
 }
 
-/**
- * Describes an entry in a few words.
- *
- * @param kind - Kind of the entry.
- * @param data - Data of the entry.
- */
+/** Describes an entry in a few words. */
 export function summaryOf(kind: LogEntryDocument['kind'], data: Uint8Array): string {
   if (kind === 'noop') return 'the first entry of a new leader';
   if (kind === 'membership') return 'a membership change';

@@ -33,10 +33,7 @@ export class LiveBackups {
   readonly #source: LiveBackupSource;
   readonly #downloads: Downloads;
 
-  /**
-   * @param source - Identity of the node.
-   * @param limits - Limits.
-   */
+  /** @param source - Identity of the node. */
   constructor(source: LiveBackupSource, limits = liveBackupLimits) {
     this.#source = source;
     this.#downloads = new Downloads('backups', limits);
@@ -46,8 +43,6 @@ export class LiveBackups {
    * Responds to a request with a backup. The backup is linearizable: it contains every write that was acknowledged
    * before the request.
    *
-   * @param store - The store.
-   * @param request - The request.
    * @param outgoing - The response to write to.
    * @throws RestError `TOO_MANY_STREAMS` when too many backups are in progress.
    */

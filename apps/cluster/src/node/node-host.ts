@@ -83,7 +83,6 @@ export interface RunningNode {
 /**
  * Starts a node. Its REST interface starts first and returns `STARTING` until storage, transport and replica are ready.
  *
- * @param options - Options.
  * @param logThreshold - The log level, which the REST interface can change.
  * @throws SynodError when an address cannot be bound or the storage cannot be used. In that case, all resources are
  * released.

@@ -113,8 +113,6 @@ export class ReplicatedStore {
   /**
    * Sets a key.
    *
-   * @param key - The key.
-   * @param value - The value.
    * @param previous - Whether to return the previous value.
    * @param options - Timeout and session.
    * @throws SynodError; its `effect` says whether the write may have happened.
@@ -135,7 +133,6 @@ export class ReplicatedStore {
    * Deletes a key. On a full disk, also discards the history, because the history still contains the value. A store
    * that is configured to keep its whole history skips this step.
    *
-   * @param key - The key.
    * @param options - Timeout and session.
    * @throws SynodError; its `effect` says whether the deletion may have happened.
    */
@@ -156,8 +153,6 @@ export class ReplicatedStore {
   /**
    * Sets a key if a condition is true.
    *
-   * @param key - The key.
-   * @param value - The value to set.
    * @param expectation - The condition.
    * @param options - Timeout and session.
    * @throws SynodError; its `effect` says whether the write may have happened.
@@ -186,8 +181,6 @@ export class ReplicatedStore {
   /**
    * Reads a key.
    *
-   * @param key - The key.
-   * @param consistency - Consistency of the read.
    * @param options - Timeout.
    */
   async get(key: Uint8Array, consistency: Consistency, options: CallOptions): Promise<Found> {
@@ -201,7 +194,6 @@ export class ReplicatedStore {
   /**
    * Lists keys. The result is truncated, with `more` set, when it would exceed 4 MiB.
    *
-   * @param query - The query.
    * @param consistency - Consistency of the read.
    * @param options - Timeout.
    */
@@ -249,7 +241,6 @@ export class ReplicatedStore {
    * Runs a query on the state machine.
    *
    * @param run - The query.
-   * @param consistency - Consistency of the read.
    * @param options - Timeout.
    */
   async read<Value>(
@@ -296,11 +287,7 @@ export class ReplicatedStore {
   }
 }
 
-/**
- * Converts a key and its value to a JSON document.
- *
- * @param keyValue - The key and value.
- */
+/** Converts a key and its value to a JSON document. */
 export function keyValueDocument(keyValue: KeyValue): KeyValueDocument {
   const value = textOf(keyValue.value);
   return {
@@ -310,11 +297,7 @@ export function keyValueDocument(keyValue: KeyValue): KeyValueDocument {
   };
 }
 
-/**
- * Returns the fields that name a key in a JSON document.
- *
- * @param key - The key.
- */
+/** Returns the fields that name a key in a JSON document. */
 export function keyName(key: Uint8Array): KeyName {
   const text = textOf(key);
   return text === undefined ? { keyBase64: base64Of(key) } : { key: text, keyBase64: base64Of(key) };

@@ -118,7 +118,6 @@ export async function createCluster(
  * @param directory - Data directory of the node.
  * @param founders - The founding members.
  * @param engine - Engine of the cluster.
- * @param machine - The state.
  */
 export async function seedNode(
   directory: string,

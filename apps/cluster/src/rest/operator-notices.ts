@@ -28,11 +28,7 @@ export function snapshotFailedProblem(reason: string): ProblemDocument {
   return { code: 'SNAPSHOT_FAILED', message: `the log grows because snapshots fail: ${reason}` };
 }
 
-/**
- * Returns whether a node answers requests for keys.
- *
- * @param status - Status of the node.
- */
+/** Returns whether a node answers requests for keys. */
 export function isServing({ state, replica }: NodeStatusDocument): boolean {
   return state === 'running' && replica?.diverged !== true;
 }

@@ -91,11 +91,7 @@ const statusByCode: ReadonlyMap<string, number> = new Map(
   ),
 );
 
-/**
- * Returns the HTTP status for an error code. Default 500.
- *
- * @param code - The error code.
- */
+/** Returns the HTTP status for an error code. Default 500. */
 function statusOfCode(code: string): number {
   return statusByCode.get(code) ?? 500;
 }
@@ -188,7 +184,6 @@ export function parseJson(text: string): unknown {
  * Reads a field of a value of unknown type.
  *
  * @param value - Any value.
- * @param name - Name of the field.
  * @returns The field's value, or `undefined` when there is none.
  */
 export function fieldOf(value: unknown, name: string): unknown {

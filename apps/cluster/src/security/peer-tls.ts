@@ -41,7 +41,6 @@ export function transportTls(
 /**
  * Returns whether a certificate is valid for a host (RFC 9525).
  *
- * @param certificate - The certificate.
  * @param host - Host name or IP address, without brackets.
  */
 export function isValidForHost(certificate: X509Certificate, host: string): boolean {

@@ -210,7 +210,6 @@ const byType: ReadonlyMap<string, Describe> = new Map(
 /**
  * Returns the description of an event, or `undefined` if it has none.
  *
- * @param event - The event.
  * @param engine - Kind of the engine, such as `raft`.
  */
 export function describeEvent(

@@ -251,7 +251,6 @@ function untilClosed(socket: Socket, timeoutMs: number): Promise<void> {
 /**
  * Returns a WebSocket frame of a client (RFC 6455 §5.2), masked with the key 0.
  *
- * @param payload - The payload.
  * @param first - First byte of the frame: the FIN bit and the opcode. Default: a complete binary message.
  * @param announced - The announced length. Default: the payload's length.
  */

@@ -53,9 +53,7 @@ interface AttemptSettings extends Balancing {
 /**
  * Sends a request to one server.
  *
- * @param outgoing - The request.
  * @param pick - The balancer's choice of server. It is reported to the balancer as done when the attempt ends.
- * @param settings - Settings of the attempt.
  */
 export function startAttempt(
   outgoing: OutgoingRequest,
@@ -137,11 +135,7 @@ function resultOf(
   return { type: 'response', response, failed, latencyMs };
 }
 
-/**
- * Cancels the body of a response that is not used, so that its connection becomes free.
- *
- * @param response - The response.
- */
+/** Cancels the body of a response that is not used, so that its connection becomes free. */
 export function discard(response: Response): void {
   response.body?.cancel().catch(() => {});
 }

@@ -140,7 +140,6 @@ function unwrap(result: AttemptResult): Response {
 /**
  * Waits for a result with a time limit.
  *
- * @param result - The result.
  * @param waitMs - Time limit in milliseconds.
  * @returns The result; `undefined` when the limit has passed.
  */
@@ -159,7 +158,6 @@ async function within(result: Promise<AttemptResult>, waitMs: number): Promise<A
 /**
  * Waits for the first good response and cancels the other attempt.
  *
- * @param one - An attempt.
  * @param other - The other one.
  * @returns The first good response, or the last result when there is none.
  */

@@ -171,11 +171,7 @@ function isReplayable(body: Body): boolean {
   return !(typeof body === 'object' && body !== null && Symbol.asyncIterator in body);
 }
 
-/**
- * Returns whether a body is an `ArrayBuffer` or a view of one, from any realm.
- *
- * @param body - The body.
- */
+/** Returns whether a body is an `ArrayBuffer` or a view of one, from any realm. */
 function isBinary(body: unknown): body is ArrayBuffer | ArrayBufferView {
   return ArrayBuffer.isView(body) || Object.prototype.toString.call(body) === '[object ArrayBuffer]';
 }
@@ -183,7 +179,6 @@ function isBinary(body: unknown): body is ArrayBuffer | ArrayBufferView {
 /**
  * Copies a body that the caller could change after the call, as `fetch` does.
  *
- * @param body - The body.
  * @returns A copy, or the same body when it is immutable or a stream.
  */
 function copyBody(body: Body): Body {
@@ -200,7 +195,6 @@ function copyBody(body: Body): Body {
  * Reads the body of a request into bytes, which have a length and can be sent again. If the request was created with a
  * stream, returns the stream.
  *
- * @param request - The request.
  * @returns The body, or `null` when there is none. Some browsers reveal that there is no body only when it is read.
  */
 async function readBody(request: Request): Promise<Body> {
@@ -220,7 +214,6 @@ const usesDispatcher = new WeakMap<typeof fetch, Promise<boolean>>();
  * headers that `fetch` generates do: only bodies that are not streams have a content length. So a copy of the request
  * is passed to `fetch` with a dispatcher that sends nothing.
  *
- * @param request - A request with a body.
  * @returns Whether the body is a stream. Also `true` when this is unknown: handling any body as a stream is always
  * correct.
  */

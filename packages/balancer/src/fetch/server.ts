@@ -25,7 +25,6 @@ export interface ServerEndpoint extends Endpoint {
 /**
  * Converts server addresses to endpoints.
  *
- * @param servers - Servers from the caller.
  * @throws InvalidArgumentError when `servers` is not an array, or an element is not the address of an HTTP server.
  */
 export function endpointsOf(servers: readonly (string | URL | Server)[]): readonly ServerEndpoint[] {

@@ -69,7 +69,6 @@ const failures = new Set([502, 503, 504]);
 /**
  * Creates the balancer for a set of servers.
  *
- * @param servers - The servers.
  * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  */
 export function resolveBalancing(

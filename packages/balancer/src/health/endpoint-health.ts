@@ -398,9 +398,6 @@ export class EndpointHealth implements Health {
 /**
  * Calls a listener with an event. Exceptions and rejected promises of the listener are discarded: they must neither
  * fail a request nor end the process.
- *
- * @param listener - The listener.
- * @param event - The event.
  */
 function notify<Event>(listener: (event: Event) => unknown, event: Event): void {
   try {

@@ -56,7 +56,6 @@ const msMin = 1e-3;
 /**
  * Validates options and fills in defaults.
  *
- * @param options - The caller's options.
  * @throws InvalidArgumentError when an option is invalid.
  */
 export function parsePhiOptions(options: PhiOptions): PhiSettings {

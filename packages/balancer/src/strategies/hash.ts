@@ -69,7 +69,6 @@ export function hashEndpoint(id: string, seed: number): EndpointHash {
  * Returns the hash of an endpoint combined with a number, such as a point on the ring or the hash of a key.
  *
  * @param number - 32 bits.
- * @param endpoint - The endpoint's hashes.
  * @returns 32 bits, as a signed number.
  */
 export function hashPair(number: number, { first, second }: EndpointHash): number {

@@ -15,7 +15,6 @@ export function isBytes(value: unknown): value is Uint8Array {
 /**
  * Checks that a value is a `Uint8Array`. It may come from another realm.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
@@ -34,7 +33,6 @@ export function parseBytes(value: unknown, subject: string): Uint8Array {
 /**
  * Checks that a value is an object with certain methods, such as a handler or a clock.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @param names - Names of the required methods.
  * @returns The same value.
@@ -53,7 +51,6 @@ export function parseFunctions<Value extends object>(
 /**
  * Checks that a value is an object, such as an options object.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
@@ -66,7 +63,6 @@ export function parseObject<Value>(value: Value, subject: string): Value {
 /**
  * Checks that a value is an array. It may come from another realm.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
@@ -79,7 +75,6 @@ export function parseArray<Value>(value: Value, subject: string): Value {
 /**
  * Checks that a value is a function.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
@@ -92,7 +87,6 @@ export function parseFunction<Value>(value: Value, subject: string): Value {
 /**
  * Checks that a value is one of a few allowed values.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @param choices - The allowed values.
  * @returns The same value.
@@ -110,7 +104,6 @@ export function parseChoice<const Choice extends string | boolean>(
 /**
  * Checks that a value is a finite number within a range.
  *
- * @param value - The value to check.
  * @param subject - Name of the value, for the message.
  * @param least - Smallest allowed value.
  * @param most - Largest allowed value. Default: no limit.

@@ -51,12 +51,7 @@ export class CallbackGuard {
     }
   }
 
-  /**
-   * Reports a failure that was detected elsewhere, such as a return value of the wrong type.
-   *
-   * @param callback - Name of the callback.
-   * @param error - The error.
-   */
+  /** Reports a failure that was detected elsewhere, such as a return value of the wrong type. */
   report(callback: string, error: unknown): void {
     try {
       describeAsyncValue(this.#onFailure({ callback, reason: describeThrown(error), error }));

@@ -14,7 +14,6 @@ import { describeThrown, describeValue } from './describe-value.js';
  * Checks the arguments of `Transport.send`.
  *
  * @param to - The peer.
- * @param group - The group.
  * @param payload - The bytes.
  * @param lane - Priority class.
  * @param payloadBytesMax - Maximum length in bytes that the transport accepts.

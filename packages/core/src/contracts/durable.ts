@@ -178,17 +178,11 @@ export interface IncarnationRegister {
    * this record existed. Durable.
    */
   readonly identity: NodeIdentity | undefined;
-  /**
-   * Returns the recorded incarnation of a peer, if any.
-   *
-   * @param peer - The peer.
-   */
+  /** Returns the recorded incarnation of a peer, if any. */
   known(peer: NodeId): Incarnation | undefined;
   /**
    * Records a peer's incarnation; resolves when the record is durable.
    *
-   * @param peer - The peer.
-   * @param incarnation - The peer's incarnation.
    * @param replaces - The recorded incarnation to overwrite. Without it, the peer must not have a record yet.
    */
   record(peer: NodeId, incarnation: Incarnation, replaces?: Incarnation): Promise<void>;
@@ -225,11 +219,7 @@ export interface StorageSpace {
 export interface NodeStorage {
   /** Incarnations of this node and its peers. */
   readonly incarnations: IncarnationRegister;
-  /**
-   * Returns the storage of one group, creating it on first use.
-   *
-   * @param group - The group.
-   */
+  /** Returns the storage of one group, creating it on first use. */
   group(group: GroupId): GroupStorage;
   /** Free space on the disk; absent in a storage that fails permanently when the disk is full. */
   readonly space?: StorageSpace;

@@ -72,23 +72,17 @@ export interface TransportHandler {
    *   anything else, the connection attempt fails and the peer retries.
    */
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
-  /**
-   * Called when both sides have accepted each other and the connection is open.
-   *
-   * @param peer - The peer.
-   */
+  /** Called when both sides have accepted each other and the connection is open. */
   onPeerUp(peer: NodeId): void;
   /**
    * Called when the connection to a peer was lost. Messages in flight may be lost.
    *
-   * @param peer - The peer.
    * @param reason - Human-readable reason.
    */
   onPeerDown(peer: NodeId, reason: string): void;
   /**
    * Called when a peer refused our hello. The transport still retries later.
    *
-   * @param peer - The peer.
    * @param refusal - The reason.
    */
   onRefused(peer: NodeId, refusal: HelloRefusal): void;

@@ -86,11 +86,7 @@ export class ByteWriter {
     this.#buffer[this.#length++] = rest;
   }
 
-  /**
-   * Writes a boolean as one byte, 1 or 0.
-   *
-   * @param value - The boolean.
-   */
+  /** Writes a boolean as one byte, 1 or 0. */
   boolean(value: boolean): void {
     this.u8(value ? 1 : 0);
   }
@@ -391,7 +387,6 @@ export function encodeUtf8(text: string): Uint8Array {
  * Encodes a string that contains only ASCII into an existing buffer. For short text, such as node ids, this takes a tenth
  * of the time of the platform's encoder.
  *
- * @param text - Any string.
  * @param target - Destination; needs `text.length` bytes of space from `offset`.
  * @param offset - Offset of the first byte in `target`.
  * @returns Whether the text contains only ASCII. If not, `target` may have been partly overwritten.

@@ -70,11 +70,7 @@ export class FingerprintBuilder {
     return this;
   }
 
-  /**
-   * Adds a boolean.
-   *
-   * @param value - The boolean.
-   */
+  /** Adds a boolean. */
   boolean(value: boolean): this {
     return this.number(value ? 1 : 0);
   }

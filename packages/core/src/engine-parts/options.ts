@@ -156,7 +156,6 @@ export function resolveLogAndLeadership(
 /**
  * Returns the settings with new timing.
  *
- * @param settings - The current settings.
  * @param timing - The values to change.
  * @throws InvalidArgumentError when the timing is out of range, or when it would change `electionTicks` while leases
  *   are on.

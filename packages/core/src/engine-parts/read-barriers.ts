@@ -98,7 +98,6 @@ export class ReadBarriers {
   /**
    * Assigns the waiting reads to a round of heartbeats that was not sent yet.
    *
-   * @param round - Number of the round.
    * @param index - Commit index now.
    */
   startRound(round: number, index: LogIndex): void {

@@ -40,8 +40,6 @@ export interface EffectHandlers<Message extends EngineMessage> {
   /**
    * Starts a save. Call {@link EffectExecutor.saved} when it is durable, which may be during this call. A save without
    * a write needs no disk, so it is durable immediately.
-   *
-   * @param save - The save.
    */
   readonly save: (save: PendingSave<Message>) => void;
   /**
@@ -54,8 +52,6 @@ export interface EffectHandlers<Message extends EngineMessage> {
   /**
    * Restores the state machine from the stored snapshot, now or later. The next entry to apply is the first one after
    * the snapshot.
-   *
-   * @param meta - The snapshot.
    */
   readonly install: (meta: SnapshotMeta) => void;
   /**
@@ -64,11 +60,7 @@ export interface EffectHandlers<Message extends EngineMessage> {
    * @param entries - The entries, in order.
    */
   readonly apply: (entries: readonly Entry[]) => void;
-  /**
-   * Answers each read as soon as the state machine has applied the log up to its read index.
-   *
-   * @param reads - The reads.
-   */
+  /** Answers each read as soon as the state machine has applied the log up to its read index. */
   readonly answer: (reads: readonly ReadReady[]) => void;
 }
 

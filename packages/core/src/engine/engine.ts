@@ -263,7 +263,6 @@ export interface ConsensusEngine<Message extends EngineMessage> {
    * Processes one input. The engine has no other source of input. Never blocks, and never throws because of a peer's
    * message.
    *
-   * @param input - The input.
    * @throws {@link InvariantViolation} when the caller broke the contract or the engine has a bug: the node must stop.
    */
   step(input: EngineInput<Message>): void;
@@ -299,16 +298,13 @@ export interface MessageCodec<Message extends EngineMessage> {
   /**
    * Writes one message, without `from` and `to`, which are known from the connection.
    *
-   * @param message - The message.
    * @param writer - Receives the bytes.
    */
   encode(message: Message, writer: ByteWriter): void;
   /**
    * Reads one message. Byte arrays in the result are views into the source.
    *
-   * @param reader - Source of the bytes.
    * @param from - The authenticated sender.
-   * @param to - This node.
    * @throws {@link DecodeError} when the bytes are not a valid message.
    */
   decode(reader: ByteReader, from: NodeId, to: NodeId): Message;
@@ -358,7 +354,6 @@ export interface EngineStart {
  * Returns an engine that forwards all calls to `engine`, except for those that `overrides` replaces. Wrappers can be
  * nested in any order. `clone` returns a copy without the wrapper.
  *
- * @param engine - The engine to wrap.
  * @param overrides - Replacement methods. Each must call the method of `engine` that it replaces.
  */
 export function wrapEngine<Message extends EngineMessage>(

@@ -60,11 +60,7 @@ export function createMembership(voters: readonly NodeId[]): Membership {
   return checkMembership({ members, outgoingVoters: [] });
 }
 
-/**
- * Returns the ids of the voters, in the order of the members.
- *
- * @param membership - The membership.
- */
+/** Returns the ids of the voters, in the order of the members. */
 export function votersOf(membership: Membership): readonly NodeId[] {
   return membership.members.filter((member) => member.role === 'voter').map((member) => member.id);
 }
@@ -87,7 +83,6 @@ export function nextOrdinal(membership: Membership): number {
 /**
  * Creates the next membership of a group. It keeps track of the ordinals used so far, so that none is reused.
  *
- * @param present - The current membership.
  * @param members - The new members, in any order.
  * @throws {@link InvalidArgumentError} when they break a rule of {@link checkMembership}.
  *
@@ -137,7 +132,6 @@ export function sameMembership(left: Membership, right: Membership): boolean {
 /**
  * Checks that a membership is valid.
  *
- * @param membership - The membership to check.
  * @returns The same membership.
  * @throws {@link InvalidArgumentError} when there is no voter, an id is malformed or duplicate, ordinals are not
  * ascending, an address is too long, or there are too many members.
@@ -195,7 +189,6 @@ function checkIds(ids: readonly NodeId[], what: string): void {
  * Writes a membership in the format of entries, snapshots and messages.
  *
  * @param writer - Receives the bytes.
- * @param membership - The membership.
  */
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
   const { members, ordinalMax } = membership;

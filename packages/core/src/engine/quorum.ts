@@ -95,11 +95,7 @@ export class MajorityQuorum {
     return sorted[voters.length - majority(voters.length)] ?? 0;
   }
 
-  /**
-   * Returns whether a node's vote counts.
-   *
-   * @param id - The node.
-   */
+  /** Returns whether a node's vote counts. */
   isVoter(id: NodeId): boolean {
     return this.configurations.some((voters) => voters.includes(id));
   }

@@ -63,10 +63,7 @@ export class MemoryNetwork {
   readonly #muted = new Set<string>();
   readonly #stats = { sent: 0, delivered: 0, dropped: 0, bytesDelivered: 0, callbackFailures: 0 };
 
-  /**
-   * @param options - Options.
-   * @throws InvalidArgumentError for the first option that is out of range.
-   */
+  /** @throws InvalidArgumentError for the first option that is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
     const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
     this.#guard = new CallbackGuard(() => {
@@ -82,7 +79,6 @@ export class MemoryNetwork {
    * Creates the transport of one node. After it is closed, another one with the same id can be created, as after a
    * restart.
    *
-   * @param id - The node.
    * @throws InvalidArgumentError when the id is malformed or its transport is still open.
    */
   transport(id: NodeId): Transport {

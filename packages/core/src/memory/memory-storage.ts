@@ -93,7 +93,6 @@ export class MemoryNodeStorage implements NodeStorage {
    * Creates an empty storage, as on a new disk.
    *
    * @param incarnation - Random id of the storage; must be different for each storage.
-   * @param options - Options.
    * @throws InvalidArgumentError when the incarnation is not 32 lower-case hexadecimal digits.
    */
   constructor(incarnation: Incarnation, options: MemoryNodeStorageOptions = {}) {
@@ -120,11 +119,7 @@ export class MemoryNodeStorage implements NodeStorage {
     return this.#register;
   }
 
-  /**
-   * Returns the storage of one group, creating it on first use.
-   *
-   * @param group - The group.
-   */
+  /** Returns the storage of one group, creating it on first use. */
   group(group: GroupId): GroupStorage {
     let storage = this.#groups.get(group);
     if (storage === undefined) {

@@ -131,7 +131,6 @@ export class Timetable<Item> {
    * Schedules an item.
    *
    * @param at - Its time.
-   * @param item - The item.
    */
   put(at: number, item: Item): void {
     const heap = this.#heap;

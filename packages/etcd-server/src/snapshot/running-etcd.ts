@@ -22,7 +22,6 @@ const batchMax = { keys: 128, bytes: 1024 * 1024 };
  * Loads the data of a running etcd into a new store, through a snapshot in the temporary directory. The store contains
  * every write that was acknowledged before the call.
  *
- * @param endpoint - The etcd.
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
 export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachine> {
@@ -47,7 +46,6 @@ async function* download(etcd: EtcdConnection): AsyncGenerator<Uint8Array> {
  * History, users and roles are not copied. After a failure, etcd keeps what it has received.
  *
  * @param machine - The store. It must not change meanwhile.
- * @param endpoint - The etcd.
  * @throws InvalidArgumentError when etcd has keys.
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */

@@ -74,7 +74,6 @@ export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint
 /**
  * Encodes a command that deletes a key or a range of keys.
  *
- * @param request - The keys to delete.
  * @param sequence - Session and sequence number, so that a retry is not applied again.
  * @returns The command. Decode its result with {@link readDeleteRange}.
  * @throws InvalidArgumentError when the key is empty.

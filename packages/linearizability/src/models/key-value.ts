@@ -51,7 +51,6 @@ type Value = string | null;
 /**
  * Creates a model of a key-value store. Each key is a separate partition.
  *
- * @param options - Options.
  * @returns The model, for {@link checkHistory}.
  */
 export function keyValue(options: KeyValueOptions = {}): Model<string | null, KeyValueInput, KeyValueOutput> {

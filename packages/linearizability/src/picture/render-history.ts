@@ -48,7 +48,6 @@ const titleCharactersMax = 2000;
  * @typeParam Output - Answer of an operation.
  * @param model - The model that the history was checked against.
  * @param result - Result of {@link checkHistory}.
- * @param options - Options.
  * @returns A self-contained HTML page without scripts, fonts or network requests.
  * @throws InvalidArgumentError when `operationsMax` is out of range.
  * @example

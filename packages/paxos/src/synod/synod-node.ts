@@ -227,7 +227,6 @@ export class SynodNode {
   /**
    * Handles one input. The state changes only through this method. Messages from peers never make it throw.
    *
-   * @param input - The input.
    * @throws InvalidArgumentError when a proposed value is longer than `valueBytesMax`. The state is unchanged.
    * @throws InvariantViolation when the caller violated the contract: the node must stop.
    */

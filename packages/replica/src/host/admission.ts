@@ -76,7 +76,6 @@ export class Admission {
   #admitted: boolean;
 
   /**
-   * @param id - This node.
    * @param voters - The founding voters of the cluster; `undefined` while this node has not learned them.
    * @param admitted - Whether this node's storage records that it was admitted before.
    */
@@ -134,7 +133,6 @@ export class Admission {
   /**
    * Records that a peer has refused this node.
    *
-   * @param peer - The peer.
    * @param refusal - Reason for the refusal.
    * @returns `lost` when this node must stop permanently: this node was never admitted, and a peer has recorded an
    * earlier incarnation.

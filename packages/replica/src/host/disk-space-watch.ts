@@ -43,7 +43,6 @@ export class DiskSpaceWatch {
   readonly #backoffs = new Map<GroupId, { readonly next: number; readonly pause: number }>();
 
   /**
-   * @param storage - The storage.
    * @param users - The replicas that use it.
    * @param tickMs - Length of a tick in milliseconds.
    * @param emit - Receives an event when the disk is full, and when there is space again.
@@ -93,7 +92,6 @@ export class DiskSpaceWatch {
   /**
    * Waits until `work` has finished or the disk is full. On a full disk, the work might never finish.
    *
-   * @param work - The work.
    * @param clock - Clock for the checks.
    */
   async doneOrFull(work: Promise<unknown>, clock: Clock): Promise<void> {

@@ -410,7 +410,6 @@ const names: ReadonlySet<string> = new Set(pairs.flatMap(({ sent, taken }) => [s
  * be raised one node at a time. But no node may send more than another one accepts: an entry that the leader has
  * accepted and a follower cannot store would block the group permanently or stop the follower.
  *
- * @param limits - Limits of its engine.
  * @param settings - Limits of the replica.
  * @param longestRecovered - Length of the longest entry data in its log.
  */
@@ -438,10 +437,7 @@ function isSharedSize(name: string): boolean {
 /**
  * Returns a description if one node may send more than another one accepts; otherwise `undefined`.
  *
- * @param sender - The sending node.
- * @param ofSender - Shared settings of the sender.
  * @param receiver - The receiving node.
- * @param ofReceiver - Shared settings of the receiver.
  */
 function sizeProblem(
   sender: NodeId,

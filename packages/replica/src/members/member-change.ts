@@ -30,8 +30,6 @@ export interface MemberChangeOptions {
   /**
    * Makes another node record the incarnations of its peers, with `ReplicaHost.recordPeer`.
    *
-   * @param to - The node.
-   * @param peers - Its peers.
    * @returns Whether the node has recorded them. If not, the call is retried.
    */
   record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean>;

@@ -40,7 +40,6 @@ export interface MemberPlan {
 /**
  * Plans to add, change or replace a member. If the request is repeated after it was completed, the plan changes nothing.
  *
- * @param current - The current members.
  * @param update - The requested change.
  * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the code
  * `NODE_NOT_FOUND` when the replaced node is not a member.
@@ -71,7 +70,6 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
 /**
  * Plans the removal of a member.
  *
- * @param current - The current members.
  * @param id - The member to remove.
  * @throws InvalidArgumentError when no voter would remain, and a SynodError with the code `NODE_NOT_FOUND` when the node
  * is not a member.

@@ -14,7 +14,6 @@ export const temporarySuffix = '.tmp';
  * Replaces the content of a file durably and atomically: after a crash it has either the old or the new content.
  *
  * @param fileSystem - File system of the storage.
- * @param path - Path of the file.
  * @param contents - The complete new content.
  */
 export async function replaceFile(fileSystem: FileSystem, path: string, contents: Uint8Array): Promise<void> {
@@ -35,7 +34,6 @@ export async function replaceFile(fileSystem: FileSystem, path: string, contents
  * Reads a whole file.
  *
  * @param fileSystem - File system of the storage.
- * @param path - Path of the file.
  */
 export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
   const file = await fileSystem.open(path, 'existing');

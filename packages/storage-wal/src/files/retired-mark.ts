@@ -17,7 +17,6 @@ const format: FileFormat = { kind: 'synod-retired', version: 1 };
 /**
  * Durably marks a storage as retired.
  *
- * @param fileSystem - File system of the storage.
  * @param reason - Human-readable description of the deleted data.
  */
 export async function retire(fileSystem: FileSystem, reason: string): Promise<void> {
@@ -53,7 +52,6 @@ export async function readRetired(
 /**
  * Checks that a storage is not retired.
  *
- * @param fileSystem - File system of the storage.
  * @param names - Names in the root directory of the storage.
  * @throws {@link StorageRetiredError} when it is retired.
  */

@@ -45,7 +45,6 @@ const noIncarnation = '0'.repeat(32);
  *
  * @remarks Read-only. The storage must not be open meanwhile; for a directory of the real disk, {@link useWalDirectory}
  * ensures this. Needs as much memory as opening the storage (the live entries), plus one segment.
- * @param fileSystem - File system of the storage.
  * @param visit - Called for each range of the log in order: a batch with its records, or invalid bytes.
  * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and the newest
  * snapshot of every group is readable.
@@ -261,7 +260,6 @@ export function firstDamage(findings: readonly WalFinding[]): SegmentPosition | 
 /**
  * Returns whether a position in the log is before another one.
  *
- * @param place - The position.
  * @param other - The other position; every position is before `undefined`.
  */
 export function isBefore(place: SegmentPosition, other: SegmentPosition | undefined): boolean {
@@ -316,7 +314,6 @@ const readBytes = 1 << 20;
 /**
  * Reads and checks every stored snapshot completely. Opening a storage checks only their headers and trailers.
  *
- * @param fileSystem - File system of the storage.
  * @returns All snapshots, by group and then by position.
  */
 async function walkSnapshots(fileSystem: FileSystem): Promise<readonly WalkedSnapshot[]> {

@@ -29,7 +29,6 @@ export interface WalContents {
   /**
    * Opens a group's newest snapshot.
    *
-   * @param group - The group.
    * @returns A reader that the caller must close, or `undefined` when the group has no snapshot.
    */
   openSnapshot(group: GroupId): Promise<SnapshotReader | undefined>;
@@ -39,7 +38,6 @@ export interface WalContents {
  * Reads a closed storage, for backups and other tools.
  *
  * @remarks A torn write is ignored, but not deleted. All live entries are loaded into memory.
- * @param fileSystem - File system of the storage.
  * @returns The content.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing, {@link StorageVersionError} when a file
  * has a later format.

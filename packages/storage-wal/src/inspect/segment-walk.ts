@@ -62,7 +62,6 @@ export async function walkSegment(
 /**
  * Returns the incarnation in a segment's header, for a storage whose identity file cannot be read.
  *
- * @param fileSystem - File system of the storage.
  * @param sequence - Number of the segment.
  * @returns `undefined` when the header is damaged.
  */

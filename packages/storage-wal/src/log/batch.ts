@@ -61,7 +61,6 @@ export function sealBatch(writer: ByteWriter, number: number, salt: number): voi
 /**
  * Decodes the payload of a valid frame as a batch.
  *
- * @param payload - The frame's payload.
  * @param onRecord - Called with the start and end offset of each record in the payload, for inspection tools.
  * @throws {@link DecodeError} when it is not a valid batch.
  */
@@ -164,7 +163,6 @@ export function checkWrite(change: LogChange): number {
  * Writes the record of one durable write. Check it with {@link checkWrite} first.
  *
  * @param writer - Receives the bytes.
- * @param group - The group.
  * @param change - The write. The `proposal` of an entry is not stored, because it is only valid until the process
  * restarts.
  */

@@ -155,7 +155,6 @@ export class GroupCommit {
   /**
    * Adds a write to the pending batch.
    *
-   * @param group - The group of the write.
    * @param write - The write. Its bytes are copied before this method returns.
    * @returns A promise that resolves when the batch is durable, and rejects if the write is refused or fails.
    */

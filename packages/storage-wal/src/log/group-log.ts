@@ -44,12 +44,7 @@ export class GroupLog {
     return oldest === Number.POSITIVE_INFINITY ? undefined : oldest;
   }
 
-  /**
-   * Records that a change was written to a segment.
-   *
-   * @param change - The change.
-   * @param segment - Number of the segment.
-   */
+  /** Records that a change was written to a segment. */
   apply(change: LogChange, segment: number): void {
     const { discardThrough, truncateFrom, entries, hardState, identity } = change;
     if (discardThrough !== undefined && discardThrough.index >= this.#discarded.index) {
@@ -148,7 +143,6 @@ export class LiveExtents {
   /**
    * Returns the segment that contains the live entry of an index.
    *
-   * @param index - Any index.
    * @returns `undefined` when the index has no live entry.
    */
   segmentOf(index: LogIndex): number | undefined {

@@ -202,10 +202,7 @@ class LiveEntries {
   readonly #segment: number;
   readonly #entries = new Map<GroupLog, Map<LogIndex, Entry>>();
 
-  /**
-   * @param groups - All groups.
-   * @param segment - Number of the segment.
-   */
+  /** @param groups - All groups. */
   constructor(groups: ReadonlyMap<GroupId, GroupLog>, segment: number) {
     this.#groups = groups;
     this.#segment = segment;
@@ -215,7 +212,6 @@ class LiveEntries {
    * Adds the live entries of a change. If a segment contains two entries for one index, only the later one is live, so
    * add all changes before taking any part.
    *
-   * @param id - The group.
    * @param change - The change. Its bytes are copied.
    */
   add(id: GroupId, change: LogChange): void {

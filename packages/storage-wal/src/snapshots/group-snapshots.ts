@@ -36,7 +36,6 @@ export class GroupSnapshots {
 
   /**
    * @param fileSystem - File system of the storage.
-   * @param group - The group.
    * @param limits - Limits and event listener.
    * @param newest - The newest stored snapshot, if any.
    * @param releaseSpace - Releases reserved space when the disk is full; resolves to `true` if any space was released.

@@ -54,21 +54,12 @@ export interface SnapshotHeader {
   readonly chunkBytes: number;
 }
 
-/**
- * Returns the directory of a group's snapshots.
- *
- * @param group - The group.
- */
+/** Returns the directory of a group's snapshots. */
 export function groupDirectory(group: GroupId): string {
   return `${snapshotsDirectory}/${group}`;
 }
 
-/**
- * Returns the path of a snapshot.
- *
- * @param group - The group.
- * @param meta - Position of the snapshot.
- */
+/** Returns the path of a snapshot. */
 export function snapshotPath(group: GroupId, meta: LogPosition): string {
   return `${groupDirectory(group)}/${fileName(meta)}`;
 }

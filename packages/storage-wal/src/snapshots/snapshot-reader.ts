@@ -210,9 +210,7 @@ export async function recoverSnapshots(fileSystem: FileSystem): Promise<Recovere
 /**
  * Checks that there is no gap between a group's snapshot and its log.
  *
- * @param group - The group.
  * @param discarded - Position up to which its log was discarded.
- * @param newest - Its newest snapshot.
  * @throws {@link StorageCorruptError} when entries in between are lost.
  */
 export function checkCovered(group: GroupId, discarded: LogPosition, newest: SnapshotMeta | undefined): void {

@@ -76,7 +76,6 @@ export class MachineState {
   #queue = new TimerQueue();
 
   /**
-   * @param machine - The machine.
    * @param timerFailed - Called when the handler of a timer threw. That handler's changes are dropped.
    * @throws PlainDataError when the initial state is not plain data.
    */
@@ -171,7 +170,6 @@ export class MachineState {
   /**
    * Executes a command.
    *
-   * @param name - Name of the command.
    * @param input - Its input. The caller must not use it afterwards.
    * @param isChecked - See {@link Stamp.isChecked}.
    */

@@ -46,14 +46,12 @@ export interface CommandContext<Timers> extends HandlerContext {
    *
    * @param ms - Delay in milliseconds, at least 1. The timer fires once and never early. It is delayed by any time
    * during which the cluster has no leader, and by up to two more seconds for each election.
-   * @param timer - Name of the timer.
    * @param input - Input for its handler.
    */
   after<Name extends keyof Timers>(ms: number, timer: Name, input: Timers[Name]): void;
   /**
    * Cancels a timer. Has no effect if no timer with this name and input is pending.
    *
-   * @param timer - Name of the timer.
    * @param input - The input that it was started with.
    */
   cancel<Name extends keyof Timers>(timer: Name, input: Timers[Name]): void;

@@ -36,8 +36,6 @@ export interface Played<State, Commands> {
  * checked: using the platform's clock or random numbers throws an error, and each handler runs twice to check that its
  * effects are the same.
  *
- * @param machine - The machine.
- *
  * @example
  * ```ts
  * const game = play(locks);

@@ -37,7 +37,6 @@ export interface HandlerRun {
  * Runs a handler.
  *
  * @param state - The state, which stays as it is.
- * @param run - The handler.
  * @returns Its effects.
  * @throws whatever the handler throws; {@link NotDeterministicError} and PlainDataError.
  */

@@ -7,8 +7,6 @@ import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } f
 /**
  * Validates and copies an input.
  *
- * @param machine - The machine.
- * @param command - Name of the command.
  * @param input - The caller's value.
  * @returns A copy of the value that the schema returns, with its defaults and conversions. The result is a promise only
  * if the schema is asynchronous, so that calls with synchronous schemas are submitted in the order in which they were

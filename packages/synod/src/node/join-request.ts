@@ -218,7 +218,6 @@ export class JoinRequests {
 /**
  * Returns the error for a node whose disk was lost.
  *
- * @param id - The node.
  * @param member - Address of another member, if known.
  */
 export function lostDisk(id: NodeId, member = 'ws://HOST:PORT'): SynodError {

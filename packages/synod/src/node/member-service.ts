@@ -82,11 +82,7 @@ const passingCodes: readonly string[] = ['CONFLICT', 'OUTCOME_UNKNOWN'];
 export class MemberService implements Members {
   readonly #parts: MemberServiceParts;
 
-  /**
-   * Creates the service, which immediately starts to answer requests from other nodes.
-   *
-   * @param parts - The parts of the node.
-   */
+  /** Creates the service, which immediately starts to answer requests from other nodes. */
   constructor(parts: MemberServiceParts) {
     this.#parts = parts;
     parts.channel.onQuestion((question) => this.#answer(question as Question));

@@ -54,7 +54,6 @@ export interface Node<State, Commands> {
    * when the node is closed or the signal is aborted, and throws when the node has failed.
    *
    * @param select - Returns the value to watch, as plain data, as for {@link Node.read}.
-   * @param options - Signal.
    *
    * @example
    * ```ts
@@ -115,7 +114,6 @@ export interface Members {
   /**
    * Adds a node as a learner, or changes the address of a member. Not needed for nodes that are opened with `join`.
    *
-   * @param id - The node.
    * @param address - Address at which the other nodes reach it, such as `ws://10.0.0.4:7000`.
    */
   add(id: NodeId, address?: string, options?: MemberOptions): Promise<readonly ClusterMember[]>;
@@ -125,11 +123,7 @@ export interface Members {
    * @param id - The learner.
    */
   promote(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
-  /**
-   * Removes a node. The node need not be running. If it is running, close it after the removal.
-   *
-   * @param id - The node.
-   */
+  /** Removes a node. The node need not be running. If it is running, close it after the removal. */
   remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
   /**
    * Replaces a lost node with a new one. The new node takes over the old node's role after catching up.

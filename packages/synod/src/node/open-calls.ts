@@ -108,7 +108,6 @@ export class OpenCalls {
    *
    * @param command - The command. Its input must not change afterwards.
    * @param timeoutMs - Time limit.
-   * @param signal - Aborts the call.
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);

@@ -48,10 +48,8 @@ export class PeerAddresses {
   #isClosed = false;
 
   /**
-   * @param self - This node.
    * @param configured - Addresses from the options, including this node's own address if known.
    * @param users - Transport and file.
-   * @param clock - The clock.
    */
   constructor(self: NodeId, configured: Readonly<Record<NodeId, string>>, users: AddressUsers, clock: Clock) {
     this.#self = self;

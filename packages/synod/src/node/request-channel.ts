@@ -136,7 +136,6 @@ export class RequestChannel implements Transport {
   /**
    * Asks another node.
    *
-   * @param to - The node.
    * @param question - Plain data.
    * @param timeoutMs - Time limit.
    * @returns Its answer.

@@ -25,20 +25,14 @@ export interface TestCluster<State, Commands> {
   /**
    * Returns a running node.
    *
-   * @param id - Its id.
    * @throws InvalidArgumentError when there is no such node, or it was stopped.
    */
   node(id: NodeId): Node<State, Commands>;
-  /**
-   * Stops a node without warning, as `kill -9` does. Its stored data is kept.
-   *
-   * @param id - Its id.
-   */
+  /** Stops a node without warning, as `kill -9` does. Its stored data is kept. */
   stop(id: NodeId): Promise<void>;
   /**
    * Starts a node that was stopped.
    *
-   * @param id - Its id.
    * @param machine - Another version of the machine, as in a rolling upgrade. Default: the one that the cluster was
    * opened with.
    * @returns A new node object. The object from before the restart stays closed.
@@ -57,8 +51,6 @@ export interface TestCluster<State, Commands> {
   /**
    * Deletes the data of a stopped node, as when its disk is lost. The node cannot take part any more, and must be
    * replaced.
-   *
-   * @param id - Its id.
    */
   wipe(id: NodeId): void;
   /**
@@ -79,7 +71,6 @@ export interface TestCluster<State, Commands> {
  * Opens a cluster in this process, for tests. It resolves when there is a leader, which takes some milliseconds.
  * Elections after a failure take about a tenth of the usual time.
  *
- * @param machine - The machine.
  * @param options - Number of nodes, and engine.
  * @throws InvalidArgumentError when an option is out of range.
  *

@@ -30,7 +30,6 @@ import { fixedMembershipCases, leadershipCases, logCases, membershipCases } from
  * Returns the test cases of the engine contract for one engine. Each case creates its own clusters and is independent
  * of the others.
  *
- * @param engine - The engine under test.
  * @returns The cases, most fundamental first.
  *
  * @example In vitest.

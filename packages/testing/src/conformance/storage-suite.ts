@@ -33,7 +33,6 @@ import {
  * Returns the test cases of the `NodeStorage` contract for one storage. Each case uses its own disks and is independent
  * of the others.
  *
- * @param storage - The storage under test.
  * @returns The cases, most fundamental first.
  *
  * @example In vitest, for a storage in a directory.

@@ -17,7 +17,6 @@ import {
  * Returns the test cases of the transport contract for one transport. Each case opens and closes its own cluster and is
  * independent of the others.
  *
- * @param transport - The transport under test.
  * @returns The cases, most fundamental first.
  *
  * @example In vitest.

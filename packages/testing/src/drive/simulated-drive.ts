@@ -23,7 +23,6 @@ export interface DriveOptions {
   /**
    * Decides when an operation completes: calls `done` at some later time, or never. Default: in a microtask.
    *
-   * @param operation - The operation.
    * @param done - Completes it.
    */
   readonly pace?: (operation: DriveOperation, done: () => void) => void;
@@ -123,7 +122,6 @@ export class SimulatedDrive {
    * Makes an operation fail, starting with the n-th call from now. A write that fails with `ENOSPC` may be written
    * partly; after a failed sync, any part of the unsynced data may be lost.
    *
-   * @param operation - The operation.
    * @param nth - The first call that fails, from 1.
    * @param code - Code of the error.
    */
@@ -172,7 +170,6 @@ export class SimulatedDrive {
   /**
    * Returns the bytes of a file as processes see them.
    *
-   * @param path - Path of the file.
    * @throws Error with code `ENOENT` when it does not exist.
    */
   bytesOf(path: string): Uint8Array {
@@ -183,18 +180,13 @@ export class SimulatedDrive {
   /**
    * Replaces the bytes of a file durably, bypassing the simulated process.
    *
-   * @param path - Path of the file.
    * @param bytes - The new content.
    */
   damage(path: string, bytes: Uint8Array): void {
     this.#contents.file(path).replace(bytes);
   }
 
-  /**
-   * Removes a file durably, bypassing the simulated process.
-   *
-   * @param path - Path of the file.
-   */
+  /** Removes a file durably, bypassing the simulated process. */
   lose(path: string): void {
     const { folder, name } = this.#contents.locate(path);
     folder.lose(name);

@@ -128,7 +128,6 @@ export interface ClusterModel extends Model<ClusterState, ClusterAction> {
  * - Time passes only through elections and heartbeats.
  * - There are no snapshots, reads or membership changes.
  *
- * @param engine - The engine to explore.
  * @param budget - Limits of the exploration.
  * @throws InvalidArgumentError when the budget is out of range.
  */

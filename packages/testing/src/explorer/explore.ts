@@ -13,7 +13,6 @@ export interface Property<State> {
   /**
    * Whether the property holds in a state.
    *
-   * @param state - The state.
    * @throws SimulationViolation instead of returning `false`, to describe the violation.
    */
   holds(state: State): boolean;
@@ -28,11 +27,7 @@ export interface Property<State> {
 export interface Model<State, Action> {
   /** Returns the initial states. */
   initial(): readonly State[];
-  /**
-   * Returns the actions that are possible in a state.
-   *
-   * @param state - The state.
-   */
+  /** Returns the actions that are possible in a state. */
   actions(state: State): Iterable<Action>;
   /**
    * Returns the state after an action.
@@ -48,7 +43,6 @@ export interface Model<State, Action> {
    * that differ only in the names of their parts, if initial states, actions and properties do not depend on these
    * names.
    *
-   * @param state - The state.
    * @param hash - The empty hash. The caller finishes it.
    */
   fold(state: State, hash: StateHash): void;
@@ -61,11 +55,7 @@ export interface Model<State, Action> {
    * checked, so every action should use up a limited budget.
    */
   readonly eventually?: readonly Property<State>[];
-  /**
-   * Whether to explore a state. Excluded states are neither counted nor checked. Default: all states are explored.
-   *
-   * @param state - The state.
-   */
+  /** Whether to explore a state. Excluded states are neither counted nor checked. Default: all states are explored. */
   within?(state: State): boolean;
 }
 
@@ -123,7 +113,6 @@ export interface Exploration<Action> extends ExploreProgress {
 /**
  * Explores all states of a model.
  *
- * @param model - The model.
  * @param options - Limits.
  * @returns The counts, and the shortest counterexample if there is one.
  *

@@ -37,11 +37,7 @@ export class StateHash {
     return this;
   }
 
-  /**
-   * Adds a string.
-   *
-   * @param value - The string.
-   */
+  /** Adds a string. */
   text(value: string): this {
     this.word(value.length);
     for (let position = 0; position < value.length; position++) this.word(value.charCodeAt(position));

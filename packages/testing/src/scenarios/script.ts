@@ -72,7 +72,6 @@ export function parseScenario(text: string): Scenario {
 /**
  * Formats a scenario with the results of its directives.
  *
- * @param scenario - The scenario.
  * @param outcomeOf - Returns the results of a directive as lines, without the indentation of the first level.
  * @returns The whole file.
  */

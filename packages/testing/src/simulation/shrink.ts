@@ -31,7 +31,6 @@ type Accepts = (script: Script) => boolean;
  * Reduces the script of a failed run.
  *
  * @param failing - The report of a run with a violation.
- * @param subject - The subject of this run.
  * @param options - Limits.
  */
 export function shrink<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output>(

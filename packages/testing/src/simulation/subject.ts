@@ -51,7 +51,6 @@ export interface CheckedEngine<Message extends EngineMessage> {
    * separately (Paxos). The simulator then checks votes and promises instead of log matching.
    *
    * @param hardState - The hard state on the node's disk.
-   * @param entry - The entry.
    * @returns `undefined` if the slot is decided and the disk no longer stores the vote's ballot.
    */
   voteBallot?(hardState: Uint8Array | undefined, entry: Entry): Term | undefined;
@@ -163,7 +162,6 @@ export interface Workload<Machine extends StateMachine<Output>, Input, Output> {
   /**
    * Checks an invariant of the state after every command.
    *
-   * @param machine - The state machine.
    * @returns Description of the violation, or `undefined`.
    */
   check?(machine: Machine): string | undefined;

@@ -45,12 +45,7 @@ export class ExchangeError extends SynodError {
   /** Whether the peer reported the failure. Otherwise this side detected it. */
   readonly remote: boolean;
 
-  /**
-   * @param peer - The peer.
-   * @param method - Name of the method.
-   * @param failure - The failure.
-   * @param details - Whether the peer reported the failure, and its cause.
-   */
+  /** @param details - Whether the peer reported the failure, and its cause. */
   constructor(
     peer: NodeId,
     method: string,
@@ -76,7 +71,6 @@ const permanentCodes: ReadonlySet<string> = new Set<ExchangeErrorCode>([
 /**
  * Returns a failure with effect `none`: the operation did not happen.
  *
- * @param code - Its code.
  * @param message - Text for logs.
  */
 export function definiteFailure(code: ExchangeErrorCode, message: string): Failure {
@@ -86,18 +80,13 @@ export function definiteFailure(code: ExchangeErrorCode, message: string): Failu
 /**
  * Returns a failure with effect `unknown`: the operation may have happened.
  *
- * @param code - Its code.
  * @param message - Text for logs.
  */
 export function indefiniteFailure(code: ExchangeErrorCode, message: string): Failure {
   return { code, message, effect: 'unknown', retryable: !permanentCodes.has(code) };
 }
 
-/**
- * Converts what a handler threw into the failure that is sent to the caller. Never throws.
- *
- * @param thrown - The thrown value.
- */
+/** Converts what a handler threw into the failure that is sent to the caller. Never throws. */
 export function failureOf(thrown: unknown): Failure {
   const message = describeThrown(thrown);
   try {

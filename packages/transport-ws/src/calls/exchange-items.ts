@@ -69,8 +69,6 @@ const nothing = new Uint8Array(0);
 /**
  * Writes the body of an item except for its payload, which comes last.
  *
- * @param writer - The writer.
- * @param item - The item.
  * @returns The payload; empty if the item has none.
  */
 export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Array {
@@ -94,7 +92,6 @@ export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Arra
 /**
  * Reads an item.
  *
- * @param tag - Its tag.
  * @param body - Its body; payloads are views of it.
  * @returns The item; `undefined` for an unknown tag.
  * @throws DecodeError when the body is not valid for the tag.

@@ -39,8 +39,6 @@ export class Exchange {
   /**
    * Handles a received item.
    *
-   * @param tag - Its tag.
-   * @param body - Its body.
    * @throws DecodeError when it is invalid, or not allowed in the current state.
    */
   receive(tag: number, body: Uint8Array): void {

@@ -64,7 +64,6 @@ export class IncomingCalls {
   /**
    * @param link - The connection.
    * @param clock - Clock for the deadlines.
-   * @param limits - The limits.
    * @param handlers - Handlers by name.
    * @param guard - Calls the listeners of the calls' abort signals.
    */
@@ -90,7 +89,6 @@ export class IncomingCalls {
   /**
    * Handles a call from the peer.
    *
-   * @param item - The call.
    * @throws DecodeError when a call with this id is already open.
    */
   receive(item: CallItem): void {
@@ -106,11 +104,7 @@ export class IncomingCalls {
     void this.#serve(item.id, call, handler);
   }
 
-  /**
-   * Handles the cancellation of a call by the caller. The call stays open until its handler ends.
-   *
-   * @param id - Its id.
-   */
+  /** Handles the cancellation of a call by the caller. The call stays open until its handler ends. */
   cancel(id: number): void {
     this.#open.get(id)?.abort(indefiniteFailure('CANCELLED', 'the caller cancelled the call'));
   }

@@ -166,7 +166,6 @@ function immediateFailure(remainingMs: number, signal: AbortSignal | undefined):
 /**
  * Returns the deadline for a call.
  *
- * @param options - The caller's options.
  * @param now - The current time of the clock.
  * @param defaultMs - Default timeout, in milliseconds.
  */
@@ -179,7 +178,6 @@ export function deadlineOf(options: CallOptions, now: number, defaultMs: number)
 /**
  * Returns the failure for a call to a peer that is not connected.
  *
- * @param peer - The peer.
  * @param lastFailure - Why the latest connection or attempt ended, if there was one.
  */
 export function notConnected(peer: NodeId, lastFailure: string | undefined): Failure {
@@ -227,7 +225,6 @@ export class CallTable<Call> {
   /**
    * Removes a call.
    *
-   * @param id - Its id.
    * @returns The call; `undefined` when it was already removed or never opened.
    */
   take(id: number): Call | undefined {

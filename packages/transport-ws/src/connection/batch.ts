@@ -12,7 +12,6 @@ export const exchangeFrameKind = 16;
 /**
  * Returns the number of bytes that a payload takes in a batch.
  *
- * @param group - Its group.
  * @param payloadBytes - Its length.
  */
 export function batchItemBytes(group: GroupId, payloadBytes: number): number {
@@ -23,7 +22,6 @@ export function batchItemBytes(group: GroupId, payloadBytes: number): number {
  * Adds a payload to the batch that is being written.
  *
  * @param writer - Writer that holds the batch.
- * @param group - The payload's group.
  * @param payload - The bytes. Copied.
  */
 export function writeBatchItem(writer: ByteWriter, group: GroupId, payload: Uint8Array): void {

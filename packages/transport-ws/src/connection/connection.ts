@@ -144,11 +144,7 @@ export class Connection implements ExchangeLink {
     return this.#socket.bufferedAmount;
   }
 
-  /**
-   * Returns the number of bytes queued in a lane.
-   *
-   * @param lane - The lane.
-   */
+  /** Returns the number of bytes queued in a lane. */
   queuedBytes(lane: Lane): number {
     return this.#outbox.queuedBytes(lane);
   }
@@ -156,9 +152,7 @@ export class Connection implements ExchangeLink {
   /**
    * Queues a payload on a connection that is up.
    *
-   * @param group - Its group.
    * @param payload - The bytes. Copied.
-   * @param lane - Its lane.
    */
   send(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
     return this.#outbox.push(group, payload, lane);
@@ -176,7 +170,6 @@ export class Connection implements ExchangeLink {
   /**
    * Queues an item of a call. See {@link ExchangeLink.push}.
    *
-   * @param item - The item.
    * @param bound - Whether the item may be refused.
    */
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
@@ -439,7 +432,6 @@ export class Heartbeat {
   #cancel: () => void;
 
   /**
-   * @param clock - The clock.
    * @param periodMs - Milliseconds between heartbeats.
    * @param callbacks - The connection.
    */
@@ -489,7 +481,6 @@ type CloseMode = keyof typeof closeCode | 'cut';
  * Describes why the other end closed the connection, for logs.
  *
  * @param code - The close code.
- * @param reason - The close reason.
  */
 function describeClose(code: number, reason: Uint8Array): string {
   if (code === abnormalCloseCode) return 'the connection broke';

@@ -47,7 +47,6 @@ export class FairBacklog {
   /**
    * Adds a payload to its group's queue, or refuses it.
    *
-   * @param group - Its group.
    * @param payload - The bytes. Copied.
    * @param freeBytes - Free space of the lane; negative when more than its limit is queued.
    * @param laneBytesMax - The lane's limit.

@@ -99,7 +99,6 @@ export class LaneQueue {
   /**
    * Adds a payload at the end, or refuses it.
    *
-   * @param group - Its group.
    * @param payload - The bytes, at most {@link payloadBytesMaxOf} long. Copied.
    */
   push(group: GroupId, payload: Uint8Array): Exclude<PushResult, 'too-large'> {

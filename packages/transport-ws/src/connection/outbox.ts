@@ -71,11 +71,7 @@ export class Outbox {
     };
   }
 
-  /**
-   * Returns the number of bytes queued in a lane.
-   *
-   * @param lane - The lane.
-   */
+  /** Returns the number of bytes queued in a lane. */
   queuedBytes(lane: OutboxLane): number {
     return this.#lanes[lane].queuedBytes;
   }
@@ -83,9 +79,7 @@ export class Outbox {
   /**
    * Queues a payload, or refuses it.
    *
-   * @param group - Its group.
    * @param payload - The bytes. Copied.
-   * @param lane - Its lane.
    */
   push(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
     const result = this.#lanes[lane].push(group, payload);
@@ -108,11 +102,7 @@ export class Outbox {
     return result;
   }
 
-  /**
-   * Resolves with `true` once a lane is at most half full, or with `false` when the connection ends.
-   *
-   * @param lane - The lane.
-   */
+  /** Resolves with `true` once a lane is at most half full, or with `false` when the connection ends. */
   room(lane: OutboxLane): Promise<boolean> {
     if (this.#closed || this.#lanes[lane].hasRoom) return Promise.resolve(!this.#closed);
     return new Promise((resolve) => this.#waiting[lane].push(resolve));

@@ -52,7 +52,6 @@ export class PeerLink {
   #stopped = true;
 
   /**
-   * @param peer - The peer.
    * @param address - The address on which it listens; empty for a client.
    * @param settings - Limits, clock and randomness.
    * @param owner - The transport.
@@ -141,7 +140,6 @@ export class PeerLink {
    * the new one.
    *
    * @param connection - The connection that received the hello.
-   * @param hello - The hello.
    */
   admit(connection: Connection, hello: PeerHello): Promise<HelloRefusal | undefined> {
     if (this.#pending !== connection) {
@@ -177,7 +175,6 @@ export class PeerLink {
   /**
    * Removes a connection that ended.
    *
-   * @param connection - The connection.
    * @returns Whether it was the peer's established connection.
    */
   release(connection: Connection): boolean {
@@ -208,7 +205,6 @@ export class PeerLink {
   /**
    * Records whether a payload was dropped.
    *
-   * @param lane - Its lane.
    * @param reason - Why it was dropped; `undefined` if it was sent.
    * @returns Whether this is the first of a run of drops, which is reported as an event.
    */

@@ -86,11 +86,7 @@ export type HandshakeFrame =
   | { readonly type: 'proof'; readonly proof: Uint8Array }
   | { readonly type: 'refuse'; readonly refusal: HelloRefusal };
 
-/**
- * Encodes a hello.
- *
- * @param hello - The hello.
- */
+/** Encodes a hello. */
 export function sealHello(hello: Hello): Uint8Array {
   return seal((writer) => {
     writer.u8(frameKind.hello);

@@ -55,7 +55,6 @@ export class TlsIdentity {
 
   /**
    * @param tls - Keys and certificates.
-   * @param id - This node.
    * @throws InvalidArgumentError when they cannot be read, do not match or do not name this node.
    */
   constructor(tls: TransportTls, id: NodeId) {
@@ -84,7 +83,6 @@ export class TlsIdentity {
    * Opens a connection to a peer. Terminates it if the certificate of the other end does not name that peer.
    *
    * @param address - Its address, as `wss://host:port`.
-   * @param peer - The peer.
    * @param onWrongCertificate - Called with the reason if the certificate does not name the peer.
    */
   connect(address: string, peer: NodeId, onWrongCertificate: (reason: string) => void): TLSSocket {
@@ -146,7 +144,6 @@ export class TlsIdentity {
  * Returns whether a certificate names a node, by the rule described at the top of this file.
  *
  * @param certificate - A certificate that was verified against the authorities.
- * @param id - A node.
  */
 export function certificateNames(certificate: X509Certificate, id: NodeId): boolean {
   // Node ids must match exactly, but OpenSSL ignores case and treats a leading dot as "any subdomain".

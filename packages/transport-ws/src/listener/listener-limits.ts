@@ -81,10 +81,7 @@ export class HandshakeRate {
   readonly #byAddress = new Map<string, TokenBucket>();
   readonly #trusted = new Set<string>();
 
-  /**
-   * @param limits - The rate limits.
-   * @param nowMs - The current time.
-   */
+  /** @param nowMs - The current time. */
   constructor(limits: HandshakeRateLimits, nowMs: number) {
     this.#limits = limits;
     this.#all = new TokenBucket(limits.handshakesPerSecond, limits.handshakeBurst, nowMs);
@@ -171,7 +168,6 @@ export class PendingHandshakes {
   readonly #connections = new Map<string, { readonly socket: Socket; readonly cancel: () => void }>();
 
   /**
-   * @param clock - The clock.
    * @param connectionsMax - Maximum number of connections.
    * @param timeoutMs - Time limit for a connection to send a valid hello, in milliseconds.
    * @param onRejected - Called for each connection that is closed, with the reason.
@@ -193,11 +189,7 @@ export class PendingHandshakes {
     return this.#connections.size;
   }
 
-  /**
-   * Adds an accepted connection.
-   *
-   * @param socket - The socket.
-   */
+  /** Adds an accepted connection. */
   add(socket: Socket): void {
     const remote = remoteOf(socket);
     if (this.#connections.size >= this.#connectionsMax) this.#closeOldest();
@@ -242,11 +234,7 @@ export class PendingHandshakes {
   }
 }
 
-/**
- * Returns the address and port of the other end of an accepted connection, as `address:port`.
- *
- * @param socket - The socket.
- */
+/** Returns the address and port of the other end of an accepted connection, as `address:port`. */
 export function remoteOf(socket: Socket): string {
   return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
 }

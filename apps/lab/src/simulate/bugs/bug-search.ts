@@ -23,7 +23,6 @@ const cpuSecondsMax = 60;
 /**
  * Searches for a bug.
  *
- * @param bug - The bug.
  * @param given - Options of the runs. Those of the bug take precedence.
  * @param firstSeed - The seed to start with.
  */
@@ -46,8 +45,6 @@ export async function searchBug(bug: PlantedBug, given: RunOptions, firstSeed = 
 /**
  * Searches for each bug and prints a table in Markdown.
  *
- * @param bugs - The bugs.
- * @param options - Options of the runs.
  * @param file - Also writes the table to this file, as a page of the documentation.
  * @returns Exit code: 1 when a bug was not found.
  */

@@ -32,7 +32,6 @@ export interface PlantedBug {
 /**
  * Returns a bug by its name.
  *
- * @param name - Name of the bug.
  * @param bank - The bugs to search.
  * @throws Error listing all bugs when there is none with this name.
  */
@@ -55,7 +54,6 @@ export interface SourceChange {
 /**
  * Returns a function that defines bugs in a package, each by its name, its description and its changes.
  *
- * @param packageName - Name of the package.
  * @param entry - Entry file in the package's source.
  * @param partsOf - Selects the component from the changed package.
  * @param options - Options of the runs that use this component.
@@ -83,7 +81,6 @@ export const inRaft = bugsIn<typeof import('@synod/raft')>('@synod/raft', 'index
 /**
  * Builds and loads a package with changes.
  *
- * @param packageName - Name of the package.
  * @param entry - Entry file in the package's source.
  * @param changes - The changes, in this package or in packages that it imports.
  * @throws Error when a text does not occur exactly once in its file: the source has changed, and the planted bug must

@@ -265,7 +265,6 @@ function row(situation: string, engine: string, each: readonly PartialRun[]): st
 /**
  * Runs a situation once.
  *
- * @param situation - The situation.
  * @param subject - The engine and its state machine. Its election timeout must be longer than 8 ticks.
  * @param seed - Seed of the run. It also shifts the time at which the links fail relative to the nodes' clocks.
  */

@@ -70,9 +70,6 @@ export function runtimeSimulation(options: RunOptions): Simulation {
 /**
  * Runs a script.
  *
- * @param script - The script.
- * @param engine - The engine.
- * @param options - Options of the run.
  * @param parts - Components that replace the shipped ones.
  */
 export function runRuntimeOn(

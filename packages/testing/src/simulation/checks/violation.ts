@@ -77,10 +77,7 @@ export class SimulationViolation extends SynodError {
   /** Name of the invariant. */
   readonly invariant: InvariantName;
 
-  /**
-   * @param invariant - Name of the invariant.
-   * @param message - Description of the violation, with the nodes, terms and indexes concerned.
-   */
+  /** @param message - Description of the violation, with the nodes, terms and indexes concerned. */
   constructor(invariant: InvariantName, message: string) {
     super({ code: 'SIMULATION_VIOLATION', message: `${invariant}: ${message}` });
     this.invariant = invariant;

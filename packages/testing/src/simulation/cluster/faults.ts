@@ -322,7 +322,6 @@ function withTarget(fault: PlainFault, it: NodeId): PlainFault {
  * bug. Faults at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit
  * that window every time.
  *
- * @param event - An event of an engine.
  * @param isLeader - Whether the node of this engine is the leader.
  */
 function triggerOf(event: EngineEvent, isLeader: boolean): Trigger | undefined {

@@ -290,7 +290,6 @@ export function allNodeIds({ nodes, spares = 0 }: Pick<Script, 'nodes' | 'spares
 /**
  * Parses a script in JSON.
  *
- * @param text - The JSON text.
  * @throws DecodeError when the text is not a valid script.
  */
 export function parseScript(text: string): Script {
@@ -346,11 +345,7 @@ function isTriggeredFault(triggered: object): boolean {
   );
 }
 
-/**
- * Describes a script as lines of text.
- *
- * @param script - The script.
- */
+/** Describes a script as lines of text. */
 export function describeScript(script: Script): readonly string[] {
   const { conditions, spares = 0 } = script;
   const lines = [
