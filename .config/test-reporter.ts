@@ -1,4 +1,4 @@
-// The vitest reporter of `npm test`. It prints a line of progress for each tenth of the test files, and the details of
+// The vitest reporter of `npm test`. It prints a line of progress at regular intervals, and the details of
 // failures. For the final report of test.mjs, it writes the outcome to a file, with the duration of each test file.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -28,11 +28,13 @@ interface Failure {
   readonly command: string;
 }
 
+const progressEveryMs = 20_000;
 const { group, file, startedAt }: Settings = JSON.parse(process.env.SYNOD_REPORT ?? '{}');
 
 export default class TestReporter extends MinimalReporter {
   #filesTotal = 0;
   #filesDone = 0;
+  #timer: NodeJS.Timeout | undefined;
 
   // Leaves out vitest's banner.
   override onInit(vitest: Vitest): void {
@@ -46,14 +48,12 @@ export default class TestReporter extends MinimalReporter {
     super.onTestRunStart(specifications);
     this.#filesTotal = specifications.length;
     this.#progress();
+    this.#timer = setInterval(() => this.#progress(), progressEveryMs).unref();
   }
 
   override onTestModuleEnd(module: TestModule): void {
     super.onTestModuleEnd(module);
-    const tenths = () => Math.floor((10 * this.#filesDone) / this.#filesTotal);
-    const before = tenths();
     this.#filesDone += 1;
-    if (tenths() > before) this.#progress();
   }
 
   override onTestRunEnd(
@@ -61,16 +61,15 @@ export default class TestReporter extends MinimalReporter {
     errors: readonly SerializedError[],
     reason: TestRunEndReason,
   ): void {
+    clearInterval(this.#timer);
+    this.#progress();
     super.onTestRunEnd(modules, errors, reason);
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const outcome = {
       passed: tests.filter((test) => test.result().state === 'passed').length,
       failures: [...modules.flatMap(failuresOf), ...errors.map(failureOutsideTests)],
       skipped: tests.flatMap(skipReason),
-      durationsMs: modules.map((module) => [
-        module.relativeModuleId,
-        Math.round(module.diagnostic().duration),
-      ]),
+      durationsMs: modules.map((module) => [module.relativeModuleId, durationOf(module)]),
     };
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, JSON.stringify(outcome));
@@ -80,6 +79,11 @@ export default class TestReporter extends MinimalReporter {
     const seconds = String(Math.round((Date.now() - startedAt) / 1000)).padStart(4);
     this.log(`${seconds} s  ${group}: ${this.#filesDone} of ${this.#filesTotal} files`);
   }
+}
+
+function durationOf(module: TestModule): number {
+  const { collectDuration, duration } = module.diagnostic();
+  return Math.round(collectDuration + duration);
 }
 
 /** Returns the failed tests of a file, and the errors of its imports and hooks. */

@@ -18,7 +18,7 @@ const checks = {
   docs: '@synod/docs#docs',
 };
 /** The projects of vitest.config.ts in each group of tests. */
-const groups = { tests: ['unit', 'simulations', 'smoke'], processes: ['e2e*'] };
+const groups = { tests: ['unit', 'simulations', 'smoke'], processes: ['processes*'] };
 const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
 const quickChecks = [...checksOfSource, 'simulation'];
 
@@ -42,6 +42,8 @@ const startedAt = Date.now();
 const { names, options } = readArguments();
 /** What has run so far. A failure is { title, command }, and `skipped` has the reason for each skipped test. */
 const outcome = { passed: 0, failures: [], skipped: [], logs: [] };
+/** Turbo reports a task again in each later run that depends on it. */
+const countedTasks = new Set();
 
 if (options.long) process.env.SYNOD_LONG = '1';
 await setup();
@@ -94,7 +96,9 @@ async function runTasks(label, tasks, concurrency) {
   const files = fs.existsSync(summaries) ? fs.readdirSync(summaries) : [];
   const ran = files
     .flatMap((file) => readJson(path.join(summaries, file)).tasks)
-    .filter(({ command, execution }) => command !== '<NONEXISTENT>' && execution);
+    .filter(({ command, execution }) => command !== '<NONEXISTENT>' && execution)
+    .filter(({ taskId, execution }) => execution.exitCode !== 0 || !countedTasks.has(taskId));
+  for (const { taskId } of ran) countedTasks.add(taskId);
   const failed = ran.filter(({ execution }) => execution.exitCode !== 0);
   outcome.passed += ran.length - failed.length;
   outcome.failures.push(...failed.map(failureOfTask));
@@ -120,6 +124,7 @@ async function runTests(group) {
   const flags = ['--config=.config/vitest.config.ts', '--reporter=./.config/test-reporter.ts'];
   flags.push(...groups[group].map((project) => `--project=${project}`));
   const settings = { SYNOD_REPORT: JSON.stringify({ group, file, startedAt }) };
+  if (!process.stdout.isTTY) settings.NO_COLOR = '1';
   const code = await pnpm(['exec', 'vitest', 'run', ...flags], settings);
   stopIfInterrupted(code);
   const written = fs.existsSync(file);

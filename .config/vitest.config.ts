@@ -1,5 +1,5 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
-// `simulations` and `e2e` (whole programs as real processes) use the build output.
+// the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { constantExports } from './constant-exports.ts';
@@ -12,26 +12,48 @@ const wholePrograms = [
   '{packages,apps}/*/test/**/*.e2e.test.ts',
   'docs/test/**/*.test.ts',
 ];
-
-/** One short path through each product. Of the tests of whole programs, only these are part of a plain `npm test`. */
+/** One short path through each product. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
-const simulations = ['apps/lab/src/simulate/*/*.test.ts', 'packages/raft/test/simulation/*.test.ts'];
-const timed = ['apps/cluster/test/balancing.test.ts', 'apps/lab/test/*.test.ts'];
+const simulations = [
+  'apps/lab/src/simulate/*/*.test.ts',
+  'packages/raft/test/simulation/*.test.ts',
+  'docs/test/{raft-and-paxos,simulation-tables,where-to-change-what}.test.ts',
+];
+
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
-const long = ['apps/cluster/test/overwrites.test.ts', 'apps/lab/test/attacks.test.ts'];
-const skipped = isLong ? never : [...never, ...long];
+const attacks = 'apps/lab/test/attacks.test.ts';
+const notNow = isLong ? [] : ['apps/cluster/test/overwrites.test.ts'];
 const onBothEngines = isLong
-  ? 'cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,telemetry'
-  : 'faults,graceful-stop';
-const dashboardOnBothEngines = ['apps/dashboard/test/{faults,members,real-cluster}.test.ts'];
-/** Simulations allocate many short-lived objects, so they run faster with fewer garbage collections. */
-const largeYoungGeneration = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
-/** Settings of all projects that start processes. */
+  ? [
+      'apps/cluster/test/{cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,smoke,telemetry}.test.ts',
+      'apps/dashboard/test/{faults,members,real-cluster}.test.ts',
+    ]
+  : ['apps/cluster/test/{faults,graceful-stop}.test.ts'];
+
+/** Settings of the projects that run within the test process. Their timeouts only catch tests that hang. */
+const inProcess = {
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+  // Tests with real sockets and timers often wait, so a third worker keeps two cores busy.
+  maxWorkers: 3,
+  // Test files share a process, because reloading and JIT-compiling the packages for each file would take longer than
+  // running its tests.
+  isolate: false,
+  execArgv: [
+    // Simulations allocate many short-lived objects, so they run faster with fewer garbage collections.
+    '--min-semi-space-size=64',
+    '--max-semi-space-size=64',
+    // Tests provoke these warnings on purpose. Listeners of the event `warning` still get them.
+    '--disable-warning=SynodWarning',
+    '--disable-warning=UNDICI-FETCH-patch',
+  ],
+};
+/** Settings of the projects that start processes. Real clusters often wait, so more files than cores run at once. */
 const processes = {
   testTimeout: 120_000,
   hookTimeout: 120_000,
-  maxWorkers: 3,
+  maxWorkers: 4,
   sequence: { groupOrder: 1 },
 };
 
@@ -46,6 +68,7 @@ export default defineConfig({
   ssr: { resolve: { conditions: sourceFirst, externalConditions: sourceFirst } },
   test: {
     restoreMocks: true,
+    expect: { poll: { timeout: 30_000 } },
     server: { deps: { inline: [/^@synod\//] } },
     coverage: {
       provider: 'v8',
@@ -59,16 +82,8 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
+          ...inProcess,
           runner: fileURLToPath(new URL('property-runner.ts', import.meta.url)),
-          // This timeout is only meant to catch tests that hang. It is generous because a test can take ten times as
-          // long as usual on a busy machine.
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-          maxWorkers: 2,
-          execArgv: largeYoungGeneration,
-          // Test files share a process, because reloading and JIT-compiling the packages for each file would take
-          // longer than running its tests.
-          isolate: false,
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
           exclude: [...never, ...wholePrograms, ...simulations],
         },
@@ -77,51 +92,39 @@ export default defineConfig({
         // Long simulations run on the built packages, because vitest makes every call between source files slower.
         test: {
           name: 'simulations',
+          ...inProcess,
           root,
           server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
-          testTimeout: 60_000,
-          maxWorkers: 2,
-          execArgv: largeYoungGeneration,
-          isolate: false,
           include: simulations,
         },
       },
       { extends: true, test: { name: 'smoke', ...processes, include: smoke, exclude: never } },
       {
-        // Runs after the unit tests. Real clusters mostly wait for elections and disks, so several files run at once.
         extends: true,
         test: {
-          name: 'e2e',
+          name: 'processes',
           ...processes,
           include: wholePrograms,
-          exclude: [...skipped, ...timed, ...smoke],
+          exclude: [...never, ...smoke, ...simulations, ...notNow, attacks],
         },
       },
       {
-        // The same tests with the other engine.
         extends: true,
         test: {
-          name: 'e2e-paxos',
+          name: 'processes-paxos',
+          ...processes,
           env: { SYNOD_ENGINE: 'paxos' },
-          ...processes,
-          include: [
-            `apps/cluster/test/{${onBothEngines}}.test.ts`,
-            ...(isLong ? dashboardOnBothEngines : []),
-          ],
-          exclude: never,
+          include: onBothEngines,
         },
       },
       {
-        // Tests that compare times of real processes. They run last and one at a time.
+        // The attacks use all the processor time that they can get, so they run last and alone.
         extends: true,
         test: {
-          name: 'e2e-timed',
+          name: 'processes-attacks',
           ...processes,
-          maxWorkers: 1,
-          fileParallelism: false,
           sequence: { groupOrder: 2 },
-          include: timed,
-          exclude: skipped,
+          include: isLong ? [attacks] : [],
         },
       },
     ],
