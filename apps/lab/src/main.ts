@@ -27,7 +27,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     load: () => import('./etcd/command.js'),
   },
   histories: {
-    summary: 'check recorded client histories for linearizability',
+    summary: 'check recorded client histories for linearizability (also: npm run histories)',
     load: () => import('./histories/command.js'),
   },
   simulate: {

@@ -1,4 +1,4 @@
-/** Routes of the gateway that inject and heal faults. The JSON documents are described in fault-documents.ts. */
+/** Routes of the gateway that inject and heal faults. The JSON documents are described in rest-documents.ts. */
 import type { NodeId } from '@synod/core';
 import { checkHost, checkOrigin } from '../http/client-access.js';
 import type { EventFeed } from '../http/event-feed.js';
