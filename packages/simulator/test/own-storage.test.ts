@@ -14,7 +14,7 @@ async function findingWith(storage: OpenStorage) {
 it('detects a storage that loses its data at a restart', async () => {
   expect(
     await findingWith(async () => new MemoryNodeStorage('00112233445566778899aabbccddeeff')),
-  ).toBeDefined();
+  ).toMatchObject({ rule: 'history' });
 });
 
 it('detects a storage that refuses an intact disk', async () => {
