@@ -74,7 +74,7 @@ test('without a majority, only serializable reads succeed, and streams that requ
   await Promise.all(etcd.nodes.slice(1).map((node) => node.stop()));
   expect(await call('kv/range', { key })).toMatchObject({ code: 14 });
   expect(await call('kv/put', { key })).toMatchObject({ code: 14 });
-  expect(await call('kv/range', { key, serializable: true })).toHaveProperty('header');
+  expect(await jsonClient(etcd)('kv/range', { key, serializable: true })).toHaveProperty('header');
   expect((await fetch(`${etcd.endpoint}/health`)).status).toBe(503);
   await eventually(() =>
     expect(messages.at(-1)).toMatchObject({ error: { message: 'etcdserver: no leader' } }),

@@ -63,9 +63,10 @@ describe('a call', () => {
     b.transport.handle('branch', ({ from, deadline }) =>
       b.transport.call(from, 'leaf', bytesOf(''), { deadline }),
     );
-    expect(textOf(await a.transport.call('b', 'branch', bytesOf(''), { timeoutMs: 2000 }))).toBe('leaf');
-    expect(budgetMs).toBeGreaterThan(1000);
-    expect(budgetMs).toBeLessThanOrEqual(2000);
+    expect(textOf(await a.transport.call('b', 'branch', bytesOf(''), { timeoutMs: 60_000 }))).toBe('leaf');
+    // More than the default timeout of a call.
+    expect(budgetMs).toBeGreaterThan(30_000);
+    expect(budgetMs).toBeLessThanOrEqual(60_000);
   });
 
   it('that times out fails with unknown effect, and aborts the signal of its handler', async () => {

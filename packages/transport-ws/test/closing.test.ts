@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
+import { ManualClock } from '@synod/core/memory';
 import { reservePorts } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
@@ -100,14 +101,19 @@ describe('close', () => {
   });
 
   it('does not wait long for a peer that does not respond', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const clock = new ManualClock();
+    const b = await startNode('b', {
+      peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+      clock: new ManualClock(),
+    });
     const proxy = await NetworkProxy.startBefore(portOf(b));
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }] });
+    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], clock });
     await untilUp(a, 'b');
     proxy.dropData();
-    const startedAt = performance.now();
-    await a.transport.close();
-    expect(performance.now() - startedAt).toBeLessThan(3000);
+    const closing = a.transport.close();
+    await nextTurn();
+    clock.advance(1000);
+    await closing;
     proxy.close();
   });
 

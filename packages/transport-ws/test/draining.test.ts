@@ -1,5 +1,6 @@
+import { ManualClock } from '@synod/core/memory';
 import { afterEach, describe, expect, it } from 'vitest';
-import { bytesOf, closeNodes, failureOf, startPair } from './test-node.js';
+import { bytesOf, closeNodes, failureOf, nextTurn, startPair } from './test-node.js';
 
 afterEach(closeNodes);
 
@@ -33,7 +34,8 @@ describe('close with drainMs', () => {
   });
 
   it('ends at its deadline, when open calls fail with unknown effect', async () => {
-    const { a, b } = await startPair();
+    const clock = new ManualClock();
+    const { a, b } = await startPair({ clock });
     let call: Promise<unknown> | undefined;
     await new Promise<void>((begun) => {
       b.transport.handle('never', () => {
@@ -42,20 +44,22 @@ describe('close with drainMs', () => {
       });
       call = failureOf(a.transport.call('b', 'never', bytesOf('')));
     });
-    const began = performance.now();
-    await b.transport.close({ drainMs: 100 });
-    expect(performance.now() - began).toBeGreaterThan(95);
-    expect(performance.now() - began).toBeLessThan(3000);
+    const closing = b.transport.close({ drainMs: 100 });
+    await nextTurn();
+    clock.advance(99);
+    await nextTurn();
+    expect(b.transport.connected()).toEqual(['a']);
+    clock.advance(1);
+    await closing;
     expect(await call).toMatchObject({ code: 'PEER_LOST', effect: 'unknown' });
   });
 
   it('ends as soon as nothing is open, and rejects invalid values', async () => {
-    const { a, b } = await startPair();
+    // This clock stands still, so no timeout can end the wait.
+    const { a, b } = await startPair({ clock: new ManualClock() });
     for (const drainMs of [-1, 0.5, 2 ** 31])
       expect(await failureOf(a.transport.close({ drainMs }))).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(a.transport.connected()).toEqual(['b']);
-    const began = performance.now();
     await Promise.all([a.transport.close({ drainMs: 60_000 }), b.transport.close({ drainMs: 60_000 })]);
-    expect(performance.now() - began).toBeLessThan(5000);
   });
 });

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { Random } from '@synod/core';
+import { ManualClock } from '@synod/core/memory';
 import { sealFrame } from '@synod/integrity';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
@@ -134,7 +135,8 @@ describe('an unauthenticated client', () => {
   });
 
   it('that does not finish the handshake is disconnected after the timeout', async () => {
-    const b = await startNode('b', { peers, limits: { handshakeTimeoutMs: 200 } });
+    const clock = new ManualClock();
+    const b = await startNode('b', { peers, limits: { handshakeTimeoutMs: 200 }, clock });
     const silent = await rawConnection(b);
     const silentClosed = once(silent, 'close');
     const halfRequest = await rawConnection(b);
@@ -142,7 +144,10 @@ describe('an unauthenticated client', () => {
     halfRequest.write('GET / HTTP/1.1\r\nHost: x\r\n');
     const upgraded = await RawPeer.connect(urlOf(b));
     const greeted = await RawPeer.connect(urlOf(b));
+    expect(b.transport.stats().pendingHandshakes).toBe(4);
     greeted.socket.send(sealHello(helloOfA()));
+    await b.recorder.until(() => b.recorder.all('admit').length === 1);
+    clock.advance(200);
     await Promise.all([silentClosed, halfRequestClosed, upgraded.closed, greeted.closed]);
     while (b.transport.stats().pendingHandshakes > 0) await nextTurn();
     expect(b.transport.connected()).toEqual([]);

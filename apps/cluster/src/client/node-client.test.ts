@@ -30,7 +30,7 @@ async function listen(onConnection: (socket: net.Socket) => void): Promise<numbe
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-const put = { method: 'PUT', target: '/v1/kv/a', body: Buffer.from('b'), timeoutMs: 300 };
+const put = { method: 'PUT', target: '/v1/kv/a', body: Buffer.from('b'), timeoutMs: 60_000 };
 
 const authority = createAuthority({ name: 'test', days: 1 });
 const ca = Buffer.from(authority.cert);
@@ -67,7 +67,7 @@ describe('a request to a server', () => {
       ...issue(),
     });
     resources.push(client);
-    const send = async () => (await client.send({ ...put, timeoutMs: 5_000 })).status;
+    const send = async () => (await client.send(put)).status;
     expect(await send()).toBe(200);
     expect(() => client.renew({ ca, cert: issue().cert, key: issue().key })).toThrow();
     expect(await send()).toBe(200);
@@ -93,8 +93,11 @@ describe('a request to a node', () => {
   });
 
   it('that times out after it was sent has an unknown effect', async () => {
-    const port = await listen((socket) => socket.on('data', () => {}).on('end', () => socket.end()));
-    await expect(clientOf(port).send(put)).rejects.toMatchObject({
+    // Only the first request is answered. It opens the connection, so that the second is sent at once.
+    const answer = 'HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n';
+    const client = clientOf(await listen((socket) => socket.once('data', () => socket.write(answer))));
+    await client.send({ method: 'GET', target: '/', timeoutMs: put.timeoutMs });
+    await expect(client.send({ ...put, timeoutMs: 300 })).rejects.toMatchObject({
       effect: 'unknown',
       message: expect.stringContaining('no response within 300 ms'),
     });
@@ -110,7 +113,7 @@ describe('a request to a node', () => {
     const port = await listen((socket) => socket.on('data', () => {}).on('end', () => socket.end()));
     const client = clientOf(port);
     const blocking = [client.send({ ...put, timeoutMs: 1_000 }), client.send({ ...put, timeoutMs: 1_000 })];
-    await expect(client.send(put)).rejects.toMatchObject({ effect: 'none' });
+    await expect(client.send({ ...put, timeoutMs: 300 })).rejects.toMatchObject({ effect: 'none' });
     for (const blocked of blocking) await expect(blocked).rejects.toMatchObject({ effect: 'unknown' });
   });
 

@@ -1,5 +1,5 @@
 import * as net from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { HttpServer } from './http-server.js';
 
 const servers: HttpServer[] = [];
@@ -67,16 +67,15 @@ describe('connections above connectionsMax', () => {
   });
 
   it('are reset if all others have requests in flight', async () => {
-    const hang = { method: 'GET', path: '/hang', handler: () => new Promise<never>(() => {}) } as const;
-    const server = new HttpServer([hang], { connectionsMax: 3 });
+    const handler = vi.fn(() => new Promise<never>(() => {}));
+    const server = new HttpServer([{ method: 'GET', path: '/hang', handler }], { connectionsMax: 3 });
     const port = await serve(server);
     const controller = new AbortController();
     const hanging = [1, 2, 3].map(() =>
       fetch(`http://127.0.0.1:${port}/hang`, { signal: controller.signal }).catch(() => {}),
     );
-    await expect.poll(() => server.connections).toBe(3);
-    // The connections are counted before their requests have arrived, so this waits for the requests.
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await expect.poll(() => handler.mock.calls.length).toBe(3);
+    expect(server.connections).toBe(3);
     await expect(fetch(`http://127.0.0.1:${port}/hang`)).rejects.toThrow();
     expect(server.refusals.CONNECTIONS_EXHAUSTED).toBe(1);
     controller.abort();
