@@ -29,7 +29,7 @@ export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js
 export type { Failure } from './calls/exchange-items.js';
 export type { CallHandler, IncomingCall } from './calls/incoming-calls.js';
 export type { CallOptions } from './calls/outgoing-calls.js';
-export type { DropReason, RejectReason, TransportEvent } from './events.js';
+export { type DropReason, type RejectReason, rejectReasons, type TransportEvent } from './events.js';
 export type { Pem, TransportTls } from './handshake/transport-tls.js';
 export { TransportListenError } from './listener/listener.js';
 export type { HandshakeRateLimits } from './listener/listener-limits.js';
