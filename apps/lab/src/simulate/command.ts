@@ -2,7 +2,7 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import { faultKinds } from '@synod/testing/simulation';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { oneOf, parseCount, parseSeeds } from '../flags.js';
 import { searchBugs } from './bugs/bug-search.js';
 import { bugNamed } from './bugs/planted-bug.js';
@@ -50,7 +50,9 @@ function readFlags(argv: readonly string[]): Flags {
     )
     .option('--explore', 'explores all states of a small cluster instead; has its own --help')
     .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
-    .option('--seeds <first..last>', 'seeds to run', parseSeeds, [1, 100] as const)
+    .addOption(
+      new Option('--seeds <first..last>', 'seeds to run').argParser(parseSeeds).default([1, 100], '1..100'),
+    )
     .option('--virtual-seconds <count>', 'runs seeds until their virtual time adds up to this', parseCount)
     .option(
       '--faults <list>',
