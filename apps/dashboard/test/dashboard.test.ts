@@ -136,9 +136,16 @@ describe('the page', () => {
     const dist = fileURLToPath(new URL('../dist', import.meta.url));
     const sizeOf = (files: readonly string[]) =>
       files.reduce((sum, file) => sum + gzipSync(fs.readFileSync(path.join(dist, file))).length, 0);
-    const all = fs
+    const files = fs
       .readdirSync(dist, { recursive: true, encoding: 'utf8' })
       .filter((file) => path.extname(file) !== '');
+    // Follows the references from the page, because restoring a build from turbo's cache leaves older files in dist.
+    const all = ['index.html'];
+    for (const file of all) {
+      const text = fs.readFileSync(path.join(dist, file), 'utf8');
+      all.push(...files.filter((other) => !all.includes(other) && text.includes(path.basename(other))));
+    }
+    expect(all).toContainEqual(expect.stringMatching(/playground.*[.]js$/));
     const page = await open();
     await card(page, 'n1').waitFor();
     const requested = await page.evaluate(() =>
