@@ -41,7 +41,7 @@ const alerts = alertDefinitions.map((alert) => ({
 }));
 let prometheusUrl: string;
 
-describe.runIf(process.env.SYNOD_LONG)('alerts of synod node', () => {
+describe.runIf(process.env.SYNOD_LONG)('alerts of synod node (needs --long)', () => {
   let cluster: IncidentCluster;
   const signal = (ids: readonly string[], name: NodeJS.Signals) =>
     ids.map((id) => cluster.programs.get(id)?.child.kill(name));
@@ -111,7 +111,7 @@ describe.runIf(process.env.SYNOD_LONG)('alerts of synod node', () => {
   });
 });
 
-describe.runIf(process.env.SYNOD_LONG)('alerts of synod etcd', () => {
+describe.runIf(process.env.SYNOD_LONG)('alerts of synod etcd (needs --long)', () => {
   const link = { delayMs: 0, flipsBits: false };
   let directory: string;
   let url: string;

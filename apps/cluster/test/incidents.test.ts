@@ -16,13 +16,16 @@ import { type Incident, incidents } from './incidents.js';
 const patience = { timeout: 45_000, interval: 500 };
 const { SYNOD_LONG, SYNOD_INCIDENTS_DIR } = process.env;
 
-describe.skipIf(SYNOD_LONG === undefined).each(['raft', 'paxos'])('synod explain with %s', (engine) => {
-  for (const incident of incidents)
-    it(`names the cause: ${incident.name}`, { timeout: 240_000 }, async (context) => {
-      if (incident.needs !== undefined) context.skip(`needs ${incident.needs}`);
-      await run(incident, engine);
-    });
-});
+describe.skipIf(SYNOD_LONG === undefined).each(['raft', 'paxos'])(
+  'synod explain with %s (needs --long)',
+  (engine) => {
+    for (const incident of incidents)
+      it(`names the cause: ${incident.name}`, { timeout: 240_000 }, async (context) => {
+        if (incident.needs !== undefined) context.skip(`needs ${incident.needs}`);
+        await run(incident, engine);
+      });
+  },
+);
 
 async function run({ name, code, cause, inject, mend }: Incident, engine: string): Promise<void> {
   const directory = SYNOD_INCIDENTS_DIR ?? (await temporaryDirectory('incident'));

@@ -363,7 +363,7 @@ describe('events', () => {
   });
 
   it.runIf(process.env.SYNOD_LONG)(
-    'leave the page responsive and the cause visible at 5,000 a second',
+    'leave the page responsive and the cause visible at 5,000 a second (needs --long)',
     async ({ annotate }) => {
       const page = await open();
       await page.getByText('Live').waitFor();

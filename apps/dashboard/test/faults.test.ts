@@ -23,7 +23,7 @@ const found = (code: string, id: string) => appears(`[data-finding="${code}"] b`
 const nodeWith = async (state: string) =>
   (await page.locator(`[data-state="${state}"]`).first().getAttribute('data-node')) ?? '';
 
-describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine}`, () => {
+describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine} (needs --long)`, () => {
   beforeEach(async (context) => {
     if (browser !== undefined) return;
     browser = await launchBrowser(context);

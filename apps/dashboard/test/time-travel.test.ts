@@ -217,7 +217,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
   });
 
   it.runIf(isLong)(
-    'stays responsive with several 100,000 steps',
+    'stays responsive with several 100,000 steps (needs --long)',
     { timeout: 600_000 },
     async ({ annotate }) => {
       await open('recordings');

@@ -26,7 +26,7 @@ it('rejects a path that leads through a file', async () => {
 });
 
 it.runIf(process.platform === 'linux')(
-  'rejects a path in a directory where nothing can be created',
+  'rejects a path in a directory where nothing can be created (needs Linux)',
   async () => {
     await expect(createDirectory('/proc/synod/data')).rejects.toMatchObject({ code: 'ENOENT' });
   },

@@ -9,7 +9,7 @@ const program = fileURLToPath(new URL('./descriptor-exhaustion.mjs', import.meta
 afterEach(cleanUp);
 
 it.skipIf(process.platform === 'win32')(
-  'waits until one is free, and then continues in a new segment',
+  'waits until one is free, and then continues in a new segment (needs a POSIX system)',
   async () => {
     const command = [process.execPath, program, await temporaryDirectory('descriptors'), '500'];
     const stdout = await new Subprocess(command, { descriptorsMax: 64 }).result();

@@ -167,7 +167,7 @@ describe('the lock of a directory', () => {
   });
 
   it.runIf(process.platform === 'linux')(
-    'is taken over from a process that has ended and was not reaped',
+    'is taken over from a process that has ended and was not reaped (needs Linux)',
     async () => {
       // The program that replaces the shell does not know the child and never reaps it.
       const parent = new Subprocess(['sh', '-c', 'sleep 60 & echo $!; exec sleep 60']);

@@ -36,7 +36,7 @@ describe.each(serverKinds)('etcdctl on %s', (kind) => {
 
   for (const [name, step] of Object.entries(script)) it(name, step);
 
-  it.runIf(process.env.SYNOD_LONG)('check perf', async () => {
+  it.runIf(process.env.SYNOD_LONG)('check perf (needs --long)', async () => {
     expect(await run('check perf')).toMatch(/\nPASS$/);
   });
 });

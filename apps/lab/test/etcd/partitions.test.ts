@@ -29,20 +29,23 @@ it('paxos: the only node that reaches a majority accepts writes, although it mis
 });
 
 // Part of `npm test -- --long`, because it takes ten seconds and compares times.
-it.runIf(process.env.SYNOD_LONG)('a write in a slow network takes one round trip', async () => {
-  const delayMs = 40;
-  const { leader } = await start('raft', delayMs);
-  const timesMs: number[] = [];
-  for (let write = 0; write < 80; write++) {
-    const began = performance.now();
-    await put(leader, 'slow');
-    timesMs.push(performance.now() - began);
-  }
-  // The first writes are a warm-up. The tolerance allows for HTTP, a real disk and late timers.
-  const medianMs = median(timesMs.slice(20));
-  expect(medianMs).toBeGreaterThan(2 * delayMs - 1);
-  expect(medianMs).toBeLessThan(2 * delayMs * 1.25 + 20);
-});
+it.runIf(process.env.SYNOD_LONG)(
+  'a write in a slow network takes one round trip (needs --long)',
+  async () => {
+    const delayMs = 40;
+    const { leader } = await start('raft', delayMs);
+    const timesMs: number[] = [];
+    for (let write = 0; write < 80; write++) {
+      const began = performance.now();
+      await put(leader, 'slow');
+      timesMs.push(performance.now() - began);
+    }
+    // The first writes are a warm-up. The tolerance allows for HTTP, a real disk and late timers.
+    const medianMs = median(timesMs.slice(20));
+    expect(medianMs).toBeGreaterThan(2 * delayMs - 1);
+    expect(medianMs).toBeLessThan(2 * delayMs * 1.25 + 20);
+  },
+);
 
 /** Starts a cluster, and returns its leader, one follower, and the names of the three other nodes. */
 async function start(kind: ServerKind, delayMs = 0) {

@@ -19,7 +19,7 @@ const ttlSeconds = 20;
 const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
 it.runIf(process.env.SYNOD_LONG).for(['raft', 'paxos'] as const)(
-  'Patroni fails over with %s',
+  'Patroni fails over with %s (needs --long)',
   { timeout: 400_000 },
   async (engine, context) => {
     requireProgram(context, 'patroni', 'patroni');
