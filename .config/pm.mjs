@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
+import * as os from 'node:os';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -58,8 +59,9 @@ export function pnpm(args, environment = {}) {
 }
 
 /** Runs pnpm in the root directory without printing anything. Resolves with { code, output }. */
-export async function tryPnpm(args) {
+export async function tryPnpm(args, { lowPriority = false } = {}) {
   const child = spawnPnpm(args, ['ignore', 'pipe', 'pipe'], { NO_COLOR: '1', FORCE_COLOR: '0' });
+  if (lowPriority && child.pid !== undefined) os.setPriority(child.pid, 19);
   const chunks = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => chunks.push(chunk));
   const code = await exitCode(child);

@@ -25,9 +25,6 @@ const npmEnvironment = cleanEnvironment();
 // Only npm connects to other machines, and loading additional certificates takes 100 ms in each process.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
-// Run at a lower priority, because the tests may run at the same time. They have deadlines, whereas this check has
-// none.
-os.setPriority(10);
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-release-'));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));

@@ -47,9 +47,10 @@ const countedTasks = new Set();
 
 if (options.long) process.env.SYNOD_LONG = '1';
 await setup();
-if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build'], 2))) {
-  await Promise.all([runChecks(quickChecks, names.includes('tests') ? 1 : 2), runTests('tests')]);
-  await runChecks(['release', 'docs'], 2);
+if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build']))) {
+  // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
+  await Promise.all([runChecks(quickChecks, { lowPriority: true }), runTests('tests')]);
+  await runChecks(['release', 'docs']);
   await runTests('processes');
 }
 report();
@@ -77,21 +78,21 @@ function readArguments() {
   }
 }
 
-async function runChecks(candidates, concurrency) {
+async function runChecks(candidates, settings) {
   const chosen = candidates.filter((name) => names.includes(name));
   const tasks = chosen.map((name) => checks[name]);
-  if (chosen.length > 0) await runTasks(chosen.join(', '), tasks, concurrency);
+  if (chosen.length > 0) await runTasks(chosen.join(', '), tasks, settings);
 }
 
 /** Runs tasks with turbo, and returns whether all passed. The output of those that fail is kept for the report. */
-async function runTasks(label, tasks, concurrency) {
+async function runTasks(label, tasks, settings) {
   const summaries = path.join(root, '.turbo', 'runs');
   fs.rmSync(summaries, { recursive: true, force: true });
   progress(`${label}: started`);
   const flags = ['--continue=dependencies-successful', '--output-logs=errors-only', '--log-prefix=none'];
-  flags.push('--log-order=grouped', '--summarize', `--concurrency=${concurrency}`);
+  flags.push('--log-order=grouped', '--summarize', '--concurrency=2');
   if (options.force) flags.push('--force');
-  const { code, output } = await tryPnpm(['exec', 'turbo', 'run', ...tasks, ...flags]);
+  const { code, output } = await tryPnpm(['exec', 'turbo', 'run', ...tasks, ...flags], settings);
   stopIfInterrupted(code);
   const files = fs.existsSync(summaries) ? fs.readdirSync(summaries) : [];
   const ran = files

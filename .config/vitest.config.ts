@@ -35,8 +35,7 @@ const onBothEngines = isLong
 const inProcess = {
   testTimeout: 120_000,
   hookTimeout: 120_000,
-  // Tests with real sockets and timers often wait, so a third worker keeps two cores busy.
-  maxWorkers: 3,
+  maxWorkers: 2,
   // Test files share a process, because reloading and JIT-compiling the packages for each file would take longer than
   // running its tests.
   isolate: false,
