@@ -46,7 +46,7 @@ export {
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
-export type { ClusterMember, MemberOptions, Members, Node, ReadOptions } from './node/node.js';
+export type { ClusterMember, MemberOptions, Members, Node, ReadOptions, WatchOptions } from './node/node.js';
 export { type OpenOptions, open } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';

@@ -17,6 +17,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { checkDecodedSize } from '../machine/input-size.js';
 import type { Machine } from '../machine/machine.js';
 import { clientKeyPrefix } from '../machine/sessions.js';
+import type { Reads } from '../node/reads.js';
 import { type CallSettings, parseKey, parseTimeout } from '../options.js';
 import { bigintBytesMax } from '../state/plain-data.js';
 import {
@@ -66,8 +67,7 @@ export interface ServedNode {
   readonly call: (name: string, input: unknown, settings: CallSettings) => Promise<unknown>;
   /** Returns whether the node is a member and knows a leader. */
   readonly canAnswer: () => boolean;
-  /** Watches a part of the state. */
-  readonly watch: (select: Select, signal: AbortSignal) => AsyncIterable<unknown>;
+  readonly reads: Reads;
 }
 
 /** Maximum size of a message in bytes. Commands have the same limit. */
@@ -271,7 +271,7 @@ class Client {
     const select = this.#offer.views.get(name);
     if (select === undefined) throw notOffered('view', name, this.#offer.views);
     // The next value is read only after this one was written to the network, so a slow client skips values.
-    for await (const value of this.#offer.node.watch(select, signal))
+    for await (const value of this.#offer.node.reads.watchView(select, signal))
       await this.#send([number, 'value', value]);
   }
 

@@ -1,23 +1,18 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import {
   type Defer,
-  describeValue,
   type EngineKind,
   FingerprintBuilder,
-  InvalidArgumentError,
   isSynodError,
   type Membership,
   type NodeId,
   type NodeStorage,
-  parseFunction,
-  parseKnown,
   SynodError,
   type Transport,
 } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {
-  AbortedError,
   ClosedError,
   type HostEvent,
   type HostEventListener,
@@ -27,19 +22,18 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
-import { CallTimeoutError } from '../errors.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
-import { type CallSettings, callTimeoutMs, parseCallOptions, parseSignal, parseTimeout } from '../options.js';
-import { encode } from '../state/codec.js';
+import { type CallSettings, callTimeoutMs, parseCallOptions } from '../options.js';
 import { lostDisk } from './join-request.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { MemberService } from './member-service.js';
-import type { MemberOptions, Node, ReadOptions } from './node.js';
+import type { MemberOptions, Node, ReadOptions, WatchOptions } from './node.js';
 import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
 import type { PeerAddresses } from './peer-addresses.js';
+import { Reads } from './reads.js';
 import { RequestChannel } from './request-channel.js';
 
 /** Components and options of a node. */
@@ -65,17 +59,6 @@ export interface NodeParts<State, Commands> extends LeaderParts {
   readonly onEvent?: HostEventListener | undefined;
 }
 
-/**
- * A value that a subscription has read, and its encoding. Encodings are compared to detect whether the value has
- * changed.
- */
-interface Selected<Value> {
-  readonly value: Value;
-  readonly bytes: Uint8Array;
-}
-
-/** Time between two attempts to read while there is no leader, in milliseconds. */
-const readAgainMs = 25;
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferMs = 1500;
 /** Maximum time that a closing node waits for pending calls to finish, in milliseconds. */
@@ -90,7 +73,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly #machine: ReplicatedMachine;
   readonly #channel: RequestChannel;
   readonly #calls: OpenCalls;
-  readonly #changes: ChangeSignal;
+  readonly #reads: Reads;
   #host: ReplicaHost | undefined;
   #replica: Replica<unknown> | undefined;
   #members: MemberService | undefined;
@@ -99,8 +82,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #leader: NodeId | undefined;
   /** Present while this node leads. */
   #tasks: LeaderTasks | undefined;
-  /** Cached view values, valid until the state changes. All clients share them. */
-  #views: Map<unknown, Selected<unknown>> | undefined;
   #failure: SynodError | undefined;
   #isMember = true;
   #isClosed = false;
@@ -109,7 +90,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const { id, clock, founders } = parts;
     this.id = id;
     this.#parts = parts;
-    this.#changes = new ChangeSignal(parts.defer);
     this.#machine = new ReplicatedMachine(parts.machine, {
       opened: (node, token, session) => {
         if (node === id) this.#calls.opened(token, session);
@@ -119,6 +99,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       timerFailed: (error) => warn(`${error.message}. Its changes were dropped`),
       changed: () => this.#changed(),
     });
+    this.#reads = new Reads(this.#machine.state, () => this.#running(), parts);
     const cluster = new FingerprintBuilder()
       .text([...founders].sort().join())
       .digest()
@@ -202,28 +183,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
   }
 
-  async read<Value>(select: (state: State) => Value, options: ReadOptions = {}): Promise<Value> {
-    const {
-      timeoutMs,
-      signal,
-      staleMs = 0,
-    } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'staleMs']);
-    parseFunction(select, 'the query');
-    if (typeof staleMs !== 'number' || !(staleMs >= 0))
-      throw new InvalidArgumentError(
-        `staleMs is ${describeValue(staleMs)}: it must be a number, 0 or greater`,
-      );
-    const query = () => this.#machine.state.read(select);
-    return (await this.#read(query, staleMs, parseTimeout(timeoutMs), parseSignal(signal)))();
+  read<Value>(select: (state: State) => Value, options?: ReadOptions): Promise<Value> {
+    return this.#reads.read(select, options);
   }
 
-  watch<Value>(
-    select: (state: State) => Value,
-    options: { readonly signal?: AbortSignal } = {},
-  ): AsyncGenerator<Value, undefined> {
-    const { signal } = parseKnown(options, 'options', ['signal']);
-    parseFunction(select, 'the query');
-    return this.#watch(() => this.#select(select), parseSignal(signal));
+  watch<Value>(select: (state: State) => Value, options?: WatchOptions): AsyncGenerator<Value, undefined> {
+    return this.#reads.watch(select, options);
   }
 
   /** Offers commands and views to clients. */
@@ -232,7 +197,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       {
         machine: this.#parts.machine,
         call: (name, input, settings) => this.#call(name, input, settings),
-        watch: (view, signal) => this.#watch(() => this.#selectView(view), signal),
+        reads: this.#reads,
         canAnswer: () => this.#leader !== undefined && this.#isMember,
       },
       options,
@@ -307,104 +272,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #call(name: string, given: unknown, settings: CallSettings): Promise<unknown> {
     const { timeoutMs, signal, key } = settings;
     const input = validateInput(this.#parts.machine, name, given);
-    if (input instanceof Promise) return this.#callWhenValid(name, input, settings);
     return this.#calls.call({ name, input, key }, timeoutMs, signal);
-  }
-
-  /** Submits a call after asynchronous input validation. The call's timeout and abort signal cover both steps. */
-  async #callWhenValid(
-    name: string,
-    valid: Promise<unknown>,
-    { timeoutMs, signal, key }: CallSettings,
-  ): Promise<unknown> {
-    const { clock } = this.#parts;
-    const endMs = clock.now() + timeoutMs;
-    let stop: () => void = () => undefined;
-    let abort: () => void = () => undefined;
-    const input = await new Promise((resolve, reject) => {
-      valid.then(resolve, reject);
-      stop = clock.after(timeoutMs, () =>
-        reject(new CallTimeoutError(`validation of ${name} did not finish within ${timeoutMs} ms`, 'none')),
-      );
-      abort = () => reject(new AbortedError(name, signal?.reason));
-      signal?.addEventListener('abort', abort);
-      if (signal?.aborted === true) abort();
-    }).finally(() => {
-      stop();
-      signal?.removeEventListener('abort', abort);
-    });
-    return await this.#calls.call({ name, input, key }, Math.ceil(endMs - clock.now()), signal);
-  }
-
-  /**
-   * Runs a query. The outcome is wrapped in a function, so that query errors are not mistaken for node errors. Calling
-   * that function returns the query's value or throws its error.
-   */
-  async #read<Value>(
-    query: () => Value,
-    staleMs: number,
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-  ): Promise<() => Value> {
-    const { clock } = this.#parts;
-    const endMs = clock.now() + timeoutMs;
-    const run = () => outcomeOf(query);
-    for (;;) {
-      const leftMs = Math.max(1, Math.ceil(endMs - clock.now()));
-      const limits = { timeoutMs: leftMs, ...(signal === undefined ? {} : { signal }) };
-      try {
-        const replica = this.#running();
-        if (signal?.aborted === true) throw new AbortedError('the read', signal.reason);
-        if (staleMs === 0) return await replica.read(run, limits);
-        return (await replica.readBounded(run, { ...limits, maxStalenessMs: staleMs })).value;
-      } catch (error) {
-        if (!isPassing(error) || clock.now() + readAgainMs >= endMs) throw error;
-        await new Promise<void>((resolve) => void clock.after(readAgainMs, resolve));
-      }
-    }
-  }
-
-  async *#watch<Value>(
-    query: () => Selected<Value>,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Value, undefined> {
-    const wake = () => this.#changes.give();
-    signal?.addEventListener('abort', wake);
-    try {
-      let last: Uint8Array | undefined;
-      while (!this.#isClosed && signal?.aborted !== true) {
-        // Get the promise before reading, so that a change during the read is not missed.
-        const change = this.#changes.next;
-        const staleMs = last === undefined ? 0 : Number.POSITIVE_INFINITY;
-        const outcome = await this.#read(query, staleMs, callTimeoutMs, signal).catch((error: unknown) => {
-          const isOver = isSynodError(error) && ['TIMED_OUT', 'ABORTED', 'CLOSED'].includes(error.code);
-          if (!isOver && !isPassing(error)) throw error;
-          return undefined;
-        });
-        if (outcome === undefined) continue;
-        const { value, bytes } = outcome();
-        if (last === undefined || Buffer.compare(bytes, last) !== 0) {
-          last = bytes;
-          yield value;
-        }
-        await change;
-      }
-      if (this.#failure !== undefined) throw this.#failure;
-    } finally {
-      signal?.removeEventListener('abort', wake);
-    }
-  }
-
-  #select<Value>(select: (state: never) => Value): Selected<Value> {
-    const value = this.#machine.state.read(select);
-    return { value, bytes: encode(value) };
-  }
-
-  #selectView(view: (state: never) => unknown): Selected<unknown> {
-    this.#views ??= new Map();
-    const selected = this.#views.get(view) ?? this.#select(view);
-    this.#views.set(view, selected);
-    return selected;
   }
 
   #explain(): string {
@@ -464,8 +332,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #changed(): void {
-    this.#views = undefined;
-    this.#changes.give();
+    this.#reads.changed();
     this.#tasks?.changed();
   }
 
@@ -485,24 +352,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#tasks?.stop();
     this.#tasks = undefined;
     this.#parts.addresses?.close();
-    this.#changes.give();
+    this.#reads.end(this.#failure);
   }
-}
-
-function outcomeOf<Value>(query: () => Value): () => Value {
-  try {
-    const value = query();
-    return () => value;
-  } catch (error) {
-    return () => {
-      throw error;
-    };
-  }
-}
-
-/** Returns whether an error is transient, such as the absence of a leader. */
-function isPassing(error: unknown): boolean {
-  return isSynodError(error) && error.retryable && !['OVERLOADED', 'TIMED_OUT'].includes(error.code);
 }
 
 function diverged(id: NodeId): SynodError {
@@ -511,35 +362,4 @@ function diverged(id: NodeId): SynodError {
     'initial state, or the machine is not deterministic. Fix the machine and restart the node. ' +
     `If the state differs again, call node.members.replace('${id}', 'NEW ID')`;
   return new SynodError({ code: 'STATE_DIVERGED', message });
-}
-
-/** Wakes the readers that wait for a change of the state. All changes of one turn of the event loop count as one. */
-class ChangeSignal {
-  readonly #defer: Defer;
-  #next: Promise<void> | undefined;
-  #resolve: () => void = () => undefined;
-  #isPlanned = false;
-
-  constructor(defer: Defer) {
-    this.#defer = defer;
-  }
-
-  /** Resolves after the next change. */
-  get next(): Promise<void> {
-    this.#next ??= new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    return this.#next;
-  }
-
-  /** Reports a change. */
-  give(): void {
-    if (this.#next === undefined || this.#isPlanned) return;
-    this.#isPlanned = true;
-    this.#defer(() => {
-      this.#isPlanned = false;
-      this.#next = undefined;
-      this.#resolve();
-    });
-  }
 }

@@ -12,6 +12,12 @@ export interface ReadOptions extends Omit<CallOptions, 'key'> {
   readonly staleMs?: number;
 }
 
+/** Options of {@link Node.watch}. */
+export interface WatchOptions {
+  /** Ends the watch. */
+  readonly signal?: AbortSignal;
+}
+
 /** One node of a cluster, with a copy of the state. */
 export interface Node<State, Commands> {
   /** Id of this node. */
@@ -60,10 +66,7 @@ export interface Node<State, Commands> {
    * for await (const owner of node.watch((state) => state.held['db']?.owner)) console.log(owner);
    * ```
    */
-  watch<Value>(
-    select: (state: State) => Value,
-    options?: { readonly signal?: AbortSignal },
-  ): AsyncGenerator<Value, undefined>;
+  watch<Value>(select: (state: State) => Value, options?: WatchOptions): AsyncGenerator<Value, undefined>;
 
   /**
    * Transfers the leadership, for example before maintenance of the leader. Works on every node.

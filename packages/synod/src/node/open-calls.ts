@@ -5,12 +5,13 @@
  */
 
 import { type Clock, type NodeId, SynodError } from '@synod/core';
-import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
+import { AbortedError, ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
 import type { Outcome } from '../machine/machine-state.js';
 import type { Answer } from '../machine/sessions.js';
+import type { CallSettings } from '../options.js';
 import { copyPlain } from '../state/plain-data.js';
 
 /** Functions that the calls need. */
@@ -111,6 +112,8 @@ export class OpenCalls {
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    const { name, input, key } = command;
+    if (input instanceof Promise) return this.#callWhenValid(name, input, { timeoutMs, signal, key });
     return new Promise((resolve, reject) => {
       const bytes = callBytes + checkInputSize(command.name, command.input);
       if (this.#bytes + bytes > openBytesMax)
@@ -230,6 +233,31 @@ export class OpenCalls {
       if (attempts.length > 0) this.#endUnknown(number, error);
       else this.#take(number)?.reject(error);
     }
+  }
+
+  /** Submits a call after asynchronous input validation. The call's timeout and abort signal cover both steps. */
+  async #callWhenValid(
+    name: string,
+    valid: Promise<unknown>,
+    { timeoutMs, signal, key }: CallSettings,
+  ): Promise<unknown> {
+    const { clock } = this.#parts;
+    const endMs = clock.now() + timeoutMs;
+    let stop: () => void = () => undefined;
+    let abort: () => void = () => undefined;
+    const input = await new Promise((resolve, reject) => {
+      valid.then(resolve, reject);
+      stop = clock.after(timeoutMs, () =>
+        reject(new CallTimeoutError(`validation of ${name} did not finish within ${timeoutMs} ms`, 'none')),
+      );
+      abort = () => reject(new AbortedError(name, signal?.reason));
+      signal?.addEventListener('abort', abort);
+      if (signal?.aborted === true) abort();
+    }).finally(() => {
+      stop();
+      signal?.removeEventListener('abort', abort);
+    });
+    return await this.call({ name, input, key }, Math.ceil(endMs - clock.now()), signal);
   }
 
   /** Sends a call at the end of this turn, when all other calls of the turn have been made. */
