@@ -1,5 +1,6 @@
 /** Parses addresses given on the command line: `HOST:PORT`, `http://HOST:PORT`, and lists of `ID=URL` pairs. */
-import { InvalidArgumentError, type NodeId, parseNodeId } from '@synod/core';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { parseNodeId } from '@synod/core/internal';
 
 /** URL schemes that an address may have. */
 export type Scheme = 'http' | 'https' | 'ws' | 'wss';

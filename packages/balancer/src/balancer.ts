@@ -2,7 +2,8 @@
  * The part that all strategies share: it keeps the endpoints, counts requests in flight and calls the health policy, so
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
-import { describeValue, InvalidArgumentError, parseFunctions } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseFunctions } from '@synod/core/internal';
 import { type Endpoint, type EndpointStatus, noSlot } from './endpoint.js';
 import type { Health } from './health/health.js';
 import { LenientClock } from './lenient-clock.js';

@@ -1,5 +1,6 @@
 /** Endpoints, and the numbers that identify them within a balancer. */
-import { describeValue, InvalidArgumentError, parseArray } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseArray } from '@synod/core/internal';
 import { isNumber } from './value-checks.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Converts readings of the caller's clock to a time that never decreases. */
-import { MonotonicClock } from '@synod/core';
+import { MonotonicClock } from '@synod/core/internal';
 
 /**
  * A monotonic clock that tolerates invalid readings. An invalid reading must not fail a request, so the last valid time

@@ -1,12 +1,12 @@
 /** Retries and hedged requests, and the budget that limits both, because both are additional load for the servers. */
+import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
-  InvalidArgumentError,
   parseFunctions,
   parseInteger,
   parseNumber,
   timerDelayMsMax,
-} from '@synod/core';
+} from '@synod/core/internal';
 import { LenientClock } from './lenient-clock.js';
 import { checkDelay, checkTime, isNumber } from './value-checks.js';
 

@@ -1,5 +1,6 @@
 /** Argument checks that several classes of this package need, beyond those of `@synod/core`. */
-import { describeValue, InvalidArgumentError, parseFunctions, timerDelayMsMax } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseFunctions, timerDelayMsMax } from '@synod/core/internal';
 
 /** Returns whether a value is a finite number within a range, both ends included. */
 export function isNumber(value: unknown, least: number, most = Number.MAX_VALUE): value is number {

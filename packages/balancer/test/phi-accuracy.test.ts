@@ -2,7 +2,8 @@
  * The two usual metrics of failure detectors (Hayashibara et al. 2004, §5) with simulated heartbeats: how often a live
  * peer is suspected, and how long a crash stays unnoticed.
  */
-import { naturalLogarithm, Random } from '@synod/core';
+import { Random } from '@synod/core';
+import { naturalLogarithm } from '@synod/core/internal';
 import { expect, it } from 'vitest';
 import { PhiAccrualDetector, type PhiForm, suspicionLevel } from '../src/index.js';
 

@@ -21,26 +21,11 @@
  */
 
 export {
-  isBytes,
-  parseArray,
-  parseBytes,
-  parseChoice,
-  parseFunction,
-  parseFunctions,
-  parseKnown,
-  parseNumber,
-  parseObject,
-} from './checks/arguments.js';
-export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './checks/callback-guard.js';
-export {
-  CheckedStateMachine,
   StateMachineError,
   type StateMachineErrorInit,
   type StateMachineMethod,
 } from './checks/checked-state-machine.js';
-export { describeContent, describeThrown, describeValue } from './checks/describe-value.js';
-export { checkLane, checkPayload, guardHandler } from './checks/transport-checks.js';
-export { type Clock, type Defer, MonotonicClock, timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
+export type { Clock, Defer } from './contracts/clock.js';
 export type {
   DurableWrite,
   GroupIdentity,
@@ -66,13 +51,9 @@ export type {
   Transport,
   TransportHandler,
 } from './contracts/transport.js';
-export { BytePool, ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from './encoding/bytes.js';
+export { ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from './encoding/bytes.js';
 export { type Fingerprint, FingerprintBuilder, type FingerprintView } from './encoding/fingerprint.js';
-export {
-  EffectExecutor,
-  type EffectHandlers,
-  type PendingSave,
-} from './engine/effect-executor.js';
+export { EffectExecutor, type EffectHandlers, type PendingSave } from './engine/effect-executor.js';
 export type {
   ConsensusEngine,
   Effects,
@@ -92,13 +73,8 @@ export type {
   SnapshotWork,
 } from './engine/engine.js';
 export { wrapEngine } from './engine/engine.js';
-export {
-  type EngineLimits,
-  type EngineSizes,
-  entryDataBytesMax,
-  resolveSizes,
-} from './engine/engine-limits.js';
-export { type Entry, type EntryKind, entryBytes, entryKinds, type ProposalId } from './engine/entry.js';
+export type { EngineLimits } from './engine/engine-limits.js';
+export type { Entry, EntryKind, ProposalId } from './engine/entry.js';
 export type { EngineEvent, EngineEventType, Role } from './engine/events.js';
 export {
   checkMembership,
@@ -108,10 +84,7 @@ export {
   memberAddressLengthMax,
   membersMax,
   nextMembership,
-  nextOrdinal,
   readMembership,
-  readNodeId,
-  sameMembership,
   votersOf,
   writeMembership,
 } from './engine/membership.js';
@@ -122,12 +95,10 @@ export {
   type Effect,
   InvalidArgumentError,
   InvariantViolation,
-  invariant,
   isSynodError,
   StorageFullError,
   SynodError,
   type SynodErrorInit,
-  unreachable,
 } from './errors.js';
 export {
   type EngineKind,
@@ -140,8 +111,6 @@ export {
   type LogPosition,
   logStart,
   type NodeId,
-  parseInteger,
-  parseNodeId,
   type Term,
 } from './ids.js';
-export { naturalLogarithm, Random } from './random.js';
+export { Random } from './random.js';

@@ -1,5 +1,5 @@
 /** Settings of a server, their defaults and their validation. */
-import { parseChoice, parseInteger, parseKnown } from '@synod/core';
+import { parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
 /** Settings of a server. They may differ between nodes and may change at a restart. */

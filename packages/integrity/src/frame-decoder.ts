@@ -4,7 +4,8 @@
  * received bytes and not with the announced length. So the buffer is at most twice as large as the data that the peer
  * has sent, up to `frameBytesMax`.
  */
-import { describeThrown, InvalidArgumentError, parseBytes, parseFunction, SynodError } from '@synod/core';
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import { describeThrown, parseBytes, parseFunction } from '@synod/core/internal';
 import {
   checkExpectation,
   type FrameDamage,

@@ -21,7 +21,8 @@
  * older file, for one of its own records (for the same reason, RocksDB's recyclable log has the log number in each
  * record). Later versions of the format will keep this 16-byte header.
  */
-import { type ByteWriter, InvalidArgumentError, isBytes, parseBytes, parseInteger } from '@synod/core';
+import { type ByteWriter, InvalidArgumentError } from '@synod/core';
+import { isBytes, parseBytes, parseInteger } from '@synod/core/internal';
 import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */

@@ -3,7 +3,8 @@
  * of the bytes: it misses every swap, every inserted or removed zero byte, and about one in sixteen two-bit errors.
  * Synod's write-ahead log and network protocol therefore use CRC-32C instead.
  */
-import { InvalidArgumentError, parseBytes } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseBytes } from '@synod/core/internal';
 
 const primeMax = 4_294_967_291; // the greatest prime below 2^32
 

@@ -1,5 +1,6 @@
 /** Keys and key ranges, with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
-import { encodeUtf8, InvalidArgumentError, isBytes } from '@synod/core';
+import { encodeUtf8, InvalidArgumentError } from '@synod/core';
+import { isBytes } from '@synod/core/internal';
 import type { KeyRange } from './commands/transaction.js';
 import type { ByteSource } from './key-value.js';
 

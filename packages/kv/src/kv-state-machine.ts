@@ -5,16 +5,14 @@
 
 import {
   ByteReader,
-  CallbackGuard,
   DecodeError,
   type Fingerprint,
   InvalidArgumentError,
-  invariant,
   type LogIndex,
-  parseInteger,
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
+import { CallbackGuard, invariant, parseInteger } from '@synod/core/internal';
 import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readCommand } from './commands/command-reader.js';

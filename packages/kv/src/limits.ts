@@ -1,5 +1,6 @@
 /** Limits for single commands and for sessions. */
-import { parseInteger, SynodError } from '@synod/core';
+import { SynodError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 
 /**
  * Limits of a store.

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 import { rmSync } from 'node:fs';
-import { CallbackGuard, invariant } from '@synod/core';
+import { CallbackGuard, invariant } from '@synod/core/internal';
 import { open, type RootDatabase } from 'lmdb';
 import { type Block, type BlockStore, memoryBlocks } from './versions/segment.js';
 

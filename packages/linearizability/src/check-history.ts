@@ -1,12 +1,6 @@
 /** Entry point: checks a history against a model. */
-import {
-  describeValue,
-  InvalidArgumentError,
-  invariant,
-  parseArray,
-  parseFunctions,
-  parseObject,
-} from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, invariant, parseArray, parseFunctions, parseObject } from '@synod/core/internal';
 import type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
 import { checkInterval, type Operation } from './history.js';
 import type { Model } from './model.js';

@@ -2,7 +2,8 @@
  * Histories of operations as their clients observed them: time intervals with arguments and answers (Herlihy and Wing,
  * "Linearizability: a correctness condition for concurrent objects", 1990, section 2.1).
  */
-import { describeValue, InvalidArgumentError, parseObject } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseObject } from '@synod/core/internal';
 import type { Model } from './model.js';
 
 /**

@@ -2,7 +2,8 @@
  * A model as a transition table: states and kinds of operations are numbered, and the model is called once for each
  * combination of state and kind. Numbers are assigned by exact comparison of keys, so equal numbers mean equal states.
  */
-import { describeContent, InvalidArgumentError, invariant } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeContent, invariant } from '@synod/core/internal';
 import type { Operation } from './history.js';
 import type { Behaviour, Model, StateKey } from './model.js';
 

@@ -6,7 +6,8 @@
  * above the highest one that it has issued or seen, and saves the new ballot before using it in a message. This
  * prevents a ballot from being issued twice, even across restarts.
  */
-import { type Member, membersMax, parseInteger, type Term } from '@synod/core';
+import { type Member, membersMax, type Term } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 
 const ordinals = membersMax + 1;
 

@@ -6,14 +6,8 @@
  *
  * Every rule is reduced to one of three shapes, whose votes can be counted without building a set.
  */
-import {
-  InvalidArgumentError,
-  majority,
-  type NodeId,
-  parseInteger,
-  SynodError,
-  type VoteResult,
-} from '@synod/core';
+import { InvalidArgumentError, majority, type NodeId, SynodError, type VoteResult } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { disjointByWeight, type QuorumShape, reached, voteResult } from './quorum-shape.js';
 
 /** A rule that defines the quorums of a group. */

@@ -12,16 +12,15 @@ import {
   ByteWriter,
   DecodeError,
   type Entry,
-  entryKinds,
   type LogIndex,
   type MessageCodec,
   type NodeId,
   readMembership,
   type SnapshotMeta,
   type Term,
-  unreachable,
   writeMembership,
 } from '@synod/core';
+import { entryKinds, unreachable } from '@synod/core/internal';
 import { appendEntriesMax, type RaftMessage } from './messages.js';
 
 /** Wire numbers of the message types. Never reused. */

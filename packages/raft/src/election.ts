@@ -4,8 +4,9 @@
  * pre-votes (§6, last paragraph), and a leader that hears from no quorum steps down. Together these rules keep a
  * cluster available when links fail partially or in one direction.
  */
-import { invariant, type LogIndex, type NodeId, type VoteResult } from '@synod/core';
+import type { LogIndex, NodeId, VoteResult } from '@synod/core';
 import { isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';
 import type { RequestVote, Vote } from './messages.js';

@@ -2,17 +2,9 @@
  * The leader's part of log replication: accepts proposals, replicates entries, and tracks what each follower has (Raft
  * §5.3).
  */
-import {
-  type Entry,
-  entryBytes,
-  type LogIndex,
-  type NodeId,
-  type ProposedCommand,
-  type Refusal,
-  type SnapshotMeta,
-  type Term,
-} from '@synod/core';
+import type { Entry, LogIndex, NodeId, ProposedCommand, Refusal, SnapshotMeta, Term } from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+import { entryBytes } from '@synod/core/internal';
 import { commitByCounting } from './commitment.js';
 import type { AppendAccepted, AppendRefused, HeartbeatAnswer } from './messages.js';
 import type { Progress } from './progress.js';

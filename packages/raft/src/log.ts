@@ -8,17 +8,16 @@
 import {
   type DurableWrite,
   type Entry,
-  entryBytes as entryBytesOf,
   type FingerprintBuilder,
   type FingerprintView,
   InvariantViolation,
-  invariant,
   type LogIndex,
   type LogPosition,
   type SaveReceipt,
   type Term,
 } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
+import { entryBytes as entryBytesOf, invariant } from '@synod/core/internal';
 import { appendEntriesMax } from './messages.js';
 import { NumberPairs } from './number-pairs.js';
 

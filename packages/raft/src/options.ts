@@ -1,18 +1,18 @@
 /** Engine options: the options shared by all engines, plus Raft's message limits. */
-import {
-  type EngineStart,
-  entryDataBytesMax,
-  parseChoice,
-  parseInteger,
-  parseNodeId,
-  resolveSizes,
-} from '@synod/core';
+import type { EngineStart } from '@synod/core';
 import {
   resolveLogAndLeadership,
   resolveTiming,
   type SharedLimits,
   type SharedSettings,
 } from '@synod/core/engine-parts';
+import {
+  entryDataBytesMax,
+  parseChoice,
+  parseInteger,
+  parseNodeId,
+  resolveSizes,
+} from '@synod/core/internal';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
 export interface RaftLimits extends SharedLimits {

@@ -4,14 +4,9 @@
  * waiting for answers. In `snapshot` it waits until a snapshot has been delivered.
  */
 
-import {
-  type FingerprintBuilder,
-  type FingerprintView,
-  invariant,
-  type LogIndex,
-  type NodeId,
-} from '@synod/core';
+import type { FingerprintBuilder, FingerprintView, LogIndex, NodeId } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { NumberPairs } from './number-pairs.js';
 
 /** State of replication to one follower. */

@@ -13,9 +13,9 @@ import {
   type Membership,
   type NodeId,
   nextMembership,
-  parseNodeId,
 } from '@synod/core';
 import { encodeMembership } from '@synod/core/engine-parts';
+import { parseNodeId } from '@synod/core/internal';
 import { createState, type RaftState, takeSave } from './state.js';
 
 /** Input of {@link recoverQuorum}: the node, the content of its storage, and the surviving nodes. */

@@ -12,14 +12,11 @@ import {
   type FingerprintView,
   type GroupId,
   InvariantViolation,
-  invariant,
   logStart,
   MajorityQuorum,
   type NodeId,
   type SaveReceipt,
   type SnapshotMeta,
-  sameMembership,
-  unreachable,
 } from '@synod/core';
 import {
   type CheckpointFormat,
@@ -30,6 +27,7 @@ import {
   withTiming,
   writeCheckpoint,
 } from '@synod/core/engine-parts';
+import { invariant, sameMembership, unreachable } from '@synod/core/internal';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
   adoptTermOf,

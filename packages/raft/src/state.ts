@@ -7,7 +7,6 @@ import {
   type DurableWrite,
   type EngineEvent,
   type GroupId,
-  invariant,
   type LogIndex,
   MajorityQuorum,
   type Membership,
@@ -29,6 +28,7 @@ import {
   resetElectionClock,
   type Transfer,
 } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
 import { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';

@@ -10,8 +10,8 @@ import {
   type NodeId,
   type Refusal,
   SynodError,
-  unreachable,
 } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 
 /** This node is not the leader. Try the leader if one is known, or try again soon. Definite error. */
 export class NotLeaderError extends SynodError {

@@ -4,17 +4,8 @@
  */
 
 import { inspect } from 'node:util';
-import {
-  type Clock,
-  describeAsyncValue,
-  type EngineEvent,
-  type GroupId,
-  type HelloRefusal,
-  type LogIndex,
-  type LogPosition,
-  type NodeId,
-  parseFunction,
-} from '@synod/core';
+import type { Clock, EngineEvent, GroupId, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
+import { describeAsyncValue, parseFunction } from '@synod/core/internal';
 
 /** Event of the runtime. */
 export type RuntimeEvent =

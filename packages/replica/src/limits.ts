@@ -6,15 +6,13 @@
 import {
   ByteWriter,
   type EngineLimits,
-  entryBytes,
-  entryDataBytesMax,
   InvalidArgumentError,
   type Membership,
-  parseInteger,
   type RecoveredState,
   votersOf,
   writeMembership,
 } from '@synod/core';
+import { entryBytes, entryDataBytesMax, parseInteger } from '@synod/core/internal';
 
 /** Limits of one replica. All have defaults. */
 export interface ReplicaLimits {

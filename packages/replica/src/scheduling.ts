@@ -2,7 +2,8 @@
  * Time and deferred work: the clock and event loop of the JavaScript platform, which only this file of the package uses
  * directly, and the timer and the queue of deferred work that all groups of a host share.
  */
-import { type Clock, type Defer, timerDelayMs } from '@synod/core';
+import type { Clock, Defer } from '@synod/core';
+import { timerDelayMs } from '@synod/core/internal';
 
 /** Monotonic clock and timers of the JavaScript platform. */
 export const systemClock: Clock = {

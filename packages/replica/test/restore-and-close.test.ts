@@ -1,4 +1,4 @@
-import { CheckedStateMachine } from '@synod/core';
+import { CheckedStateMachine } from '@synod/core/internal';
 import { expect, it } from 'vitest';
 import { bytesOf, meta, storeWith } from './snapshot-line.js';
 

@@ -1,14 +1,14 @@
 /** Tests a user's state machine on the real runtime: each seed runs one cluster with injected faults. */
 
-import {
-  type ConsensusEngine,
-  type EngineMessage,
-  type EngineStart,
-  type MessageCodec,
-  parseInteger,
-  type Random,
-  type StateMachine,
+import type {
+  ConsensusEngine,
+  EngineMessage,
+  EngineStart,
+  MessageCodec,
+  Random,
+  StateMachine,
 } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import {
   type BatchTotals,
   type ClockGuarantee,

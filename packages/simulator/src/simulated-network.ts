@@ -4,7 +4,6 @@
  * are lost, and the connection breaks only after the heartbeat timeout, as with TCP.
  */
 import {
-  checkPayload,
   type GroupId,
   type HelloRefusal,
   type Incarnation,
@@ -15,6 +14,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
+import { checkPayload } from '@synod/core/internal';
 import { exponential } from '@synod/testing/simulation';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';

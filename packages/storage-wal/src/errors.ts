@@ -2,7 +2,8 @@
  * Errors of the storage. Corruption, an unknown format, a failed disk, a locked directory and a closed storage need
  * different reactions, so each has its own class and code.
  */
-import { describeThrown, SynodError } from '@synod/core';
+import { SynodError } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 
 const corruptAdvice =
   'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data: ' +

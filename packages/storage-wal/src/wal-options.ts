@@ -1,13 +1,12 @@
 /** Settings, limits and events of a storage. */
 import {
-  describeAsyncValue,
   type FileSystem,
   type GroupId,
   type Incarnation,
   InvalidArgumentError,
   isIncarnation,
-  parseInteger,
 } from '@synod/core';
+import { describeAsyncValue, parseInteger } from '@synod/core/internal';
 
 /** Limits and event listener of a storage; every field has a default. */
 export interface WalSettings {

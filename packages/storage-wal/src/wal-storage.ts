@@ -7,13 +7,13 @@ import {
   type IncarnationRegister,
   InvalidArgumentError,
   type NodeStorage,
-  parseInteger,
   type RecoveredState,
   type SnapshotMeta,
   type SnapshotReader,
   type SnapshotWriter,
   type StorageSpace,
 } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { replaceFile } from './files/file-operations.js';
 import { type Identity, IncarnationFile } from './files/identity-file.js';

@@ -15,7 +15,8 @@
  * @packageDocumentation
  */
 
-import { InvalidArgumentError, parseKnown } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { CallOptions, Calls, Machine } from './machine/machine.js';
 import { parseSignal } from './options.js';

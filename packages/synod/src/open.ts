@@ -8,12 +8,9 @@ import {
   type NodeId,
   type NodeIdentity,
   type PeerAddress,
-  parseFunction,
-  parseKnown,
-  parseNodeId,
-  parseObject,
   SynodError,
 } from '@synod/core';
+import { parseFunction, parseKnown, parseNodeId, parseObject } from '@synod/core/internal';
 import { type HostEventListener, systemClock, systemDefer } from '@synod/replica';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import {

@@ -2,16 +2,15 @@
  * Validates options at run time, for callers that do not use TypeScript. Each check throws an InvalidArgumentError that
  * names the option.
  */
+import { type EngineKind, InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
-  type EngineKind,
-  InvalidArgumentError,
   parseChoice,
   parseFunctions,
   parseInteger,
   parseKnown,
   timerDelayMsMax,
-} from '@synod/core';
+} from '@synod/core/internal';
 
 /** Default time limit of a call, in milliseconds. */
 export const callTimeoutMs = 10_000;

@@ -7,17 +7,15 @@
  * up the transport. So are the listeners of the abort signals that handlers receive. If such a listener throws, Node.js
  * rethrows the error as an uncaught exception and the process ends, and a peer can abort a call at any time.
  */
+import { type Clock, InvalidArgumentError, type Random } from '@synod/core';
 import {
   type CallbackFailure,
   CallbackGuard,
-  type Clock,
   describeValue,
-  InvalidArgumentError,
   parseFunction,
   parseFunctions,
-  type Random,
   timerDelayMs,
-} from '@synod/core';
+} from '@synod/core/internal';
 import type { TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
 

@@ -29,7 +29,8 @@ import {
 import { isIPv4, isIPv6 } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
-import { InvalidArgumentError, parseInteger } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 
 /** A certificate and its private key, both in PEM. */
 export interface KeyPair {

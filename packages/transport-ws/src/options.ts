@@ -2,20 +2,22 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
   type Clock,
-  describeValue,
   encodeUtf8,
   InvalidArgumentError,
   type NodeId,
   type PeerAddress,
+  Random,
+} from '@synod/core';
+import {
+  describeValue,
   parseArray,
   parseFunction,
   parseFunctions,
   parseInteger,
   parseNodeId,
   parseObject,
-  Random,
   timerDelayMsMax,
-} from '@synod/core';
+} from '@synod/core/internal';
 import { Callbacks, guardClock, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
 import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';

@@ -4,12 +4,8 @@
  * connection and two nodes never dial each other at the same time.
  */
 import {
-  checkLane,
-  checkPayload,
-  describeValue,
   encodeUtf8,
   type GroupId,
-  guardHandler,
   type HelloRefusal,
   type Incarnation,
   InvalidArgumentError,
@@ -18,14 +14,20 @@ import {
   type NodeId,
   type PeerAddress,
   type PeerHello,
+  type TransportHandler,
+} from '@synod/core';
+import {
+  checkLane,
+  checkPayload,
+  describeValue,
+  guardHandler,
   parseBytes,
   parseFunction,
   parseInteger,
   parseNodeId,
   parseObject,
-  type TransportHandler,
   timerDelayMsMax,
-} from '@synod/core';
+} from '@synod/core/internal';
 import { checkSignal } from './callbacks.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
 import { methodNameBytesMax } from './calls/exchange-items.js';

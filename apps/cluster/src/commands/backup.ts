@@ -2,7 +2,8 @@
  * `synod backup` and `synod restore`: write the state of a cluster to a file, and create a new cluster from that file.
  */
 
-import { InvalidArgumentError, parseInteger, parseNodeId } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseInteger, parseNodeId } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';

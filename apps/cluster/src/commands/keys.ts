@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { parseInteger } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import { download } from '../client/node-client.js';

@@ -1,5 +1,5 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
-import { parseInteger, parseNodeId } from '@synod/core';
+import { parseInteger, parseNodeId } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import type { RestClient } from '../client/rest-client.js';

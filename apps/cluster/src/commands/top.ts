@@ -1,6 +1,6 @@
 /** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseInteger } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
 import { describeError } from '../exit-codes.js';

@@ -1,6 +1,7 @@
 /** `synod up`: runs a whole cluster on this machine, in the foreground. */
 
-import { InvalidArgumentError, parseInteger } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseHostPort } from '../addresses.js';
 import { exitCodes } from '../exit-codes.js';

@@ -1,6 +1,7 @@
 /** `synod wal`: inspects the log of a stopped node and repairs what can be repaired. */
 import * as path from 'node:path';
-import { InvalidArgumentError, parseInteger } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import {
   inspectWal,
   planWalRepair,

@@ -1,5 +1,6 @@
 /** Translates etcd's flags into the options of a node. */
-import { InvalidArgumentError, timerDelayMsMax } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { timerDelayMsMax } from '@synod/core/internal';
 import type { EtcdSettings } from '@synod/etcd-server';
 import { widestKvLimits } from '@synod/kv';
 import type { ListenAddress } from '../addresses.js';

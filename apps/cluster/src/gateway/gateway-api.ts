@@ -1,6 +1,7 @@
 /** Routes of the gateway's REST interface. The JSON documents are described in rest-documents.ts. */
 import type { EndpointHealthStatus } from '@synod/balancer';
-import { type NodeId, parseInteger } from '@synod/core';
+import type { NodeId } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { type MetricValues, ProcessMeter } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';

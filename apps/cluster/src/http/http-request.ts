@@ -1,6 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { parseInteger } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { RestError } from '../rest/rest-errors.js';
 
 /** Constructor options of an {@link HttpRequest}. */

@@ -1,5 +1,6 @@
 /** Requests about members, as clients and other nodes send them. */
-import { InvalidArgumentError, type Member, type NodeId, parseInteger, parseNodeId } from '@synod/core';
+import { InvalidArgumentError, type Member, type NodeId } from '@synod/core';
+import { parseInteger, parseNodeId } from '@synod/core/internal';
 import { parseUrl } from '../addresses.js';
 import type { MembersDocument } from '../rest/rest-documents.js';
 import { fieldOf } from '../rest/rest-errors.js';

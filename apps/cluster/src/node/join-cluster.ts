@@ -6,7 +6,8 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError, isSynodError, type NodeId, parseNodeId, SynodError } from '@synod/core';
+import { InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { parseNodeId } from '@synod/core/internal';
 import { isWildcard, parseHostPort, parseUrl, urlOf } from '../addresses.js';
 import { RestClient } from '../client/rest-client.js';
 import type { NodeUrls } from '../members/node-addresses.js';

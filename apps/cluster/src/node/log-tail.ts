@@ -3,7 +3,6 @@
  * formatted only on request. Their number and size are limited.
  */
 import {
-  BytePool,
   type ConsensusEngine,
   type EngineMessage,
   type Entry,
@@ -12,6 +11,7 @@ import {
   type Term,
   wrapEngine,
 } from '@synod/core';
+import { BytePool } from '@synod/core/internal';
 import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
 import { base64Of, textOf } from '../rest/key-encoding.js';
 import type { LogEntryDocument } from '../rest/rest-documents.js';

@@ -1,6 +1,6 @@
 /** Routes of a node's REST interface. The JSON documents are described in rest-documents.ts. */
 
-import { parseInteger } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { KvStateMachine, SessionSequence } from '@synod/kv';
 import type { MetricValues } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';

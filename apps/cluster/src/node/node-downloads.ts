@@ -1,7 +1,8 @@
 /** Downloads from a running node: backups and recordings. */
 import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type EngineKind, type EngineMessage, parseInteger } from '@synod/core';
+import type { EngineKind, EngineMessage } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { ReplicaStatus } from '@synod/replica';
 import { backupBytes } from '../backup/backup-format.js';
 import { type DownloadLimits, Downloads } from '../http/downloads.js';

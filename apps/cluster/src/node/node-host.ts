@@ -7,12 +7,12 @@ import {
   type ConsensusEngine,
   type EngineMessage,
   type EngineStart,
-  invariant,
   type LogIndex,
   type Membership,
   type NodeId,
   Random,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { type ProposalListener, sizeLimits } from '@synod/etcd-server';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import {

@@ -1,13 +1,7 @@
 /** Options of a node, and the checks of their combinations. */
 
-import {
-  type EngineKind,
-  InvalidArgumentError,
-  type LogPosition,
-  type NodeId,
-  parseInteger,
-  parseNodeId,
-} from '@synod/core';
+import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
+import { parseInteger, parseNodeId } from '@synod/core/internal';
 import type { EtcdSettings } from '@synod/etcd-server';
 import {
   type HostPort,

@@ -1,6 +1,7 @@
 /** The option `--store`: whether a node keeps values and history in memory or in a file. */
 import * as path from 'node:path';
-import { InvalidArgumentError, invariant } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import type { Block, BlockStore } from '@synod/kv';
 import type { LmdbBlocks } from '@synod/kv/lmdb';
 import { describeError } from '../exit-codes.js';

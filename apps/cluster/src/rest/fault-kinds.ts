@@ -1,6 +1,7 @@
 /** Validates and describes each kind of injected fault. */
 
-import { describeValue, InvalidArgumentError, type NodeId, parseInteger } from '@synod/core';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { describeValue, parseInteger } from '@synod/core/internal';
 import type { ActiveFault, FaultType } from './rest-documents.js';
 import { fieldOf } from './rest-errors.js';
 

@@ -3,7 +3,8 @@
  * immediately, and then checked for changes, so that certificates can be renewed without a restart.
  */
 import * as fs from 'node:fs';
-import { describeThrown, InvalidArgumentError } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {

@@ -2,7 +2,8 @@
  * The playground's lessons. Each stage of a lesson runs until its condition is true, so the lessons do not depend on
  * exact timing.
  */
-import { type EngineKind, type EngineStatus, invariant, type NodeId } from '@synod/core';
+import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import type { Step } from '../viewer/trace.js';
 import { parseAction } from './script.js';
 import { type Run, Simulation } from './simulation.js';

@@ -9,10 +9,10 @@ import {
   type EngineStart,
   type EngineStatus,
   encodeUtf8,
-  invariant,
   type NodeId,
   Random,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { type NodeActivity, SteppedCluster, type SteppedNode } from '@synod/testing';
 import { type Message, messageName, protocols, throughCodec } from '../viewer/protocols.js';
 import { StepBuilder } from '../viewer/step-builder.js';

@@ -3,7 +3,7 @@
  * arrived completely.
  */
 
-import { timerDelayMs } from '@synod/core';
+import { timerDelayMs } from '@synod/core/internal';
 import type { Pick } from '../pick.js';
 import { Exchange, wasNeverSent } from './exchange.js';
 import { FetchObserver } from './observers.js';

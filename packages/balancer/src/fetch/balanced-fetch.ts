@@ -1,6 +1,6 @@
 /** `fetch` over a set of servers. */
 
-import { parseInteger, timerDelayMs } from '@synod/core';
+import { parseInteger, timerDelayMs } from '@synod/core/internal';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { RetryBudget } from '../retries.js';

@@ -1,13 +1,7 @@
 /** Settings of `balancedFetch` and of the undici interceptor. */
 
-import {
-  describeValue,
-  InvalidArgumentError,
-  parseFunction,
-  parseFunctions,
-  parseObject,
-  Random,
-} from '@synod/core';
+import { InvalidArgumentError, Random } from '@synod/core';
+import { describeValue, parseFunction, parseFunctions, parseObject } from '@synod/core/internal';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';

@@ -2,7 +2,8 @@
  * Schedules active health checks and decides from their results whether each endpoint is healthy. The caller sends the
  * checks and supplies the time.
  */
-import { parseChoice, parseInteger, parseNumber, type Random } from '@synod/core';
+import type { Random } from '@synod/core';
+import { parseChoice, parseInteger, parseNumber } from '@synod/core/internal';
 import { LenientClock } from '../lenient-clock.js';
 import { checkDelay, checkRandom } from '../value-checks.js';
 

@@ -3,7 +3,7 @@
  * limit on requests in flight, and the results of active health checks. It enters panic mode when too many endpoints
  * seem to have failed. An endpoint is called fit if it is neither ejected nor marked unhealthy.
  */
-import { parseChoice } from '@synod/core';
+import { parseChoice } from '@synod/core/internal';
 import type { Slot } from '../endpoint.js';
 import type { Outcome } from '../pick.js';
 import { isNumber } from '../value-checks.js';

@@ -1,5 +1,5 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
-import { parseChoice, parseFunction, parseInteger, parseNumber } from '@synod/core';
+import { parseChoice, parseFunction, parseInteger, parseNumber } from '@synod/core/internal';
 import { checkTime } from '../value-checks.js';
 import type { FailureShareSettings, SuccessRateSettings } from './outlier-arithmetic.js';
 import { type SlowStartOptions, type SlowStartSettings, settleSlowStart } from './slow-start.js';

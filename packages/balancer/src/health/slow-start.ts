@@ -1,6 +1,6 @@
 /** Slow start: a new or recovered endpoint gets its full weight gradually, because its caches are cold. */
 
-import { parseNumber } from '@synod/core';
+import { parseNumber } from '@synod/core/internal';
 import { checkTime } from '../value-checks.js';
 
 /** Settings of a slow start. */

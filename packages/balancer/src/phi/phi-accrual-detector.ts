@@ -5,7 +5,8 @@
  * the peer, outages are not added to the interval statistics, and a suspected peer must be up for a while before it is
  * trusted again.
  */
-import { describeValue, InvalidArgumentError, MonotonicClock } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, MonotonicClock } from '@synod/core/internal';
 import { type PhiOptions, type PhiSettings, parseMs, parsePhiOptions } from './phi-options.js';
 import { type PhiEvent, type PhiPeerStatus, WatchedPeer } from './watched-peer.js';
 

@@ -1,5 +1,5 @@
 /** Options of the phi-accrual failure detector, with their ranges and validation. */
-import { parseChoice, parseInteger, parseNumber, parseObject } from '@synod/core';
+import { parseChoice, parseInteger, parseNumber, parseObject } from '@synod/core/internal';
 import type { PhiForm } from './suspicion-level.js';
 
 /** Settings of a {@link PhiAccrualDetector}. Times are in milliseconds. */

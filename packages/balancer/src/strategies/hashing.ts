@@ -2,7 +2,8 @@
  * What ring hash and Maglev share. Each builds a table of endpoints, in which every key has a position. A request goes
  * to the first endpoint from that position on that can be picked and is below the load bound.
  */
-import { parseInteger, parseNumber, type Random } from '@synod/core';
+import type { Random } from '@synod/core';
+import { parseInteger, parseNumber } from '@synod/core/internal';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';

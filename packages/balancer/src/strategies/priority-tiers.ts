@@ -5,7 +5,8 @@
  * remain after the earlier tiers, up to this limit. If all tiers together cannot take all requests, the load is divided
  * in proportion to what each can take.
  */
-import { parseNumber, type Random } from '@synod/core';
+import type { Random } from '@synod/core';
+import { parseNumber } from '@synod/core/internal';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';

@@ -3,7 +3,8 @@
  * proportion to its weight. A key belongs to the first point at or after its own position. The points depend only on
  * the endpoint's id, its weight and the seed, so an endpoint that leaves or joins moves only its own keys.
  */
-import { InvalidArgumentError, parseInteger } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';
 import { hashEndpoint, hashPair } from './hash.js';

@@ -4,7 +4,8 @@
  * random choice per ball, and about ln ln n / ln 2 with two. The cost does not depend on the number of endpoints. The
  * randomness also keeps independent clients from all picking the same least loaded endpoint.
  */
-import { parseInteger, parseNumber, type Random } from '@synod/core';
+import type { Random } from '@synod/core';
+import { parseInteger, parseNumber } from '@synod/core/internal';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';

@@ -12,6 +12,7 @@ import {
   parseBytes,
   parseFunction,
   parseFunctions,
+  parseKnown,
   parseNumber,
   parseObject,
 } from './arguments.js';
@@ -163,5 +164,27 @@ describe('CallbackGuard', () => {
     guard.run('odd', () => revoked);
     await new Promise((resolve) => setImmediate(resolve));
     expect(failures).toEqual(['throws: sync', expect.stringMatching(/^odd: /), 'rejects: async']);
+  });
+});
+
+describe('an unknown option', () => {
+  const names = ['id', 'token', 'tls', 'heartbeatMs', 'clusterId'];
+
+  it.each([
+    ['tokn', 'token'],
+    ['TLS', 'tls'],
+    ['heartbeat', 'heartbeatMs'],
+    ['authToken', 'token'],
+    ['cluster_id', 'clusterId'],
+  ])('%s is refused with the nearest known name, %s', (name, nearest) => {
+    expect(() => parseKnown({ [name]: 1 }, 'options', names)).toThrow(
+      `"${name}" in options is not known: did you mean ${nearest}?`,
+    );
+  });
+
+  it('is refused with all known names if none is near', () => {
+    expect(() => parseKnown({ password: 1 }, 'options', names)).toThrow(
+      `is not known: use ${names.join(', ')}`,
+    );
   });
 });

@@ -133,17 +133,54 @@ function typedArrayNameOf(value: unknown): unknown {
  * @param options - The object.
  * @param subject - Its name in the error.
  * @param names - The allowed keys.
- * @throws InvalidArgumentError when it is not an object or has an unknown key.
+ * @throws {@link InvalidArgumentError} when it is not an object or has an unknown key. The message names the nearest
+ * known key.
  */
 export function parseKnown<Options extends object>(
   options: Options,
   subject: string,
   names: readonly string[],
 ): Options {
-  for (const name of Object.keys(parseObject(options, subject)))
-    if (!names.includes(name))
-      throw new InvalidArgumentError(
-        `${describeValue(name)} in ${subject} is not known: use ${names.join(', ')}`,
-      );
+  for (const name of Object.keys(parseObject(options, subject))) {
+    if (names.includes(name)) continue;
+    const nearest = nearestName(name, names);
+    const advice = nearest === undefined ? 'use' : `did you mean ${nearest}? The known names are`;
+    throw new InvalidArgumentError(
+      `${describeValue(name)} in ${subject} is not known: ${advice} ${names.join(', ')}`,
+    );
+  }
   return options;
+}
+
+/**
+ * Returns the known name that was probably meant: the one with the fewest edits, whatever the case of the letters.
+ *
+ * @returns `undefined` if every name needs more edits than half its length, and none contains `name` or is part of it.
+ */
+export function nearestName(name: string, names: readonly string[]): string | undefined {
+  const given = name.slice(0, 100).toLowerCase();
+  let nearest: string | undefined;
+  let fewest = Number.POSITIVE_INFINITY;
+  for (const candidate of names) {
+    const known = candidate.toLowerCase();
+    const edits = editDistance(given, known);
+    const isPart =
+      Math.min(given.length, known.length) > 2 && (known.includes(given) || given.includes(known));
+    if (edits < fewest && (isPart || edits <= known.length / 2)) [nearest, fewest] = [candidate, edits];
+  }
+  return nearest;
+}
+
+/** Returns the Levenshtein distance: the number of characters to insert, delete or replace. */
+function editDistance(from: string, to: string): number {
+  let above = Array.from({ length: to.length + 1 }, (_, column) => column);
+  for (let line = 0; line < from.length; line++) {
+    const row = [line + 1];
+    for (let column = 0; column < to.length; column++) {
+      const replaced = (above[column] ?? 0) + (from[line] === to[column] ? 0 : 1);
+      row.push(Math.min(replaced, (above[column + 1] ?? 0) + 1, (row[column] ?? 0) + 1));
+    }
+    above = row;
+  }
+  return above[to.length] ?? 0;
 }

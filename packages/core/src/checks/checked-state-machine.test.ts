@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { CheckedStateMachine, type Entry, type StateMachine, StateMachineError } from '../index.js';
+import type { Entry, StateMachine } from '../index.js';
+import { CheckedStateMachine, StateMachineError } from './checked-state-machine.js';
 
 const at = { index: 7, term: 2 };
 const entry: Entry = { ...at, kind: 'command', data: Uint8Array.of(1, 2, 3) };

@@ -1,7 +1,8 @@
 /** Identifies the user of a call and checks permissions. */
 
 import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { describeThrown, InvalidArgumentError, parseChoice } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeThrown, parseChoice } from '@synod/core/internal';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings, TokenSettings } from '../settings.js';

@@ -1,5 +1,6 @@
 /** Calls to other nodes. The requests of one event-loop iteration share a transport call, but fail individually. */
-import { ByteReader, ByteWriter, describeThrown, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { ByteReader, ByteWriter, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 import type { WebSocketTransport } from '@synod/transport-ws';
 
 /** The part of a transport that the server uses to reach the leader. */

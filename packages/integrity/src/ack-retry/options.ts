@@ -1,5 +1,6 @@
 /** Options of senders and receivers, with their ranges and validation. */
-import { describeValue, InvalidArgumentError, parseInteger, parseNumber, parseObject } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseInteger, parseNumber, parseObject } from '@synod/core/internal';
 import type { RetryBudgetOptions, TimeoutBounds } from './retransmission.js';
 import type { SegmentLimits } from './segment-codec.js';
 

@@ -1,6 +1,6 @@
 /** The receiving end: delivers each block once and acknowledges what it has received. */
 
-import { parseBytes, parseObject } from '@synod/core';
+import { parseBytes, parseObject } from '@synod/core/internal';
 import {
   checkTime,
   parseReceiverOptions,

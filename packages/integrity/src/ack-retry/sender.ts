@@ -1,5 +1,6 @@
 /** The sending end: holds each block until the receiver has acknowledged it, and retransmits it when necessary. */
-import { parseArray, parseBytes, parseObject, Random } from '@synod/core';
+import { Random } from '@synod/core';
+import { parseArray, parseBytes, parseObject } from '@synod/core/internal';
 import {
   checkTime,
   parseSenderOptions,

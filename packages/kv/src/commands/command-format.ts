@@ -3,7 +3,8 @@
  * stored in logs: add new ones, but never change existing ones.
  */
 
-import { ByteReader, ByteWriter, DecodeError, parseInteger } from '@synod/core';
+import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import type { CompareResult, CompareTarget, SortTarget } from './transaction.js';
 
 /** First byte of every command. */

@@ -4,7 +4,8 @@
  * their length. The lengths of a transaction's three lists come first, then the lists. Unused flag bits must be 0; the
  * decoder checks this.
  */
-import { ByteWriter, InvalidArgumentError, parseInteger } from '@synod/core';
+import { ByteWriter, InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { checkKey, checkSource } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
 import { type KvLimits, resolveLimits } from '../limits.js';

@@ -1,5 +1,6 @@
 /** Commands for compaction, leases, alarms and metadata, and their encoding. Their result is `done` or `refused`. */
-import { type ByteReader, ByteWriter, DecodeError, InvalidArgumentError, parseInteger } from '@synod/core';
+import { type ByteReader, ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { readLease, readUint64, writeLease, writeUint64 } from '../key-value.js';
 import { alarmTypes, commandFormat, commandKinds } from './command-format.js';
 

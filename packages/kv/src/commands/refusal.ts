@@ -2,7 +2,7 @@
  * Reasons for refusing a command. The text depends only on the code and the limits, so a stored refusal has the same
  * text on every node and after every restart.
  */
-import { unreachable } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 import { type KvLimits, repeatedBytesMax } from '../limits.js';
 
 /** Reason for refusing a command. */

@@ -2,7 +2,7 @@
  * The store: keys with their history, leases, alarms and metadata. A command is fully checked before its first change,
  * so it cannot fail halfway.
  */
-import { invariant, unreachable } from '@synod/core';
+import { invariant, unreachable } from '@synod/core/internal';
 import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-command.js';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {

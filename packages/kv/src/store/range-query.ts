@@ -1,5 +1,6 @@
 /** Executes range requests like etcd (RangeRequest): selects the range, then filters, sorts and applies the limit. */
-import { compareBytes, InvalidArgumentError, unreachable } from '@synod/core';
+import { compareBytes, InvalidArgumentError } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 import { sortTargets } from '../commands/command-format.js';
 import type { RangeResponse } from '../commands/result.js';
 import type { RangeRequest, RangeSort, SortTarget } from '../commands/transaction.js';

@@ -4,7 +4,8 @@
  * used session is closed. Recency is determined by log order, so every node closes the same session.
  */
 
-import { type ByteReader, type ByteWriter, DecodeError, unreachable } from '@synod/core';
+import { type ByteReader, type ByteWriter, DecodeError } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 import { nestingDepthMax, operationTypes } from '../commands/command-format.js';
 import { refusalCodes, refusalReason } from '../commands/refusal.js';
 import type { OperationResponse, RefusedResult, TransactionResult } from '../commands/result.js';

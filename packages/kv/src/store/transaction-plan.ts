@@ -3,7 +3,8 @@
  * refused. All of this uses the state before the first change, as in etcd, so a refused transaction needs no rollback.
  */
 
-import { compareBytes, unreachable } from '@synod/core';
+import { compareBytes } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {
   Compare,

@@ -2,7 +2,7 @@
  * Sorted map from keys to numbers, with keys in byte-wise order: a B+ tree (Comer, "The Ubiquitous B-Tree", 1979) that
  * also counts the keys of a range.
  */
-import { invariant } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import type { KeyInterval, KeyText } from '../key-range.js';
 
 /** Called for one key; returns `false` to stop the iteration. */

@@ -2,7 +2,8 @@
  * Keys with their history. Two trees map each key to its last version in the log, and each version refers to the one
  * before it. Deleted keys have their own tree, so that they do not slow down reads of the current revision.
  */
-import { ByteReader, ByteWriter, invariant } from '@synod/core';
+import { ByteReader, ByteWriter } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { type KeyInterval, type KeyText, keyOfText, textOf } from '../key-range.js';
 import {
   type Change,

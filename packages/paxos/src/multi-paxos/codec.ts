@@ -8,16 +8,15 @@ import {
   type ByteWriter,
   DecodeError,
   type Entry,
-  entryKinds,
   type LogIndex,
   type MessageCodec,
   type NodeId,
   readMembership,
   type SnapshotMeta,
   type Term,
-  unreachable,
   writeMembership,
 } from '@synod/core';
+import { entryKinds, unreachable } from '@synod/core/internal';
 import { itemsMax, type MultiPaxosMessage, type Vote } from './messages.js';
 import type { SlotRange } from './slot-ranges.js';
 

@@ -7,8 +7,9 @@
  * 2023, §5), but exchanges messages only when a leader is missing. The node with the most complete log is preferred: a
  * candidate that is behind asks that node to campaign instead, but asks only once.
  */
-import { invariant, type NodeId, type Term } from '@synod/core';
+import type { NodeId, Term } from '@synod/core';
 import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { nextBallot } from '../ballot.js';
 import { hasActiveLeader } from './acceptor.js';
 import { announce, requestDecisions } from './catch-up.js';

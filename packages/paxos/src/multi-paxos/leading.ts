@@ -1,8 +1,9 @@
 /**
  * The leader's tasks: accepts commands, replicates values, receives votes, and checks that it still reaches a quorum.
  */
-import { entryBytes, type NodeId, type ProposedCommand, type Refusal } from '@synod/core';
+import type { NodeId, ProposedCommand, Refusal } from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+import { entryBytes } from '@synod/core/internal';
 import { requestDecisions } from './catch-up.js';
 import { countVotes } from './decisions.js';
 import { prepare } from './leadership.js';

@@ -15,7 +15,6 @@ import {
   logStart,
   type NodeId,
   type SaveReceipt,
-  unreachable,
 } from '@synod/core';
 import {
   type CheckpointFormat,
@@ -25,6 +24,7 @@ import {
   withTiming,
   writeCheckpoint,
 } from '@synod/core/engine-parts';
+import { unreachable } from '@synod/core/internal';
 import { isBallot, roundMax, roundOf } from '../ballot.js';
 import { acknowledge, receiveAccept, receiveHeartbeat, receivePrepare } from './acceptor.js';
 import { receiveLearn, receiveLearned } from './catch-up.js';

@@ -1,11 +1,12 @@
 /** Engine options: the options shared by all engines, plus the limits and quorums of Multi-Paxos. */
-import { type EngineStart, entryDataBytesMax, parseInteger, parseNodeId, resolveSizes } from '@synod/core';
+import type { EngineStart } from '@synod/core';
 import {
   resolveLogAndLeadership,
   resolveTiming,
   type SharedLimits,
   type SharedSettings,
 } from '@synod/core/engine-parts';
+import { entryDataBytesMax, parseInteger, parseNodeId, resolveSizes } from '@synod/core/internal';
 import type { QuorumRule } from '../quorum-system.js';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */

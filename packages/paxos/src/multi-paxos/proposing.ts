@@ -4,8 +4,9 @@
  * following slots. A membership entry acts as a barrier, called a stop-sign: the proposer pauses until the entry is
  * decided and a phase-1 quorum of the new members has promised.
  */
-import { type Entry, invariant, type LogIndex, type NodeId, type Term } from '@synod/core';
+import type { Entry, LogIndex, NodeId, Term } from '@synod/core';
 import { holdsMembership, Lease } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { learn, rememberReplaced } from './decisions.js';
 import type { Nack, PromiseGiven, Vote } from './messages.js';
 import { slotsAheadMax } from './options.js';

@@ -5,7 +5,7 @@
  * one membership decides each slot. A change takes effect in the very next slot (in Lampson's terms, alpha is 1), so it
  * interrupts the pipeline for one round trip.
  */
-import { entryBytes, type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
+import { type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
 import {
   encodeMembership,
   leaderHint,
@@ -16,6 +16,7 @@ import {
   reasonNotLeader,
   reasonTooLarge,
 } from '@synod/core/engine-parts';
+import { entryBytes } from '@synod/core/internal';
 import { newMembersHaveChange } from './decisions.js';
 import { knowsDecisions } from './reads.js';
 import { findRuleProblem } from './roles.js';

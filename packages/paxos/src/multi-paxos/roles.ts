@@ -1,7 +1,6 @@
 /** State changes that are common to all roles: promising a ballot, changing role, reporting events. */
 import {
   type EngineEvent,
-  invariant,
   isSynodError,
   type LogIndex,
   type Membership,
@@ -11,6 +10,7 @@ import {
   votersOf,
 } from '@synod/core';
 import { endTransfer, type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage } from './messages.js';
 import type { PaxosState, Proposer } from './state.js';

@@ -6,17 +6,16 @@
 
 import {
   type Entry,
-  entryBytes as entryBytesOf,
   type FingerprintBuilder,
   type FingerprintView,
   InvariantViolation,
-  invariant,
   type LogIndex,
   type LogPosition,
   type SaveReceipt,
   type Term,
 } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
+import { entryBytes as entryBytesOf, invariant } from '@synod/core/internal';
 import type { VotesAgain } from './hard-state.js';
 import { itemsMax } from './messages.js';
 

@@ -2,7 +2,8 @@
  * Snapshots that replace discarded slots: offered to nodes that request such slots, and installed by nodes that need
  * them.
  */
-import { invariant, type NodeId, type SnapshotMeta, sameMembership } from '@synod/core';
+import type { NodeId, SnapshotMeta } from '@synod/core';
+import { invariant, sameMembership } from '@synod/core/internal';
 import { refuseReplacedThrough, rememberReplaced } from './decisions.js';
 import { applySnapshotMembership } from './membership.js';
 import type { InstallSnapshot } from './messages.js';

@@ -1,6 +1,7 @@
 /** Creates the state of a node from its options and recovered storage. Also clones states. */
-import { checkMembership, invariant, Random } from '@synod/core';
+import { checkMembership, Random } from '@synod/core';
 import { Memberships, Outbox, ReadBarriers, resetElectionClock } from '@synod/core/engine-parts';
+import { invariant } from '@synod/core/internal';
 import { blankHardState, decodeHardState } from './hard-state.js';
 import { type MultiPaxosOptions, resolveOptions } from './options.js';
 import { QuorumReads } from './quorum-rounds.js';

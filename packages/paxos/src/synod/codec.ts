@@ -3,15 +3,8 @@
  * Sender and receiver are known from the connection. A record consists of format version, promised ballot, last vote
  * and decision.
  */
-import {
-  ByteReader,
-  ByteWriter,
-  DecodeError,
-  type MessageCodec,
-  type NodeId,
-  type Term,
-  unreachable,
-} from '@synod/core';
+import { ByteReader, ByteWriter, DecodeError, type MessageCodec, type NodeId, type Term } from '@synod/core';
+import { unreachable } from '@synod/core/internal';
 import { isBallot } from '../ballot.js';
 import type { SynodMessage, SynodVote } from './messages.js';
 

@@ -11,17 +11,14 @@ import {
   FingerprintBuilder,
   type FingerprintView,
   InvalidArgumentError,
-  invariant,
   type Member,
   type Membership,
   type NodeId,
-  parseInteger,
-  parseNodeId,
   Random,
   type Term,
-  unreachable,
   votersOf,
 } from '@synod/core';
+import { invariant, parseInteger, parseNodeId, unreachable } from '@synod/core/internal';
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';

@@ -2,7 +2,8 @@
  * A table of pending calls, indexed by call number, each with a deadline and an optional abort signal. Deadlines are
  * counted in ticks and grouped by tick, so a call needs neither a timer nor a closure.
  */
-import { describeValue, InvalidArgumentError, parseObject } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseObject } from '@synod/core/internal';
 import type { CallOptions } from '../group/replica.js';
 
 /** A pending call. */

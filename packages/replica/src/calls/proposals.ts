@@ -6,16 +6,11 @@
  */
 
 import {
-  BytePool,
   checkMembership,
-  describeValue,
   type EngineInput,
   type EngineMessage,
   type Entry,
-  entryBytes,
   InvalidArgumentError,
-  invariant,
-  isBytes,
   isSynodError,
   type Membership,
   type MembershipChange,
@@ -26,6 +21,7 @@ import {
   type StorageSpace,
   SynodError,
 } from '@synod/core';
+import { BytePool, describeValue, entryBytes, invariant, isBytes } from '@synod/core/internal';
 import {
   AbortedError,
   CommandTooLargeError,

@@ -10,18 +10,17 @@
  */
 import {
   type Clock,
-  describeAsyncValue,
   type EngineInput,
   type EngineMessage,
   InvalidArgumentError,
   type LogIndex,
-  parseFunction,
   type ReadContext,
   type ReadMode,
   type ReadReady,
   type Refusal,
   type SynodError,
 } from '@synod/core';
+import { describeAsyncValue, parseFunction } from '@synod/core/internal';
 import { AbortedError, OverloadedError, refusalError, TimedOutError } from '../errors.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from '../group/replica.js';
 import type { ReplicaSettings } from '../limits.js';

@@ -5,11 +5,9 @@
 
 import {
   ByteReader,
-  type CheckedStateMachine,
   type Clock,
   type Entry,
   InvalidArgumentError,
-  invariant,
   type LogIndex,
   type LogPosition,
   type Membership,
@@ -17,6 +15,7 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
+import { type CheckedStateMachine, invariant } from '@synod/core/internal';
 import type { Proposals } from '../calls/proposals.js';
 import type { ReplicaSettings, SnapshotInterval } from '../limits.js';
 import { copyMembership } from '../members/member-plan.js';

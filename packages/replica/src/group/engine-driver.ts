@@ -18,13 +18,13 @@ import {
   type Effects,
   type EngineInput,
   type EngineMessage,
-  entryBytes,
   type GroupIdentity,
   type GroupStorage,
   type NodeId,
   type PendingSave,
   type StorageSpace,
 } from '@synod/core';
+import { entryBytes } from '@synod/core/internal';
 import type { EventStream } from '../events.js';
 import type { ReplicaSettings } from '../limits.js';
 import type { PeerOutbox } from './payload.js';

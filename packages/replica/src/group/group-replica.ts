@@ -3,11 +3,9 @@
  * component that executes it.
  */
 import {
-  type CheckedStateMachine,
   type Clock,
   type ConsensusEngine,
   type Defer,
-  describeValue,
   type Effects,
   type EngineMessage,
   type EngineTiming,
@@ -24,6 +22,7 @@ import {
   type StorageSpace,
   type Transport,
 } from '@synod/core';
+import { type CheckedStateMachine, describeValue } from '@synod/core/internal';
 import { LeaderWatch } from '../calls/leader-watch.js';
 import { Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';

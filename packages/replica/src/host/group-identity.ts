@@ -4,8 +4,6 @@
  */
 import {
   type ConsensusEngine,
-  describeAsyncValue,
-  describeValue,
   type EngineKind,
   type EngineMessage,
   type EngineStatus,
@@ -15,6 +13,7 @@ import {
   type RecoveredState,
   type StateMachine,
 } from '@synod/core';
+import { describeAsyncValue, describeValue } from '@synod/core/internal';
 import { IdentityMismatchError } from '../errors.js';
 import type { SharedSettings } from './host-payload.js';
 

@@ -12,10 +12,9 @@ import {
   type LogIndex,
   membersMax,
   type NodeId,
-  readNodeId,
   type Transport,
-  unreachable,
 } from '@synod/core';
+import { readNodeId, unreachable } from '@synod/core/internal';
 import { PayloadWriters } from '../group/payload.js';
 
 /** Reserved group number that marks messages between hosts. No real group can use it. */

@@ -12,13 +12,13 @@
 import {
   ByteWriter,
   type EngineLimits,
-  entryBytes,
   type GroupId,
   type HelloRefusal,
   InvalidArgumentError,
   type NodeId,
   type Transport,
 } from '@synod/core';
+import { entryBytes } from '@synod/core/internal';
 import type { ReplicaSettings } from '../limits.js';
 import { type HostMessage, HostOutbox, type SharedSettings, writeHostMessage } from './host-payload.js';
 

@@ -4,7 +4,6 @@
  */
 import {
   ByteReader,
-  CheckedStateMachine,
   type Clock,
   createMembership,
   type Defer,
@@ -21,17 +20,20 @@ import {
   type NodeIdentity,
   type NodeStorage,
   type PeerHello,
+  type SynodError,
+  type Transport,
+  type TransportHandler,
+  votersOf,
+} from '@synod/core';
+import {
+  CheckedStateMachine,
   parseArray,
   parseFunction,
   parseFunctions,
   parseInteger,
   parseNodeId,
   parseObject,
-  type SynodError,
-  type Transport,
-  type TransportHandler,
-  votersOf,
-} from '@synod/core';
+} from '@synod/core/internal';
 import {
   ClosedError,
   IdentityMismatchError,

@@ -12,8 +12,8 @@ import {
   type Membership,
   type NodeId,
   nextMembership,
-  parseInteger,
 } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { AbortedError, type ChangeStep, GradualChangeError, TimedOutError } from '../errors.js';
 import type { CallOptions, ChangeOptions, Replica } from '../group/replica.js';
 import { systemClock } from '../scheduling.js';

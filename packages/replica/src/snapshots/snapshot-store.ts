@@ -2,16 +2,15 @@
  * The stored snapshot of one group. Snapshots of this node and of its peers are both written here. Commits are
  * serialized, and an older snapshot never replaces a newer one.
  */
-import {
-  type CheckedStateMachine,
-  type Defer,
-  type GroupStorage,
-  invariant,
-  type LogIndex,
-  type SnapshotMeta,
-  type SnapshotReader,
-  type SnapshotWriter,
+import type {
+  Defer,
+  GroupStorage,
+  LogIndex,
+  SnapshotMeta,
+  SnapshotReader,
+  SnapshotWriter,
 } from '@synod/core';
+import { type CheckedStateMachine, invariant } from '@synod/core/internal';
 
 /** Number of bytes to read at a time when the state machine is restored. */
 const restoreChunkBytes = 256 * 1024;

@@ -4,7 +4,6 @@
  */
 import {
   ByteWriter,
-  type CheckedStateMachine,
   type Clock,
   isSynodError,
   type LogIndex,
@@ -12,6 +11,7 @@ import {
   type SnapshotMeta,
   type SnapshotWriter,
 } from '@synod/core';
+import type { CheckedStateMachine } from '@synod/core/internal';
 import type { RuntimeEvent } from '../events.js';
 import type { SnapshotStore } from './snapshot-store.js';
 

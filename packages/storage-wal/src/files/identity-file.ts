@@ -28,10 +28,9 @@ import {
   membersMax,
   type NodeId,
   type NodeIdentity,
-  parseNodeId,
-  readNodeId,
   StorageFullError,
 } from '@synod/core';
+import { parseNodeId, readNodeId } from '@synod/core/internal';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
 import { replaceFile } from './file-operations.js';
 import {

@@ -12,12 +12,11 @@ import {
   type EngineKind,
   type Entry,
   type EntryKind,
-  entryKinds,
   type GroupId,
   type GroupIdentity,
   InvalidArgumentError,
-  parseBytes,
 } from '@synod/core';
+import { entryKinds, parseBytes } from '@synod/core/internal';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 
 /** Number of bytes in a batch before its first record. */

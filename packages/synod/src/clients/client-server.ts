@@ -1,18 +1,15 @@
 /** Offers commands and views of a node to web pages and other clients, over WebSocket. */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { DecodeError, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import {
-  DecodeError,
   describeThrown,
   describeValue,
-  InvalidArgumentError,
-  isSynodError,
   parseArray,
   parseFunction,
   parseInteger,
   parseKnown,
-  SynodError,
-} from '@synod/core';
+} from '@synod/core/internal';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { checkDecodedSize } from '../machine/input-size.js';
 import type { Machine } from '../machine/machine.js';

@@ -3,7 +3,8 @@
  * subscriptions. Each call has an idempotency key, so it is still executed once.
  */
 
-import { compareBytes, describeValue, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import { compareBytes, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import { describeValue } from '@synod/core/internal';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import type { CallOptions } from '../machine/machine.js';

@@ -2,14 +2,8 @@
  * State of a machine with its time and timers. It is changed only through the methods in this file, which have the same
  * effect on every node.
  */
-import {
-  describeAsyncValue,
-  describeThrown,
-  InvalidArgumentError,
-  type StateMachineRestore,
-  SynodError,
-  timerDelayMsMax,
-} from '@synod/core';
+import { InvalidArgumentError, type StateMachineRestore, SynodError } from '@synod/core';
+import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';

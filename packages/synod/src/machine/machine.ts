@@ -1,12 +1,6 @@
 /** Defines state machines whose handlers are plain functions. */
-import {
-  describeValue,
-  InvalidArgumentError,
-  parseFunction,
-  parseInteger,
-  parseKnown,
-  parseObject,
-} from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 
 /** A result that a handler can return: any plain data, but no promise. */
 export type Result =

@@ -1,6 +1,7 @@
 /** Runs a machine in memory, without a cluster and without waiting, for unit tests. */
 
-import { parseInteger, type SynodError } from '@synod/core';
+import type { SynodError } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { copyPlain } from '../state/plain-data.js';
 import { type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';

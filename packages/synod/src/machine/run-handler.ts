@@ -1,5 +1,6 @@
 /** Runs handlers on the state, and checks that they are deterministic. */
-import { compareBytes, describeAsyncValue, Random } from '@synod/core';
+import { compareBytes, Random } from '@synod/core';
+import { describeAsyncValue } from '@synod/core/internal';
 import { NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
 import type { Container } from '../state/container.js';

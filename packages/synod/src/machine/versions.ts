@@ -1,6 +1,7 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { isDeepStrictEqual } from 'node:util';
-import { describeAsyncValue, describeThrown, SynodError } from '@synod/core';
+import { SynodError } from '@synod/core';
+import { describeAsyncValue, describeThrown } from '@synod/core/internal';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
 import { withoutClocks } from './run-handler.js';

@@ -13,12 +13,9 @@ import {
   type Membership,
   type NodeId,
   type PeerHello,
-  parseInteger,
-  parseKnown,
-  parseNodeId,
   SynodError,
-  timerDelayMsMax,
 } from '@synod/core';
+import { parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/internal';
 import {
   ClosedError,
   changeMembers,

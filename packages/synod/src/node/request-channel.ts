@@ -9,7 +9,6 @@ import {
   ByteWriter,
   type Clock,
   DecodeError,
-  describeThrown,
   type Effect,
   type GroupId,
   groupIdMax,
@@ -21,6 +20,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 import { decode, encode } from '../state/codec.js';
 
 /** Group number of the requests. No consensus group uses it. */

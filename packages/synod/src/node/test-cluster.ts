@@ -1,6 +1,7 @@
 /** A cluster in one process, with memory instead of disks and network. */
 
-import { type EngineKind, InvalidArgumentError, type NodeId, parseInteger, parseKnown } from '@synod/core';
+import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
+import { parseInteger, parseKnown } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { systemClock, systemDefer } from '@synod/replica';
 import { type Machine, parseMachine } from '../machine/machine.js';

@@ -3,7 +3,8 @@
  * two places becomes two objects. Values that the encoding would change are normalized here, so encoding and decoding a
  * copy does not change it: `-0` becomes `0`, and lone surrogates become U+FFFD.
  */
-import { isBytes, SynodError } from '@synod/core';
+import { SynodError } from '@synod/core';
+import { isBytes } from '@synod/core/internal';
 import type { Key } from './container.js';
 
 /** A value is not plain data. Nothing was changed. Code `NOT_PLAIN_DATA`. */

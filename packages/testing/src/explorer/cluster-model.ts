@@ -6,13 +6,8 @@
  * stored once and identified by a number, a cluster state is a short list of numbers, and the result of an input to a
  * node is computed only once.
  */
-import {
-  createMembership,
-  type EngineInput,
-  type EngineMessage,
-  InvalidArgumentError,
-  invariant,
-} from '@synod/core';
+import { createMembership, type EngineInput, type EngineMessage, InvalidArgumentError } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { ClusterParts, type KnownNode } from './cluster-parts.js';
 import { checkCluster } from './cluster-rules.js';

@@ -8,9 +8,9 @@ import {
   type EngineMessage,
   type Entry,
   FingerprintBuilder,
-  invariant,
   type NodeId,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { type CheckedNode, writtenLog } from './cluster-rules.js';
 import type { ExploredEngine, ExploredNode } from './explored-node.js';
 import { StateHash } from './state-hash.js';

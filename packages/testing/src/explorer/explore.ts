@@ -2,7 +2,8 @@
  * Breadth-first search through all states of a model. Counterexamples therefore have the minimum number of actions.
  * States are stored as hashes; the actions that lead to a state are found again by repeating the transitions.
  */
-import { InvalidArgumentError, invariant } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { StateHash } from './state-hash.js';
 

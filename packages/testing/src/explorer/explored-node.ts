@@ -13,7 +13,6 @@ import {
   type EngineStart,
   type EngineStatus,
   type Entry,
-  invariant,
   type LogIndex,
   logStart,
   type Membership,
@@ -21,6 +20,7 @@ import {
   type PendingSave,
   type Term,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { check, guardEngine } from '../simulation/checks/violation.js';
 import { isSameEntry } from '../simulation/cluster/simulated-disk.js';
 import type { CheckedEngine, DurableVote } from '../simulation/subject.js';

@@ -1,5 +1,6 @@
 /** Random choices beyond integers: one of several items, exponentially distributed times, and membership changes. */
-import { type NodeId, naturalLogarithm, type Random } from '@synod/core';
+import type { NodeId, Random } from '@synod/core';
+import { naturalLogarithm } from '@synod/core/internal';
 import type { MembershipPlan } from './scripts/script.js';
 
 /**

@@ -3,7 +3,8 @@
  * `simulate` of `@synod/simulator`, which runs the same subjects on the real runtime.
  */
 
-import { type EngineMessage, InvalidArgumentError, parseInteger, type StateMachine } from '@synod/core';
+import { type EngineMessage, InvalidArgumentError, type StateMachine } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { Coverage } from './coverage.js';
 import { type RunReport, runScript } from './run-script.js';
 import { drawScript, type ScriptOptions } from './scripts/draw-script.js';

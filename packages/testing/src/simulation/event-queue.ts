@@ -1,5 +1,6 @@
 /** Virtual time: a queue of events, ordered by time and then by insertion. */
-import { FingerprintBuilder, invariant } from '@synod/core';
+import { FingerprintBuilder } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
 
 /** Clock and event queue of a simulation. Times are integers in microseconds. */

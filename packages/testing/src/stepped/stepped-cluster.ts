@@ -12,12 +12,12 @@ import {
   type EngineStart,
   encodeUtf8,
   InvariantViolation,
-  invariant,
   type Member,
   type Membership,
   type MessageCodec,
   type NodeId,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { ContractChecker } from './contract-check.js';
 import { DiskModel } from './disk-model.js';
 import { type NodeActivity, type NodeEnvironment, SteppedNode } from './stepped-node.js';

@@ -1,5 +1,6 @@
 /** The error of failed calls. Its `effect` tells whether the other side may have executed the request. */
-import { describeThrown, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 import type { Failure } from './exchange-items.js';
 
 /**

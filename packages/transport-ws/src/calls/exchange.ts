@@ -1,5 +1,6 @@
 /** Dispatches the items of one established connection to its calls. */
-import { type CallbackGuard, type Clock, DecodeError } from '@synod/core';
+import { type Clock, DecodeError } from '@synod/core';
+import type { CallbackGuard } from '@synod/core/internal';
 import type { TransportLimits } from '../options.js';
 import { type ExchangeLink, type Failure, readItem } from './exchange-items.js';
 import { type CallHandler, IncomingCalls } from './incoming-calls.js';

@@ -2,15 +2,8 @@
  * Serves the calls that a peer makes over one connection. The number and total size of open calls are limited. Each
  * call inherits the caller's deadline.
  */
-import {
-  type CallbackGuard,
-  type Clock,
-  DecodeError,
-  describeValue,
-  isBytes,
-  type NodeId,
-  timerDelayMs,
-} from '@synod/core';
+import { type Clock, DecodeError, type NodeId } from '@synod/core';
+import { type CallbackGuard, describeValue, isBytes, timerDelayMs } from '@synod/core/internal';
 import { createGuardedController } from '../callbacks.js';
 import { definiteFailure, ExchangeError, failureOf, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';

@@ -2,7 +2,8 @@
  * Calls that this side makes over one connection. Each settles exactly once: when it is answered, times out or is
  * aborted, or when the connection ends.
  */
-import { type Clock, type NodeId, timerDelayMsMax } from '@synod/core';
+import type { Clock, NodeId } from '@synod/core';
+import { timerDelayMsMax } from '@synod/core/internal';
 import { definiteFailure, ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 

@@ -7,13 +7,13 @@ import type { Socket } from 'node:net';
 import {
   type Clock,
   DecodeError,
-  describeThrown,
   type GroupId,
   type HelloRefusal,
   type Lane,
   type NodeId,
   type PeerHello,
 } from '@synod/core';
+import { describeThrown } from '@synod/core/internal';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
 import type { ExchangeItem, ExchangeLink } from '../calls/exchange-items.js';

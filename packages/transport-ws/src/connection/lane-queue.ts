@@ -5,7 +5,8 @@
  * payload that does not fit is refused, which consensus treats as a lost message. With the option `fair`, a lane that
  * has a backlog queues the payloads of each group separately and serves the groups in turn.
  */
-import { BytePool, ByteWriter, type GroupId, groupIdMax } from '@synod/core';
+import { ByteWriter, type GroupId, groupIdMax } from '@synod/core';
+import { BytePool } from '@synod/core/internal';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 import { batchItemBytes, writeBatchItem } from './batch.js';
 import { FairBacklog } from './fair-backlog.js';

@@ -5,7 +5,8 @@
  * fails with another nonce, and a reflected one fails because it has the wrong role.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { encodeUtf8, InvalidArgumentError, parseArray } from '@synod/core';
+import { encodeUtf8, InvalidArgumentError } from '@synod/core';
+import { parseArray } from '@synod/core/internal';
 import type { HandshakeAuthentication, HandshakeRole } from './handshake.js';
 import { nonceBytes } from './handshake-frames.js';
 

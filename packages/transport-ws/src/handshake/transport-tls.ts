@@ -8,7 +8,8 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { InvalidArgumentError, isBytes, type NodeId, parseObject } from '@synod/core';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { isBytes, parseObject } from '@synod/core/internal';
 
 /** Data in PEM format. */
 export type Pem = string | Uint8Array;

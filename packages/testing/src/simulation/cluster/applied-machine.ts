@@ -3,12 +3,9 @@
  * proposals, reads and membership changes.
  */
 import {
-  CheckedStateMachine,
   compareBytes,
-  describeAsyncValue,
   type Entry,
   FingerprintBuilder,
-  invariant,
   type LogIndex,
   type NodeId,
   type ReadReady,
@@ -19,6 +16,7 @@ import {
   StateMachineError,
   type Term,
 } from '@synod/core';
+import { CheckedStateMachine, describeAsyncValue, invariant } from '@synod/core/internal';
 import { InspectedMachine, joined } from '../checks/inspected-machine.js';
 import type { SafetyLedger } from '../checks/safety-ledger.js';
 import { check, SimulationViolation } from '../checks/violation.js';

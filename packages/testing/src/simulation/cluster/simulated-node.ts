@@ -12,7 +12,6 @@ import {
   type EngineMessage,
   type EngineStatus,
   type EngineTiming,
-  invariant,
   type LogIndex,
   type LogPosition,
   type Membership,
@@ -24,6 +23,7 @@ import {
   type StateMachine,
   type Term,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import type { EngineStep } from '@synod/core/recording';
 import type { LeaseWatch } from '../checks/lease-watch.js';
 import { ReportedState } from '../checks/reported-state.js';
