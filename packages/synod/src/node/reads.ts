@@ -1,14 +1,6 @@
 /** Reads and watches of one node. */
-import {
-  type Clock,
-  type Defer,
-  describeValue,
-  InvalidArgumentError,
-  isSynodError,
-  parseFunction,
-  parseKnown,
-  type SynodError,
-} from '@synod/core';
+import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodError } from '@synod/core';
+import { describeValue, parseFunction, parseKnown } from '@synod/core/internal';
 import { AbortedError, type Replica } from '@synod/replica';
 import type { MachineState } from '../machine/machine-state.js';
 import { callTimeoutMs, parseSignal, parseTimeout } from '../options.js';
