@@ -39,6 +39,7 @@ export {
   type HttpHandler,
   type ListenOptions,
   type ReconnectOptions,
+  type SharedServerOptions,
   type TransportLimits,
   type WebSocketTransportOptions,
 } from './options.js';

@@ -1,4 +1,5 @@
 /** Transport for Node.js, based on the package `ws`. */
+import { InvalidArgumentError } from '@synod/core';
 import { WebSocket } from 'ws';
 import { parseTokens, TokenProof } from './handshake/token-proof.js';
 import { TlsIdentity } from './handshake/transport-tls.js';
@@ -28,10 +29,14 @@ import { SocketTransport } from './websocket-transport.js';
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
   const settings = parseOptions(options);
   const tls = options.tls === undefined ? undefined : new TlsIdentity(options.tls, settings.id);
+  if (tls?.mutual === true && settings.listen.server !== undefined)
+    throw new InvalidArgumentError(
+      'the transport cannot verify the certificates of clients of listen.server: set tls.mutual to false and use a token, or give the transport its own port',
+    );
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
   return new SocketTransport(settings, options.peers, {
     afterTurn: setImmediate,
-    scheme: tls === undefined ? 'ws' : 'wss',
+    requiresTls: tls !== undefined,
     dial: (address, peer, onWrongCertificate) =>
       new WebSocket(address, {
         ...socketOptions(settings.limits),

@@ -1,3 +1,5 @@
+import { createServer } from 'node:http';
+import { inspect } from 'node:util';
 import { InvalidArgumentError, Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { createWebSocketTransport, type WebSocketTransportOptions } from './index.js';
@@ -31,6 +33,9 @@ describe('options', () => {
     ['id', { id: 'two words' }],
     ['listen.port', { listen: { port: 65536 } }],
     ['listen.port', { listen: { port: Number.NaN } }],
+    ['listen.path', { listen: { port: 0, path: 'synod' } }],
+    ['listen.path', { listen: { port: 0, path: '/a/../b' } }],
+    ['listen.path', { listen: { server: createServer(), path: '/' } }],
     ['heartbeatMs', { heartbeatMs: 0 }],
     ['reconnect.baseMs', { reconnect: { baseMs: 0 } }],
     ['reconnect.capMs', { reconnect: { baseMs: 100, capMs: 99 } }],
@@ -52,13 +57,13 @@ describe('options', () => {
     ],
     ['peer', { peers: [{ id: 'b c', address: 'ws://h:1' }] }],
     ['address of peer b', { peers: [{ id: 'b', address: 'h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'wss://h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'ws://h:1/path' }] }],
+    ['address of peer b', { peers: [{ id: 'b', address: 'http://h:1' }] }],
+    ['address of peer b', { peers: [{ id: 'b', address: 'ws://h:1/path?query' }] }],
     ['address of peer b', { peers: [{ id: 'b', address: 'ws://user@h:1' }] }],
     ['address of peer b', { peers: [{ id: 'b', address: '' }] }],
   ];
   for (const [subject, options] of wrong) {
-    it(`are rejected if invalid: ${JSON.stringify(options)}`, () => {
+    it(`are rejected if invalid: ${inspect(options, { depth: 2, breakLength: Infinity }).slice(0, 100)}`, () => {
       const make = () => createWebSocketTransport({ ...good, ...options });
       expect(make).toThrow(InvalidArgumentError);
       expect(make).toThrow(subject);

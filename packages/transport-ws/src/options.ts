@@ -1,5 +1,5 @@
 /** Options of a transport, their defaults and their validation. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import {
   type Clock,
   encodeUtf8,
@@ -14,6 +14,7 @@ import {
   parseFunction,
   parseFunctions,
   parseInteger,
+  parseKnown,
   parseNodeId,
   parseObject,
   timerDelayMsMax,
@@ -87,7 +88,26 @@ export interface ListenOptions {
   readonly port: number;
   /** Further addresses to listen on, for a machine in several networks. Default: none. */
   readonly additional?: readonly { readonly host: string; readonly port: number }[];
+  /** Path in this node's address, such as `/synod`. It is removed from the URLs that `onRequest` gets. Default: none. */
+  readonly path?: string;
 }
+
+/** A path on the application's HTTP server, at which the transport accepts connections instead of on its own port. */
+export interface SharedServerOptions {
+  /**
+   * A server of `node:http` or `node:https`, which may start to listen later. The transport never closes it. Close the
+   * transport first, because `server.close()` waits for the connections of peers.
+   */
+  readonly server: Server;
+  /**
+   * A path such as `/synod`. The transport takes the upgrades at exactly this path, and the other requests at and below
+   * it, which go to `onRequest`. The server's listeners get everything else.
+   */
+  readonly path: string;
+}
+
+/** Validated {@link ListenOptions} or {@link SharedServerOptions}. The path is empty or has no slash at its end. */
+type ListenSettings = (Required<ListenOptions> & { readonly server?: undefined }) | SharedServerOptions;
 
 /** Backoff between attempts to connect to a peer. */
 export interface ReconnectOptions {
@@ -101,8 +121,8 @@ export interface ReconnectOptions {
 }
 
 /**
- * Answers HTTP requests on the port of the transport. These requests come from unauthenticated clients, and their
- * connections are closed after `handshakeTimeoutMs`.
+ * Answers HTTP requests on the port or under the path of the transport. `request.url` is relative to `listen.path`.
+ * These requests come from unauthenticated clients, and their connections are closed after `handshakeTimeoutMs`.
  *
  * @param certificateNames - Tells whether the client's certificate was issued for a given node; `undefined` when none
  * is required.
@@ -119,11 +139,12 @@ export interface WebSocketTransportOptions {
   readonly clusterId: string;
   /** This node. */
   readonly id: NodeId;
-  /** Address on which the transport listens. */
-  readonly listen: ListenOptions;
+  /** Address on which the transport listens, or a path on the application's HTTP server. */
+  readonly listen: ListenOptions | SharedServerOptions;
   /**
-   * The other nodes, each with an address of the form `ws://host:port`, or `wss://host:port` with `tls`. Only listed
-   * nodes may connect. This node itself may be listed and is ignored.
+   * The other nodes, each with an address of the form `ws://host:port` or `ws://host:port/path`. Only listed nodes may
+   * connect. This node itself may be listed and is ignored. With `tls`, all addresses begin with `wss://`. Without it,
+   * `wss://` reaches a proxy or server whose certificate Node.js trusts for the host name.
    */
   readonly peers: readonly PeerAddress[];
   /**
@@ -165,7 +186,7 @@ export interface TransportSettings {
   /** This node. */
   readonly id: NodeId;
   /** Address on which the transport listens. */
-  readonly listen: Required<ListenOptions>;
+  readonly listen: ListenSettings;
   /** Source of the reconnection jitter. */
   readonly random: Random;
   /** The clock. */
@@ -226,38 +247,63 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
  *
  * @param peers - The caller's value.
  * @param self - This node, which is ignored in the list.
- * @param scheme - Required scheme of the addresses; `undefined` allows `ws` and `wss`.
+ * @param requiresTls - Whether the addresses must begin with `wss://`.
  * @returns Addresses by node id.
- * @throws InvalidArgumentError when a node is listed twice or an address is not of the form `ws://host:port`, or
- * `wss://host:port` with TLS.
+ * @throws InvalidArgumentError when a node is listed twice or an address is invalid.
  */
 export function parsePeers(
   peers: readonly PeerAddress[],
   self: NodeId,
-  scheme: 'ws' | 'wss' | undefined,
+  requiresTls: boolean,
 ): Map<NodeId, string> {
   const addresses = new Map<NodeId, string>();
   for (const peer of parseArray(peers, 'peers')) {
     const id = parseNodeId(parseObject(peer, 'peer').id, 'peer id');
     if (addresses.has(id)) throw new InvalidArgumentError(`peer ${id} is listed twice: list each node once`);
-    addresses.set(id, parseAddress(id, peer.address, scheme));
+    addresses.set(id, parseAddress(id, peer.address, requiresTls));
   }
   addresses.delete(self);
   return addresses;
 }
 
-function parseListen(listen: ListenOptions): Required<ListenOptions> {
-  const { host = '127.0.0.1', port, additional = [] } = parseObject(listen, 'listen');
+function parseListen(listen: ListenOptions | SharedServerOptions): ListenSettings {
+  parseKnown(listen, 'listen', ['host', 'port', 'additional', 'path', 'server']);
+  if ('server' in listen) {
+    const { server, path } = parseKnown(listen, 'listen with a server', ['server', 'path']);
+    // An application of Express is an event emitter too, but has no address.
+    if (typeof server?.emit !== 'function' || typeof server.address !== 'function')
+      throw new InvalidArgumentError(
+        `listen.server is ${describeValue(server)}: it must be a server of node:http or node:https, such as the result of app.listen() in Express`,
+      );
+    return { server, path: parsePath(path) };
+  }
+  const { additional = [], path, ...main } = listen;
+  return {
+    ...parseHostAndPort(main, 'listen'),
+    additional: parseArray(additional, 'listen.additional').map((one, at) =>
+      parseHostAndPort(one, `listen.additional[${at}]`),
+    ),
+    path: path === undefined ? '' : parsePath(path),
+  };
+}
+
+function parseHostAndPort(given: ListenOptions, subject: string): { host: string; port: number } {
+  const { host = '127.0.0.1', port } = parseKnown(given, subject, ['host', 'port']);
   // Node.js would listen on every address of the machine if the host were empty.
   if (typeof host !== 'string' || host === '')
     throw new InvalidArgumentError(
-      `listen.host is ${describeValue(host)}: it must be a host name or an address, such as 127.0.0.1`,
+      `${subject}.host is ${describeValue(host)}: it must be a host name or an address, such as 127.0.0.1`,
     );
-  return {
-    host,
-    port: parseInteger(port, 'listen.port', 0, 65535),
-    additional: parseArray(additional, 'listen.additional').map(parseListen),
-  };
+  return { host, port: parseInteger(port, `${subject}.port`, 0, 65535) };
+}
+
+function parsePath(path: string): string {
+  // Clients normalize URLs, so a path that normalization changes would never match.
+  const isValid = typeof path === 'string' && /^(\/[^/\\]+)+\/?$/.test(path);
+  if (isValid && new URL(`ws://host${path}`).pathname === path) return path.replace(/\/$/, '');
+  throw new InvalidArgumentError(
+    `listen.path is ${describeValue(path)}: it must be the path of a URL other than /, such as /synod`,
+  );
 }
 
 function parseClusterId(clusterId: string): string {
@@ -287,14 +333,15 @@ function parseLimits(given: Partial<TransportLimits>): TransportLimits {
   return limits;
 }
 
-function parseAddress(id: NodeId, address: string, scheme: 'ws' | 'wss' | undefined): string {
+function parseAddress(id: NodeId, address: string, requiresTls: boolean): string {
   const url = typeof address === 'string' && URL.canParse(address) ? new URL(address) : undefined;
-  const schemes = scheme === undefined ? ['ws', 'wss'] : [scheme];
-  const plain = url !== undefined && schemes.includes(url.protocol.slice(0, -1)) && url.hostname !== '';
-  if (plain && url.pathname === '/' && url.search === '' && url.hash === '' && url.username === '')
-    return address;
+  const hasScheme = url?.protocol === 'wss:' || (url?.protocol === 'ws:' && !requiresTls);
+  if (hasScheme && url.href === url.origin + url.pathname) return address;
+  const form = requiresTls
+    ? 'wss://host:port[/path], because this node has a certificate'
+    : 'ws://host:port[/path] or wss://host:port[/path]';
   throw new InvalidArgumentError(
-    `address of peer ${id} is ${describeValue(address)}: it must have the form ${schemes.join(':// or ')}://host:port${scheme === 'wss' ? ', because this node has a certificate' : ''}`,
+    `address of peer ${id} is ${describeValue(address)}: it must have the form ${form}`,
   );
 }
 

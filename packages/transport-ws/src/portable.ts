@@ -37,13 +37,11 @@ export function createSocketTransport(
   const settings = parseOptions({ ...options, listen: { port: 0 } });
   return new SocketTransport(settings, options.peers, {
     afterTurn: sockets.defer,
-    scheme: undefined,
+    requiresTls: false,
     dial: (address, peer) => sockets.dial(address, peer),
     createListener: (_, owner) => ({
-      listen: async () => {
-        await sockets.listen((socket, remote) => owner.onSocket(socket, undefined, remote, undefined));
-        return settings.listen;
-      },
+      address: undefined,
+      listen: () => sockets.listen((socket, remote) => owner.onSocket(socket, undefined, remote, undefined)),
       trust: () => {},
       close: () => sockets.close(),
     }),

@@ -15,8 +15,8 @@ export interface ListenAddress {
   /** TCP port. */
   readonly port: number;
   /**
-   * Address for peers: `ws://host:port`, or `wss://host:port` with TLS. Not usable by others when the host is `0.0.0.0`
-   * or `::`.
+   * Address for peers: `ws://host:port`, or `wss://host:port` with TLS, followed by `listen.path`. Not usable by others
+   * when the host is `0.0.0.0` or `::`.
    */
   readonly url: string;
 }
@@ -32,7 +32,10 @@ export interface CloseOptions {
 
 /** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */
 export interface WebSocketTransport extends Transport {
-  /** The address on which it listens; `undefined` before it is started and after it is closed. */
+  /**
+   * The address on which it listens; `undefined` before it is started, after it is closed, and while `listen.server`
+   * does not listen on a TCP port.
+   */
   readonly address: ListenAddress | undefined;
   /**
    * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
@@ -65,8 +68,7 @@ export interface WebSocketTransport extends Transport {
    * is the one that connects, it reconnects. All other connections stay.
    *
    * @param peers - All peers from now on. This node itself is ignored.
-   * @throws InvalidArgumentError when a node is listed twice or an address does not have the form `ws://host:port`, or
-   * `wss://host:port` with TLS. Nothing is changed then.
+   * @throws InvalidArgumentError when a node is listed twice or an address is invalid. Nothing is changed then.
    */
   updatePeers(peers: readonly PeerAddress[]): void;
   /**

@@ -71,7 +71,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   readonly #connections = new Map<Connection, PeerLink | undefined>();
   readonly #refused = new WeakSet<Connection>();
   #running: Running | undefined;
-  #address: ListenAddress | undefined;
   #starting: Promise<void> | undefined;
   #open = false;
   #draining = false;
@@ -106,7 +105,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   get address(): ListenAddress | undefined {
-    return this.#address;
+    return this.#open ? this.#running?.listener.address : undefined;
   }
 
   async start(handler: TransportHandler, incarnation: Incarnation): Promise<void> {
@@ -183,7 +182,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   updatePeers(peers: readonly PeerAddress[]): void {
-    const addresses = parsePeers(peers, this.local, this.#platform.scheme);
+    const addresses = parsePeers(peers, this.local, this.#platform.requiresTls);
     for (const link of [...this.#links.values()]) {
       if (addresses.has(link.peer)) continue;
       this.#links.delete(link.peer);
@@ -264,10 +263,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   async #listen(listener: TransportListener): Promise<void> {
-    const { host, port } = await listener.listen();
-    this.#address = listenAddressOf(this.#platform.scheme, host, port);
-    if (this.#closing === undefined) this.#settings.onEvent({ type: 'listening', host, port });
+    await listener.listen();
     this.#open = true;
+    const { address } = listener;
+    if (address !== undefined && this.#closing === undefined)
+      this.#settings.onEvent({ type: 'listening', host: address.host, port: address.port });
     for (const link of this.#links.values()) {
       // The user's `onEvent` may close the transport when it receives the first `connecting` event.
       if (this.#closing === undefined) link.start();
@@ -281,7 +281,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const listens = await settled(this.#starting);
     this.#draining = true;
     if (listens && drainMs > 0) await this.#drain(drainMs);
-    this.#address = undefined;
     this.#open = false;
     if (!listens) return;
     const reason = `${this.local} was closed`;
@@ -458,16 +457,4 @@ async function settled(promise: Promise<void> | undefined): Promise<boolean> {
         () => true,
         () => false,
       );
-}
-
-/**
- * Returns the address for a host and port.
- *
- * @param scheme - `wss` with TLS; `undefined` means `ws`.
- * @param host - An address of this machine.
- * @param port - A TCP port.
- */
-function listenAddressOf(scheme: 'ws' | 'wss' | undefined, host: string, port: number): ListenAddress {
-  const urlHost = host.includes(':') ? `[${host}]` : host;
-  return { host, port, url: `${scheme ?? 'ws'}://${urlHost}:${port}` };
 }

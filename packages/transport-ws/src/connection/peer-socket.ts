@@ -8,6 +8,7 @@ import type { RejectReason } from '../events.js';
 import type { HandshakeAuthentication } from '../handshake/handshake.js';
 import type { TransportTls } from '../handshake/transport-tls.js';
 import type { PendingHandshakes } from '../listener/listener-limits.js';
+import type { ListenAddress } from '../transport-contract.js';
 
 /** Events of a WebSocket. */
 export interface PeerSocketEvents {
@@ -77,8 +78,10 @@ export interface ListenerOwner {
 
 /** The listener of a transport. */
 export interface TransportListener {
-  /** Starts listening and returns the actual host and port. */
-  listen(): Promise<{ host: string; port: number }>;
+  /** Where it listens; `undefined` if that is not a TCP port, or not yet. */
+  readonly address: ListenAddress | undefined;
+  /** Starts listening. */
+  listen(): Promise<void>;
   /** Marks an IP address as trusted, because a peer has connected from it. */
   trust(address: string): void;
   /** Stops listening. Resolves when every accepted connection is closed. */
@@ -89,8 +92,8 @@ export interface TransportListener {
 export interface Platform {
   /** Calls a function at the end of the current turn of the event loop. */
   afterTurn(callback: () => void): void;
-  /** Scheme of all addresses; `undefined` allows both `ws` and `wss`. */
-  readonly scheme: 'ws' | 'wss' | undefined;
+  /** Whether all addresses must begin with `wss://`, because this node has a certificate. */
+  readonly requiresTls: boolean;
   /**
    * Opens a WebSocket to a peer; `onWrongCertificate` is called when the certificate of the other end does not name
    * that peer.

@@ -192,6 +192,7 @@ export class PendingHandshakes {
   /** Adds an accepted connection. */
   add(socket: Socket): void {
     const remote = remoteOf(socket);
+    if (this.#connections.get(remote)?.socket === socket) return;
     if (this.#connections.size >= this.#connectionsMax) this.#closeOldest();
     const cancel = this.#clock.after(this.#timeoutMs, () => this.#reject(remote, 'TIMED_OUT'));
     this.#connections.set(remote, { socket, cancel });
@@ -234,7 +235,13 @@ export class PendingHandshakes {
   }
 }
 
+/** Numbers that stand in for the ports of connections that have none, such as those of a Unix domain socket. */
+const serialNumbers = new WeakMap<Socket, number>();
+let serialNumber = 0;
+
 /** Returns the address and port of the other end of an accepted connection, as `address:port`. */
 export function remoteOf(socket: Socket): string {
-  return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
+  if (socket.remoteAddress !== undefined) return `${socket.remoteAddress}:${socket.remotePort}`;
+  if (!serialNumbers.has(socket)) serialNumbers.set(socket, ++serialNumber);
+  return `unknown:${serialNumbers.get(socket)}`;
 }

@@ -1,7 +1,7 @@
 /**
  * Accepts connections, with a minimal HTTP server (HTTPS if the transport has a certificate) for the upgrade to
- * WebSocket. Other requests get status 426, unless the user's code answers them. Requests from web pages are refused,
- * so that a web site cannot access a node on a visitor's machine.
+ * WebSocket, or under a path of the application's server. Other requests get status 426, unless the user's code answers
+ * them. Requests from web pages are refused, so that a web site cannot access a node on a visitor's machine.
  */
 import {
   createServer,
@@ -11,15 +11,17 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net';
-import { TLSSocket } from 'node:tls';
+import { type Socket, Server as TcpServer } from 'node:net';
+import { TLSSocket, Server as TlsServer } from 'node:tls';
 import { type NodeId, SynodError } from '@synod/core';
 import { WebSocketServer } from 'ws';
 import type { ListenerOwner, TransportListener } from '../connection/peer-socket.js';
 import type { RejectReason } from '../events.js';
 import type { TlsIdentity } from '../handshake/transport-tls.js';
 import { socketOptions, type TransportSettings } from '../options.js';
+import type { ListenAddress } from '../transport-contract.js';
 import { HandshakeRate, type PendingHandshakes, remoteOf } from './listener-limits.js';
+import { mountAt, urlBelow } from './shared-server.js';
 
 /** The headers of a WebSocket upgrade take a few hundred bytes. */
 const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
@@ -35,6 +37,8 @@ export class Listener implements TransportListener {
   /** Servers of the additional addresses. They pass their connections to the main server. */
   readonly #additional: TcpServer[] = [];
   readonly #upgrader: WebSocketServer;
+  /** Gives the path back to the application's server. */
+  #unmount: (() => void) | undefined;
 
   /**
    * @param settings - Address and limits.
@@ -58,26 +62,30 @@ export class Listener implements TransportListener {
       clientTracking: false,
       ...socketOptions(settings.limits),
     });
-    this.#server = tls === undefined ? createServer(httpOptions) : this.#secureServer(tls);
-    this.#server.on('request', (request, response) => this.#respond(request, response));
-    this.#server.on('connection', (socket) => this.#greet(socket));
-    this.#server.on('upgrade', (request, _stream, head) => this.#upgrade(request, head));
-    this.#server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-      // A connection that merely breaks does not count as refused.
-      if (error.code?.startsWith('HPE_')) this.#reject('MALFORMED_HTTP', socket);
-      socket.destroy();
-    });
+    this.#server = settings.listen.server ?? this.#ownServer();
+  }
+
+  get address(): ListenAddress | undefined {
+    const bound = this.#server.address();
+    if (bound === null || typeof bound === 'string') return undefined;
+    const { address: host, port } = bound;
+    const scheme = this.#server instanceof TlsServer ? 'wss' : 'ws';
+    const urlHost = host.includes(':') ? `[${host}]` : host;
+    return { host, port, url: `${scheme}://${urlHost}:${port}${this.#settings.listen.path}` };
   }
 
   /**
    * Starts listening.
    *
-   * @returns The actual host and port.
    * @throws {@link TransportListenError} when it cannot listen on the address.
    */
-  async listen(): Promise<{ host: string; port: number }> {
+  async listen(): Promise<void> {
     const { listen } = this.#settings;
-    const actual = await this.#bind(this.#server, listen.host, listen.port);
+    if (listen.server !== undefined) {
+      this.#mount(listen.path);
+      return;
+    }
+    await this.#bind(this.#server, listen.host, listen.port);
     try {
       for (const { host, port } of listen.additional) {
         const server = new TcpServer({ noDelay: true }, (socket) => this.#server.emit('connection', socket));
@@ -88,17 +96,32 @@ export class Listener implements TransportListener {
       await this.close();
       throw error;
     }
-    return actual;
   }
 
-  #bind(server: TcpServer, host: string, port: number): Promise<{ host: string; port: number }> {
+  /** A connection of the application's server comes under the transport's limits with its request for the path. */
+  #mount(path: string): void {
+    this.#unmount = mountAt(this.#server, path, {
+      respond: (request, response) => {
+        // The limits close the connection later, so it must not carry further requests for the application.
+        response.setHeader('Connection', 'close');
+        if (this.#accept(request.socket)) this.#respond(request, response);
+        else response.writeHead(429).end();
+      },
+      upgrade: (request, head) => {
+        if (this.#accept(request.socket)) this.#upgrade(request, head);
+        else request.socket.destroy();
+      },
+    });
+  }
+
+  #bind(server: TcpServer, host: string, port: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(new TransportListenError(host, port, error));
       server.once('error', onError);
       server.listen(port, host, () => {
         server.off('error', onError);
         server.on('error', (error) => this.#owner.onListenerFailed(error.message));
-        resolve(actualAddress(server.address(), host, port));
+        resolve();
       });
     });
   }
@@ -110,10 +133,27 @@ export class Listener implements TransportListener {
 
   /** Stops listening and closes unauthenticated connections. Resolves when every accepted connection is closed. */
   async close(): Promise<void> {
-    const servers = [this.#server, ...this.#additional];
+    this.#unmount?.();
+    const servers = this.#settings.listen.server === undefined ? [this.#server, ...this.#additional] : [];
     const closed = servers.map((server) => new Promise((resolve) => server.close(resolve)));
     this.#pendingHandshakes.clear();
     await Promise.all(closed);
+  }
+
+  #ownServer(): Server {
+    const server = this.#tls === undefined ? createServer(httpOptions) : this.#secureServer(this.#tls);
+    server.on('request', (request, response) => this.#respond(request, response));
+    server.on('connection', (socket) => {
+      if (socket.remoteAddress === undefined) socket.destroy();
+      else if (!this.#accept(socket)) socket.resetAndDestroy();
+    });
+    server.on('upgrade', (request, _stream, head) => this.#upgrade(request, head));
+    server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
+      // A connection that merely breaks does not count as refused.
+      if (error.code?.startsWith('HPE_')) this.#reject('MALFORMED_HTTP', socket);
+      socket.destroy();
+    });
+    return server;
   }
 
   #secureServer(tls: TlsIdentity): SecureServer {
@@ -136,24 +176,16 @@ export class Listener implements TransportListener {
     return server;
   }
 
-  /** Applies the rate limit to a new TCP connection, before any resources are spent on it. */
-  #greet(socket: Socket): void {
-    const address = socket.remoteAddress;
-    if (address === undefined) {
-      socket.destroy();
-      return;
-    }
-    const refusal = this.#rate.tryAccept(address, this.#settings.clock.now());
-    if (refusal === undefined) {
-      this.#pendingHandshakes.add(socket);
-      return;
-    }
-    this.#reject(refusal, socket);
-    socket.resetAndDestroy();
+  /** Applies the limits to a new connection, before any resources are spent on it. Returns whether it is accepted. */
+  #accept(socket: Socket): boolean {
+    const refusal = this.#rate.tryAccept(socket.remoteAddress ?? 'unknown', this.#settings.clock.now());
+    if (refusal === undefined) this.#pendingHandshakes.add(socket);
+    else this.#reject(refusal, socket);
+    return refusal === undefined;
   }
 
   #respond(request: IncomingMessage, response: ServerResponse): void {
-    const { onRequest, callbacks } = this.#settings;
+    const { onRequest, callbacks, listen } = this.#settings;
     if (isFromWebPage(request)) {
       this.#reject('ORIGIN', request.socket);
       response.writeHead(403, { Connection: 'close' }).end();
@@ -161,6 +193,7 @@ export class Listener implements TransportListener {
     }
     if (onRequest !== undefined) {
       const named = this.#namedBy(request.socket);
+      request.url = urlBelow(listen.path, request.url) ?? request.url;
       void callbacks.guard.run('onRequest', async () => {
         try {
           await onRequest(request, response, named);
@@ -174,7 +207,7 @@ export class Listener implements TransportListener {
     }
     this.#reject('NOT_WEBSOCKET', request.socket);
     response.writeHead(426, { Connection: 'close', Upgrade: 'websocket', 'Content-Type': 'text/plain' });
-    response.end('This port accepts only WebSocket connections of Synod nodes.\n');
+    response.end('This address accepts only WebSocket connections of Synod nodes.\n');
   }
 
   #upgrade(request: IncomingMessage, head: Buffer): void {
@@ -204,15 +237,6 @@ export class Listener implements TransportListener {
 /** Only browsers send the header `Origin`. */
 function isFromWebPage({ headers }: IncomingMessage): boolean {
   return headers.origin !== undefined;
-}
-
-function actualAddress(
-  address: AddressInfo | string | null,
-  host: string,
-  port: number,
-): { host: string; port: number } {
-  if (address === null || typeof address === 'string') return { host, port };
-  return { host: address.address, port: address.port };
 }
 
 /**

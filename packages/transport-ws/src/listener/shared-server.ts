@@ -1,0 +1,89 @@
+/**
+ * Takes the requests for a path out of an application's HTTP server. An event emitter calls all of its listeners, so a
+ * further listener would not keep the application's own from answering too. The server's `emit` is therefore wrapped,
+ * which also covers listeners that the application adds later.
+ */
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { Server as TlsServer } from 'node:tls';
+import { InvalidArgumentError } from '@synod/core';
+
+/** Receives the requests for one path. */
+export interface Mount {
+  /** Answers a request for the path, or for one below it. */
+  respond(request: IncomingMessage, response: ServerResponse): void;
+  /** Takes over the connection of a request for an upgrade at exactly the path. */
+  upgrade(request: IncomingMessage, head: Buffer): void;
+}
+
+/** The mounts of each server by path. A server stays wrapped, because others may have wrapped `emit` since. */
+const mountsOf = new WeakMap<Server, Map<string, Mount>>();
+
+/**
+ * Passes the requests for a path to `mount` instead of the server's listeners.
+ *
+ * @param path - Begins with a slash and does not end with one.
+ * @returns A function that gives the path back to the application.
+ * @throws InvalidArgumentError when another transport has the path, or one above or below it.
+ */
+export function mountAt(server: Server, path: string, mount: Mount): () => void {
+  const mounts = mountsOf.get(server) ?? wrapEmit(server);
+  for (const taken of mounts.keys()) {
+    if (urlBelow(taken, path) !== undefined || urlBelow(path, taken) !== undefined)
+      throw new InvalidArgumentError(
+        `listen.path is ${path}, but another transport has ${taken} on this server: choose a separate path`,
+      );
+  }
+  if (mounts.size === 0) server.on('upgrade', enableUpgrades);
+  mounts.set(path, mount);
+  return () => {
+    mounts.delete(path);
+    if (mounts.size === 0) server.off('upgrade', enableUpgrades);
+  };
+}
+
+/** Returns the URL of a request relative to a path, such as `/join`; `undefined` if it is not under the path. */
+export function urlBelow(path: string, url = ''): string | undefined {
+  if (!url.startsWith(path)) return undefined;
+  const rest = url.slice(path.length);
+  if (rest === '' || rest.startsWith('?')) return `/${rest}`;
+  return rest.startsWith('/') ? rest : undefined;
+}
+
+/** Node.js emits `upgrade` only if the event has a listener. */
+function enableUpgrades(): void {}
+
+function wrapEmit(server: Server): Map<string, Mount> {
+  const mounts = new Map<string, Mount>();
+  mountsOf.set(server, mounts);
+  const emit: (event: string, ...values: unknown[]) => boolean = server.emit.bind(server);
+  server.emit = (event: string, ...values: unknown[]): boolean => {
+    if (event !== 'request' && event !== 'upgrade') return emit(event, ...values);
+    const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
+    for (const [path, mount] of mounts) {
+      const url = urlBelow(path, request.url);
+      if (url === undefined || (event === 'upgrade' && url !== '/')) continue;
+      if (event === 'request') mount.respond(request, response);
+      else mount.upgrade(request, head);
+      return true;
+    }
+    if (event === 'request' || server.listeners(event).some((listener) => listener !== enableUpgrades))
+      return emit(event, ...values);
+    ignoreUpgrade(server, request, head);
+    return true;
+  };
+  return mounts;
+}
+
+/**
+ * Restores what a server without an `upgrade` listener does: it answers such a request like any other (RFC 9110 §7.8).
+ * Some HTTP clients offer an upgrade to HTTP/2 with every request. Node.js has already detached its parser, so the
+ * request is put back into the socket without the offer, and the server reads it again, with its body.
+ */
+function ignoreUpgrade(server: Server, request: IncomingMessage, head: Buffer): void {
+  const { method, url, httpVersion, rawHeaders, socket } = request;
+  const lines = [`${method} ${url} HTTP/${httpVersion}`];
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    if (rawHeaders[at]?.toLowerCase() !== 'upgrade') lines.push(`${rawHeaders[at]}: ${rawHeaders[at + 1]}`);
+  socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
+  server.emit(server instanceof TlsServer ? 'secureConnection' : 'connection', socket);
+}

@@ -1,0 +1,144 @@
+/** A transport under a path of the application's HTTP server, and behind a proxy that ends TLS. */
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, request as requestSecurely } from 'node:https';
+import { type AddressInfo, connect, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import tls from 'node:tls';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import { createAuthority, issueCertificate } from '../src/certificates.js';
+import type { WebSocketTransportOptions } from '../src/index.js';
+import { closeNodes, portOf, startNode, startPair, untilUp, urlOf } from './test-node.js';
+
+afterEach(closeNodes);
+
+const authority = createAuthority({ name: 'test authority', days: 1 });
+const keys = issueCertificate(authority, { dnsNames: ['b'], ipAddresses: ['127.0.0.1'], days: 1 });
+const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
+const onRequest = ({ url }: IncomingMessage, response: ServerResponse) => response.end(`transport ${url}`);
+const application = async (incoming: IncomingMessage, response: ServerResponse) =>
+  void response.end(`application ${incoming.url}${await text(incoming)}`);
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+async function startShared(options: Partial<WebSocketTransportOptions> = {}) {
+  const server = createServer(application);
+  const origin = `127.0.0.1:${await listen(server)}`;
+  const pair = await startPair({}, { listen: { server, path: '/synod' }, onRequest, ...options });
+  const get = async (path: string) => (await fetch(`http://${origin}${path}`)).text();
+  return { server, origin, get, ...pair };
+}
+
+it('takes the requests under its path, and gives the path back when it is closed', async () => {
+  const { server, origin, get, b } = await startShared();
+  const seen: unknown[] = [];
+  server.prependListener('request', ({ url }) => seen.push(url));
+  expect(urlOf(b)).toBe(`ws://${origin}/synod`);
+  expect(await get('/synod/join?x=1')).toBe('transport /join?x=1');
+  expect(await get('/synod')).toBe('transport /');
+  expect(await get('/synodic')).toBe('application /synodic');
+  expect(seen).toEqual(['/synodic']);
+  await b.transport.close();
+  expect(await get('/synod/join')).toBe('application /synod/join');
+  expect(server.listenerCount('upgrade')).toBe(0);
+});
+
+it('leaves other upgrades to a WebSocket server of the application, which sees no peer', async () => {
+  const server = createServer();
+  const port = await listen(server);
+  const seen: unknown[] = [];
+  new WebSocketServer({ server }).on('connection', (socket, { url }) => {
+    seen.push(url);
+    socket.close();
+  });
+  await startPair({}, { listen: { server, path: '/synod' } });
+  for (const path of ['/chat', '/synod/clients'])
+    await once(new WebSocket(`ws://127.0.0.1:${port}${path}`), 'close');
+  expect(seen).toEqual(['/chat', '/synod/clients']);
+});
+
+it.each([
+  ['http', () => createServer(application), request],
+  ['https', () => createSecureServer(keys, application), requestSecurely],
+])('an %s application without upgrades still answers a request that offers one', async (_, create, send) => {
+  const server = create();
+  const port = await listen(server);
+  await startNode('b', { listen: { server, path: '/synod' } });
+  const headers = { connection: 'Upgrade', upgrade: 'h2c' };
+  const sent = send({ host: '127.0.0.1', port, method: 'POST', headers, ca: authority.cert, agent: false });
+  const body = 'x'.repeat(200_000);
+  const [response] = await once(sent.end(body), 'response');
+  expect(await text(response)).toBe(`application /${body}`);
+});
+
+it('shares a server that listens later with another transport, but not a path', async () => {
+  const server = createServer();
+  const b = await startNode('b', { listen: { server, path: '/b' }, peers });
+  const c = await startNode('c', { listen: { server, path: '/c/' }, peers });
+  await expect(startNode('d', { listen: { server, path: '/b/d' } })).rejects.toThrow('another transport');
+  expect(b.transport.address).toBeUndefined();
+  await listen(server);
+  await b.transport.close();
+  await untilUp(await startNode('a', { peers: [{ id: 'c', address: urlOf(c) }] }), 'c');
+});
+
+it('limits unauthenticated connections under its path, and no others', async () => {
+  const limits = { pendingHandshakesMax: 1, handshakeBurstPerAddress: 3, handshakesPerSecondPerAddress: 1 };
+  const clock = { now: () => 0, after: () => () => {} };
+  const { origin, get, b } = await startShared({ limits, clock });
+  const idle = new WebSocket(urlOf(b));
+  await once(idle, 'open');
+  await Promise.all([once(idle, 'close'), get('/synod/join')]);
+  expect((await fetch(`http://${origin}/synod/join`)).status).toBe(429);
+  await expect(once(new WebSocket(urlOf(b)), 'open')).rejects.toThrow();
+  expect(await get('/')).toBe('application /');
+  expect(b.transport.connected()).toEqual(['a']);
+});
+
+it('refuses mutual TLS, which it could not enforce on the server of the application', async () => {
+  const options = {
+    listen: { server: createServer(), path: '/synod' },
+    tls: { ...keys, ca: authority.cert },
+  };
+  await expect(startNode('b', options)).rejects.toThrow('set tls.mutual to false');
+});
+
+it('serves requests on a port of its own relative to its path', async () => {
+  const { b } = await startPair({}, { listen: { port: 0, path: '/synod' }, onRequest });
+  expect(await (await fetch(`http://127.0.0.1:${portOf(b)}/synod/join`)).text()).toBe('transport /join');
+});
+
+it.skipIf(process.platform === 'win32')(
+  'connects through a proxy that ends TLS before a Unix domain socket, if its certificate is trusted',
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const server = createServer().listen(join(directory, 'socket'));
+    onTestFinished(() => void server.close());
+    const proxy = tls.createServer(keys, (front) => {
+      const back = connect(join(directory, 'socket'));
+      front.on('error', () => back.destroy()).pipe(back);
+      back.on('error', () => front.destroy()).pipe(front);
+    });
+    const address = `wss://127.0.0.1:${await listen(proxy)}/synod`;
+    const b = await startNode('b', { listen: { server, path: '/synod' }, peers });
+    const a = await startNode('a', { peers: [{ id: 'b', address }] });
+    await a.recorder.until(() => a.recorder.events('retrying').length > 0);
+    expect(a.recorder.events('retrying')[0]?.reason).toContain('certificate');
+    // Has the effect of NODE_EXTRA_CA_CERTS, which Node.js reads only when it starts.
+    const original = tls.connect;
+    const trusting = vi.spyOn(tls, 'connect');
+    trusting.mockImplementation((options: unknown) => original({ ...Object(options), ca: authority.cert }));
+    onTestFinished(() => trusting.mockRestore());
+    await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
+    expect(b.transport.stats().pendingHandshakes).toBe(0);
+  },
+);
