@@ -87,11 +87,6 @@ describe('the client port', () => {
           post('{"value":"b","absent":true,"expectedValue":"c"}'),
         ),
       ).toEqual([400, 'INVALID_ARGUMENT', 'none']);
-      expect(await refusal(`${url}/v1/kv/${'k'.repeat(5_000)}`, { method: 'PUT', body: 'v' })).toEqual([
-        413,
-        'KEY_TOO_LARGE',
-        'none',
-      ]);
       expect(
         await refusal(`${url}/v1/kv/a`, { method: 'PUT', body: 'v', headers: { 'synod-session': '1' } }),
       ).toEqual([400, 'INVALID_ARGUMENT', 'none']);
@@ -124,14 +119,14 @@ describe('the client port', () => {
     }
   });
 
-  it('accepts a value of 1 MiB and refuses a longer one', async () => {
+  it('accepts a request of up to 1.5 MiB, as the etcd API does, and refuses a longer one', async () => {
     for (const { url } of servers) {
-      const value = pseudorandomBytes(1, 1024 * 1024);
+      const value = pseudorandomBytes(1, 1.5 * 2 ** 20 - 32);
       expect((await fetch(`${url}/v1/kv/big`, { method: 'PUT', body: value })).status).toBe(200);
       const read = await fetch(`${url}/v1/kv/big`, { headers: { accept: 'application/octet-stream' } });
       expect(Buffer.from(await read.arrayBuffer()).equals(value)).toBe(true);
-      const larger = { method: 'PUT', body: Buffer.concat([value, Buffer.of(0)]) };
-      expect(await refusal(`${url}/v1/kv/big`, larger)).toEqual([413, 'VALUE_TOO_LARGE', 'none']);
+      const larger = { method: 'PUT', body: Buffer.concat([value, Buffer.alloc(32)]) };
+      expect(await refusal(`${url}/v1/kv/big`, larger)).toEqual([413, 'REQUEST_TOO_LARGE', 'none']);
     }
   });
 

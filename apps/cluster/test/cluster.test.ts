@@ -75,21 +75,6 @@ describe('a cluster of three processes', () => {
     }
   });
 
-  it('refuses a leader-only write on a follower with id and address of the leader', async () => {
-    const leader = await cluster.leader();
-    const { url } = await cluster.node(await cluster.follower());
-    const response = await fetch(`${url}/v1/kv/a`, {
-      method: 'PUT',
-      body: 'b',
-      headers: { 'synod-leader-only': 'true' },
-    });
-    expect(response.status).toBe(421);
-    const hint = { id: leader, url: (await cluster.node(leader)).url };
-    expect(await response.json()).toMatchObject({
-      error: { code: 'NOT_LEADER', effect: 'none', leader: hint },
-    });
-  });
-
   it('applies a write that is retried in a session only once', async () => {
     const opened = await fetch(`${cluster.gatewayUrl}/v1/sessions`, { method: 'POST' });
     const { session } = await readJson<{ session: number }>(opened);

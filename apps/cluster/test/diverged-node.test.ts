@@ -41,7 +41,6 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
     urlWhere(`/v1/kv/${key}`, /"revision"/, {
       method: 'PUT',
       body: 'value',
-      headers: { 'synod-leader-only': 'true' },
     });
   // The first node that applies the command loses it.
   const { apply } = KvStateMachine.prototype;

@@ -182,6 +182,69 @@ test('every listener enforces its rules, and REST needs root once authentication
   await expect(ofRoot.text(), 'ends normally').resolves.toContain('leaderChanged');
 });
 
+test('size limit, quota, alarms and permissions hold for REST on leader and follower', async () => {
+  const numbers = [43, 44];
+  const limits = '--max-request-bytes 20000 --quota-backend-bytes 100000';
+  const flags = `--peer-auto-tls --bcrypt-cost 4 ${limits} --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
+  await Promise.all(numbers.map((n) => logged(startMember(n, flags))));
+  let authorization = '';
+  const send = async (n: number, method: string, route: string, body: string | null = null) =>
+    (await fetch(`${clientUrl(n)}/v1/${route}`, { method, body, headers: { authorization } })).status;
+  const setAlarm = (action: string, alarm: string, memberID?: string) =>
+    post(43, 'maintenance/alarm', { action, alarm, memberID });
+  for (const n of numbers) {
+    expect(await send(n, 'PUT', 'kv/a', 'x'.repeat(20_001))).toBe(413);
+    const statuses = await Promise.all(
+      Array.from({ length: 20 }, () => send(n, 'PUT', 'kv/a', 'x'.repeat(10_000))),
+    );
+    expect(statuses.filter((status) => status !== 507).length).toBeLessThanOrEqual(11);
+    expect(await send(n, 'POST', 'kv/b/compare-and-set', '{"absent":true,"value":""}')).toBe(507);
+    expect(await send(n, 'DELETE', 'kv/a')).toBe(200);
+    const { alarms, header } = await post<{ alarms: { memberID: string }[]; header: { revision: string } }>(
+      n,
+      'maintenance/alarm',
+      {},
+    );
+    expect(alarms).toMatchObject([{ alarm: 'NOSPACE' }]);
+    await post(n, 'kv/compaction', { revision: header.revision });
+    await setAlarm('DEACTIVATE', 'NOSPACE', alarms[0]?.memberID);
+  }
+  await setAlarm('ACTIVATE', 'CORRUPT', '1');
+  for (const route of ['kv/a', 'kv', 'kv?consistency=stale', 'history?key=a', 'changes', 'leases'])
+    expect(await send(43, 'GET', route), route).toBe(503);
+  await setAlarm('DEACTIVATE', 'CORRUPT', '1');
+
+  await post(43, 'auth/role/add', { name: 'a' });
+  await post(43, 'auth/role/grant', {
+    name: 'a',
+    perm: { permType: 2, key: btoa('a'), range_end: btoa('b') },
+  });
+  await post(43, 'auth/user/add', { name: 'app', password: 'secret' });
+  await post(43, 'auth/user/grant', { user: 'app', role: 'a' });
+  await enableAuthentication(43);
+  authorization = (
+    await post<{ token: string }>(44, 'auth/authenticate', { name: 'app', password: 'secret' })
+  ).token;
+  for (const n of numbers) {
+    for (const request of [
+      'PUT kv/%',
+      'GET kv/%',
+      'GET kv?prefix=%',
+      'GET history?key=%',
+      'GET changes?prefix=%',
+      'DELETE kv/%',
+    ]) {
+      const [method = '', route = ''] = request.split(' ');
+      const statuses = [
+        await send(n, method, route.replace('%', 'a')),
+        await send(n, method, route.replace('%', 'b')),
+      ];
+      expect(statuses, request).toEqual([200, 401]);
+    }
+    expect(await send(n, 'POST', 'sessions')).toBe(401);
+  }
+});
+
 test('a node can change to --store lmdb at a restart', async () => {
   const file = path.join(root, 'lmdb', 'store.mdb');
   const flags = `--peer-auto-tls --snapshot-count 3 --data-dir ${path.dirname(file)}`;
@@ -207,8 +270,8 @@ test('a member that has missed the start of authentication does not serve REST r
   // A follower admits this request before authentication is enabled, and forwards it afterwards.
   const follower = await waitFor('a follower', async () => {
     for (const n of [41, 42]) {
-      const init = { method: 'PUT', headers: { 'synod-leader-only': 'true' } };
-      if ((await fetch(`${clientUrl(n)}/v1/kv/a`, init)).ok) return n === 41 ? 42 : 41;
+      const status = await (await fetch(`${clientUrl(n)}/v1/status`)).text();
+      if (status.includes('"role":"leader"')) return n === 41 ? 42 : 41;
     }
     return undefined;
   });
@@ -228,7 +291,7 @@ test('a member that has missed the start of authentication does not serve REST r
     const [method = '', route] = request.split(' ');
     return waitFor(request, async () => {
       const { status } = await fetch(`${clientUrl(40)}/v1/${route}`, { method });
-      return [421, 503, 504].includes(status) ? undefined : status;
+      return [503, 504].includes(status) ? undefined : status;
     });
   });
   for (const { child } of others) child.kill('SIGCONT');

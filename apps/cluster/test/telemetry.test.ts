@@ -1,7 +1,7 @@
 /** The metrics and traces of a real cluster. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, request } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -94,23 +94,6 @@ it.each(['gRPC', 'JSON'])('traces an etcd write over %s that a follower forwards
     .toEqual(['etcdserverpb.KV/Put', 'synod.propose', 'synod.save']);
 });
 
-it('marks and counts a refused proposal', async () => {
-  const { headers, received } = newTrace();
-  const before = await currentValue(followerUrl, 'synod_server_proposals_failed_total');
-  // Not `fetch`, which repeats a request after the status 421.
-  await once(
-    request(
-      `${followerUrl}/v1/kv/a`,
-      { method: 'PUT', headers: { ...headers, 'synod-leader-only': 'true' } },
-      (response) => response.resume(),
-    ).end(),
-    'close',
-  );
-  const span = await waitFor('the span', () => received().find(({ name }) => name === 'synod.propose'));
-  expect(attribute(span, 'error.type')).toBe('NOT_LEADER');
-  expect(await currentValue(followerUrl, 'synod_server_proposals_failed_total')).toBe(before + 1);
-});
-
 it('exports protobuf by default, and only warns of an unsupported protocol', async () => {
   await put({ OTEL_EXPORTER_OTLP_PROTOCOL: '', OTEL_SERVICE_NAME: 'orders' });
   expect(protobuf).toContain('orders');
@@ -160,6 +143,29 @@ it('passes promtool check metrics', async (context) => {
     const promtool = new Subprocess(['promtool', 'check', 'metrics'], { input: await scrape(url) });
     expect(await promtool.ended).toMatchObject({ code: 0, stderr: '' });
   }
+});
+
+// This test is the last one, because it fills the disks.
+it('marks and counts a refused proposal', async () => {
+  const { headers, received } = newTrace();
+  const { nodes } = await cluster.cluster();
+  const failures = () =>
+    Promise.all(nodes.map(({ url }) => currentValue(url, 'synod_server_proposals_failed_total')));
+  const before = await failures();
+  for (const id of ids) {
+    const body = JSON.stringify({ type: 'full-disk', nodes: [id] });
+    await fetch(`${cluster.gatewayUrl}/v1/faults`, { method: 'POST', body });
+  }
+  await waitFor('a refusal', async () => {
+    const init = { method: 'PUT', headers: { ...headers, 'synod-timeout-ms': '300' } };
+    return (await (await fetch(`${leaderUrl}/v1/kv/a`, init)).text()).includes('STORAGE_FULL');
+  });
+  await expect
+    .poll(() =>
+      received().flatMap((span) => (span.name === 'synod.propose' ? attribute(span, 'error.type') : [])),
+    )
+    .toContain('STORAGE_FULL');
+  expect(await failures()).not.toEqual(before);
 });
 
 async function collect(incoming: IncomingMessage): Promise<void> {

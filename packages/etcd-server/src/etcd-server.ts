@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError, type NodeId } from '@synod/core';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { HostEvent, Replica } from '@synod/replica';
-import { rootOnly } from './auth/access-control.js';
 import { etcdError } from './errors.js';
 import type { PeerCalls } from './replication/batched-calls.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
@@ -13,6 +12,7 @@ import { authService } from './services/auth-service.js';
 import { Backend, type EtcdMembers } from './services/backend.js';
 import { CallGate } from './services/call-gate.js';
 import { clusterService } from './services/cluster-service.js';
+import { GuardedStore } from './services/guarded-store.js';
 import { kvService } from './services/kv-service.js';
 import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
@@ -48,6 +48,8 @@ const healthTimeoutMs = 1000;
 export class EtcdServer {
   /** The handlers of all methods. */
   readonly services: EtcdServices;
+  /** The store, for other APIs on this node. */
+  readonly store: GuardedStore;
   readonly #backend: Backend;
   readonly #expiry: LeaseExpiry;
   readonly #watch: WatchService;
@@ -69,6 +71,7 @@ export class EtcdServer {
     kv.onProposal = onProposal;
     const backend = new Backend(kv, members, settings);
     this.#backend = backend;
+    this.store = new GuardedStore(backend);
     this.#expiry = new LeaseExpiry(kv, transport, settings.electionTimeoutMs);
     this.#watch = new WatchService(backend);
     this.#compactor = settings.autoCompaction && new AutoCompactor(kv, settings.autoCompaction);
@@ -153,38 +156,9 @@ export class EtcdServer {
     return this.#backend.kv.write(() => command, options);
   }
 
-  /**
-   * Checks that a token has root access. Use this method to protect other APIs that expose the same store.
-   *
-   * @param token - A token from `Authenticate`, with or without the prefix `Bearer `.
-   * @throws RpcError when authentication is enabled and the token's user does not have the role `root`.
-   */
-  async authorizeRoot(token: string | undefined): Promise<void> {
-    const { access } = this.#backend;
-    if (access.accounts.isEnabled)
-      await access.authorize(
-        { metadata: () => token, commonName: undefined, timeoutMs: undefined },
-        rootOnly,
-      );
-  }
-
   /** Whether clients must authenticate as a user. */
   get isAuthEnabled(): boolean {
     return this.#backend.access.accounts.isEnabled;
-  }
-
-  /**
-   * Combines {@link EtcdServer.authorizeRoot} and {@link EtcdServer.propose}. The token must be valid when the command
-   * is applied, so a client cannot bypass authentication through a node that has not yet learned that authentication is
-   * enabled.
-   */
-  proposeAsRoot(
-    token: string | undefined,
-    command: Uint8Array,
-    { timeoutMs, freesSpace }: Omit<WriteOptions, 'quotaBytes'> = {},
-  ): Promise<KvResult> {
-    const call = { metadata: () => token, commonName: undefined, timeoutMs, requestBytes: 0 };
-    return this.#backend.write(call, rootOnly, () => command, freesSpace ? 'frees' : undefined);
   }
 
   /** Ends all streams and pending writes. The replica and the transport stay open. */
@@ -216,6 +190,8 @@ export class EtcdServer {
    */
   #handleEvent({ event }: HostEvent): void {
     if (event.type === 'termChanged') this.#backend.term = event.to;
+    else if (event.type === 'storageFull') this.#backend.isDiskFull = true;
+    else if (event.type === 'storageHasSpace') this.#backend.isDiskFull = false;
     else if (event.type === 'stateDiverged') queueMicrotask(() => this.#handleDivergence(event.differing));
     else if (event.type === 'leaderChanged') {
       this.#backend.term = event.term;

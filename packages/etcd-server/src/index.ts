@@ -11,6 +11,7 @@ export type { PeerCalls } from './replication/batched-calls.js';
 export type { ProposalListener, WriteOptions } from './replication/replicated-kv.js';
 export type { EtcdMember, EtcdMembers } from './services/backend.js';
 export { type CallInterceptor, deferredServices } from './services/call-gate.js';
+export type { GuardedStore, StoreCaller } from './services/guarded-store.js';
 export {
   type AutoCompaction,
   type EtcdSettings,

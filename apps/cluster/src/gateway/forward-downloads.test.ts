@@ -7,8 +7,7 @@ import { BackupReader } from '../backup/backup-format.js';
 import { download, NodeClient } from '../client/node-client.js';
 import type { DownloadLimits } from '../http/downloads.js';
 import { HttpServer } from '../http/http-server.js';
-import { LiveBackups } from '../node/node-downloads.js';
-import { ReplicatedStore } from '../node/replicated-store.js';
+import { LiveBackups, type LiveStore } from '../node/node-downloads.js';
 import { RestError } from '../rest/rest-errors.js';
 import { forwardBackup } from './forward-downloads.js';
 import { NodeDirectory } from './node-directory.js';
@@ -20,7 +19,7 @@ afterEach(async () => {
 });
 
 /** Returns a store of some megabytes with a replica that answers every read at once. */
-function bigStore(): { readonly machine: KvStateMachine; readonly store: ReplicatedStore } {
+function bigStore(): { readonly machine: KvStateMachine; readonly store: LiveStore } {
   const machine = new KvStateMachine(widestKvLimits);
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
@@ -29,17 +28,11 @@ function bigStore(): { readonly machine: KvStateMachine; readonly store: Replica
     read: (query) => Promise.resolve(query()),
     status: () => ({ applied }) as ReturnType<Replica<unknown>['status']>,
   };
-  return {
-    machine,
-    store: new ReplicatedStore(replica as Replica<never>, machine, {
-      isDiskFull: () => false,
-      forward: () => expect.unreachable(),
-    }),
-  };
+  return { machine, store: { replica: replica as Replica<never>, machine } };
 }
 
 async function serve(
-  store: ReplicatedStore,
+  store: LiveStore,
   limits?: DownloadLimits,
 ): Promise<{ readonly port: number; readonly url: string }> {
   const backups = new LiveBackups({ node: 'n1', cluster: 'test', engine: 'raft' }, limits);

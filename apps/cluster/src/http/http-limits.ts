@@ -2,7 +2,6 @@
 
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
-import { defaultKvLimits } from '@synod/kv';
 
 /** Limits of the resources that clients can use. */
 export interface HttpLimits {
@@ -25,23 +24,21 @@ export interface HttpLimits {
   readonly discardMs: number;
 }
 
-/** Maximum size of everything in a body besides the values. */
-const bodyHeadBytes = 8 * 1024;
-
 /**
- * Maximum length of a body that can contain a valid command. JSON contains bytes as base64, which needs 4 characters
- * for 3 bytes. Commands that are too long but fit into this limit are refused with a specific code, such as
- * `VALUE_TOO_LARGE`.
+ * Returns the limits on bodies under which every message of a size is accepted. JSON contains bytes as base64, which
+ * needs 4 characters for 3 bytes.
  */
-const bodyBytesMax = Math.ceil((defaultKvLimits.requestBytesMax * 4) / 3) + bodyHeadBytes;
+export function bodyLimits(messageBytesMax: number): Pick<HttpLimits, 'bodyBytesMax' | 'bodiesBytesMax'> {
+  const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3);
+  return { bodyBytesMax, bodiesBytesMax: Math.max(64 * 2 ** 20, 2 * bodyBytesMax) };
+}
 
 /**
- * Defaults: a little more than 2 MiB per body, 64 MiB for all bodies, 1024 connections, 10 s for headers, 30 s for a
+ * Defaults: 2.7 MiB per body, 64 MiB for all bodies, 1024 connections, 10 s for headers, 30 s for a
  * request, 60 s idle time, 5 s for the rest of a refused body.
  */
 export const httpLimits: HttpLimits = {
-  bodyBytesMax,
-  bodiesBytesMax: 64 * 1024 * 1024,
+  ...bodyLimits(2 * 2 ** 20),
   connectionsMax: 1024,
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 30_000,

@@ -1,6 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { parseInteger } from '@synod/core/internal';
+import { parseChoice, parseInteger } from '@synod/core/internal';
 import { RestError } from '../rest/rest-errors.js';
 
 /** Constructor options of an {@link HttpRequest}. */
@@ -65,6 +65,15 @@ export class HttpRequest {
   header(name: string): string | undefined {
     const value = this.headers[name];
     return Array.isArray(value) ? value[0] : value;
+  }
+
+  /**
+   * Returns a query parameter that is true or false. Default `false`.
+   *
+   * @throws InvalidArgumentError for any other value.
+   */
+  flag(name: string): boolean {
+    return parseChoice(this.query.get(name) ?? 'false', name, ['', 'true', 'false']) !== 'false';
   }
 
   /**

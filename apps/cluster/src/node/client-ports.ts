@@ -4,12 +4,14 @@ import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from 
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { ClientAccess } from '../http/client-access.js';
+import { bodyLimits } from '../http/http-limits.js';
 import { readTimeoutMs } from '../http/http-request.js';
 import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
+import { keyPaths } from './key-routes.js';
 import type { NodeOptions } from './node-options.js';
 
 /** REST paths that need no etcd user, because etcd also shows its status to everyone. */
@@ -45,9 +47,19 @@ export class ClientPorts {
     this.#etcd = etcd;
     const { tls, ...rules } = options.clientSecurity;
     const security = tls === undefined ? rules : { ...rules, tls: tls.material };
-    const routes = [...this.#etcdRoutes(), ...restRoutes.map((route) => this.#forRootOnly(route))];
+    const routes = [
+      ...this.#etcdRoutes(),
+      ...restRoutes.map((route) =>
+        keyPaths.includes(route.path) ? this.#afterStart(route) : this.#forRootOnly(route),
+      ),
+    ];
+    const { messageBytesMax } = sizeLimits(options.etcd?.settings.requestBytesMax);
     const reserved = options.additional?.metrics.length ? monitoringConnectionsMax : 0;
-    this.server = new HttpServer(routes, { connectionsMax: connectionsMax - reserved }, security);
+    this.server = new HttpServer(
+      routes,
+      { connectionsMax: connectionsMax - reserved, ...bodyLimits(messageBytesMax) },
+      security,
+    );
     this.#monitoring = new HttpServer(
       routes.filter(({ path }) => monitoringPaths.includes(path)),
       { connectionsMax: monitoringConnectionsMax },
@@ -61,7 +73,7 @@ export class ClientPorts {
         tracing()?.traceCalls(etcd.metrics.intercept) ?? etcd.metrics.intercept,
       ),
       isServing: () => etcd.server !== undefined,
-      messageBytesMax: sizeLimits(options.etcd?.settings.requestBytesMax).messageBytesMax,
+      messageBytesMax,
       ...(streamsMax === undefined ? {} : { streamsMax }),
       authorize: ({ authorization }, socket) => {
         this.server.traffic.request(socket.remoteAddress);
@@ -144,7 +156,17 @@ export class ClientPorts {
     ];
   }
 
-  /** REST does not check key permissions, so it requires the role root while etcd's authentication is enabled. */
+  /** A stale read needs no leader, so it must wait until this node knows whether authentication is enabled. */
+  #afterStart(route: HttpRoute): HttpRoute {
+    const handler: HttpHandler = async (request, outgoing) => {
+      if (this.#etcd.isStarting && request.query.get('consistency') === 'stale')
+        await this.#etcd.caughtUp(readTimeoutMs(request), false);
+      return await route.handler(request, outgoing);
+    };
+    return { ...route, handler };
+  }
+
+  /** Requires the role root while etcd's authentication is enabled. */
   #forRootOnly(route: HttpRoute): HttpRoute {
     const isPublic = publicPaths.includes(route.path);
     // Routes that use only local state must work without a leader. So they do not wait for a read barrier before

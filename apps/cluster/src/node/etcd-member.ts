@@ -23,7 +23,6 @@ import type { MemberService } from '../members/member-service.js';
 import type { NodeUrls } from '../members/node-addresses.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeOptions } from './node-options.js';
-import type { WriteOptions } from './replicated-store.js';
 
 /** The components of a node whose replica is open. */
 interface OpenNode {
@@ -34,8 +33,10 @@ interface OpenNode {
   urlsOf(id: NodeId): NodeUrls;
 }
 
-interface OpenMember {
+/** The store and the services of a node whose replica is open. */
+export interface OpenMember {
   readonly replica: Replica<KvResult>;
+  readonly machine: KvStateMachine;
   readonly server: EtcdServer;
   readonly members: ClusterMembers;
 }
@@ -114,7 +115,7 @@ export class EtcdMember {
       onProposal,
       settings: etcd?.settings ?? plainSettings,
     });
-    this.#open = { replica, server, members };
+    this.#open = { replica, machine, server, members };
     void this.#repeatUntil(() => members.promoteNewVoters().then(() => false), maintenanceMs);
   }
 
@@ -160,7 +161,7 @@ export class EtcdMember {
    * @throws RestError `UNAUTHORIZED` otherwise, or `NOT_READY` when this cannot be decided now.
    */
   async authorizeRoot(credentials: string | undefined): Promise<void> {
-    await this.server?.authorizeRoot(credentials).catch(throwAsRestError);
+    await this.server?.store.authorizeRoot({ token: credentials }).catch(throwAsRestError);
   }
 
   /**
@@ -181,11 +182,6 @@ export class EtcdMember {
         );
     };
     stream.once('close', this.#machine.subscribe({ onMetadata: authorize, onRestore: authorize }));
-  }
-
-  /** Sends a REST write to the leader. The client's credentials must pass {@link EtcdMember.authorizeRoot}. */
-  forward(command: Uint8Array, options: WriteOptions): Promise<KvResult> {
-    return this.opened().server.proposeAsRoot(options.credentials, command, options).catch(throwAsRestError);
   }
 
   /**
@@ -271,11 +267,12 @@ export function credentialsOf(request: HttpRequest): string | undefined {
   return request.header('grpc-metadata-token') ?? request.header('authorization');
 }
 
-function throwAsRestError(error: unknown): never {
+/** Rethrows an error of etcd's access control as `UNAUTHORIZED`, and any other error unchanged. */
+export function throwAsRestError(error: unknown): never {
   if (!(error instanceof RpcError)) throw error;
   if (error.code === status.unavailable)
     throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
-  const message = `${error.message}: authentication is enabled, so this request needs a user with the root role`;
+  const message = `${error.message}: authentication is enabled, so send the token of a user who may make this request`;
   throw new RestError({ code: 'UNAUTHORIZED', message });
 }
 

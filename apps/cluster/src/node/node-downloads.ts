@@ -3,7 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EngineKind, EngineMessage } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
-import type { ReplicaStatus } from '@synod/replica';
+import type { KvStateMachine } from '@synod/kv';
+import type { Replica, ReplicaStatus } from '@synod/replica';
 import { backupBytes } from '../backup/backup-format.js';
 import { type DownloadLimits, Downloads } from '../http/downloads.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
@@ -11,7 +12,6 @@ import type { HttpReply, HttpRoute } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
 import type { NodeRecording } from './node-recording.js';
 import { readFiles } from './recording-files.js';
-import type { ReplicatedStore } from './replicated-store.js';
 
 /** Each backup uses memory for the old values of the keys that change while it runs. */
 const liveBackupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
@@ -24,6 +24,12 @@ export interface LiveBackupSource {
   readonly cluster: string;
   /** The node's engine. */
   readonly engine: EngineKind;
+}
+
+/** The store of a running node. */
+export interface LiveStore {
+  readonly replica: Pick<Replica<unknown>, 'read' | 'status'>;
+  readonly machine: KvStateMachine;
 }
 
 /**
@@ -47,9 +53,11 @@ export class LiveBackups {
    * @param outgoing - The response to write to.
    * @throws RestError `TOO_MANY_STREAMS` when too many backups are in progress.
    */
-  stream(store: ReplicatedStore, request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
+  stream(store: LiveStore, request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
     return this.#downloads.send(outgoing, async () => {
-      const { content, state } = await store.backup({ timeoutMs: readTimeoutMs(request) });
+      const { content, state } = await store.replica.read(() => snapshotOf(store), {
+        timeoutMs: readTimeoutMs(request),
+      });
       const { node, cluster, engine } = this.#source;
       return {
         headers: { 'synod-node': node, 'synod-revision': String(state.revision) },
@@ -57,6 +65,16 @@ export class LiveBackups {
       };
     });
   }
+}
+
+function snapshotOf({ replica, machine }: LiveStore) {
+  const { applied } = replica.status();
+  if (applied === undefined) {
+    const message = 'the state of this node is being replaced by a snapshot from the leader: try again';
+    throw new RestError({ code: 'STARTING', message, retryable: true });
+  }
+  const { revision, keys } = machine.stats();
+  return { state: { ...applied, revision, keys }, content: machine.snapshot() };
 }
 
 /** The components that the route uses. */

@@ -45,7 +45,7 @@ import { tracing } from '../tracing/process-tracing.js';
 import { ClientPorts } from './client-ports.js';
 import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
 import { type EngineChoice, withEngine } from './engine-choice.js';
-import { credentialsOf, EtcdMember } from './etcd-member.js';
+import { credentialsOf, EtcdMember, type OpenMember } from './etcd-member.js';
 import { campaignIfLeaderLost, leadIfAlone, transferLeadership } from './leadership.js';
 import { LogTail } from './log-tail.js';
 import { nodeRoutes } from './node-api.js';
@@ -53,7 +53,6 @@ import { LiveBackups } from './node-downloads.js';
 import { NodeMetrics } from './node-metrics.js';
 import type { NodeOptions } from './node-options.js';
 import { NodeRecording } from './node-recording.js';
-import { ReplicatedStore } from './replicated-store.js';
 import { StoreFile } from './store-choice.js';
 import { describeWaiting, PeerProblems, WaitingReport } from './waiting-report.js';
 
@@ -131,7 +130,6 @@ class Node<Message extends EngineMessage> implements RunningNode {
   #transport: WebSocketTransport | undefined;
   #host: ReplicaHost | undefined;
   #replica: Replica<unknown> | undefined;
-  #store: ReplicatedStore | undefined;
   #recording: NodeRecording<Message> | undefined;
   readonly #certificates = new CertificatesInUse((event) => this.#publish(event));
   readonly #peerProblems = new PeerProblems();
@@ -336,11 +334,6 @@ class Node<Message extends EngineMessage> implements RunningNode {
       skipCommands: this.#options.skipCommands,
     });
     this.#replica = replica;
-    this.#store = new ReplicatedStore(replica, this.#machine, {
-      isDiskFull: () => this.#storage?.space.isFull === true,
-      forward: (command, options) => this.etcd.forward(command, options),
-    });
-    this.#store.onProposal = this.#traceProposal;
     this.#metrics.follow(replica);
     const { membership, membershipIndex = 0 } = replica.status().engine;
     this.#followMembers(membership, membershipIndex);
@@ -508,8 +501,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
     this.#reason = reason;
   }
 
-  #openStore(): ReplicatedStore {
-    if (this.#store !== undefined && this.#isServing) return this.#store;
+  #openStore(): OpenMember {
+    if (this.#isServing) return this.etcd.opened();
     throw this.#notReady();
   }
 

@@ -1,15 +1,28 @@
 /**
- * Queries of the REST interface for history, changes, leases and locks. Each query limits its work and the size of its
- * response.
+ * Queries of the REST interface for keys, history, changes, leases and locks. Each query limits its work and the size
+ * of its response.
  */
-import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
+import { type KeyRange, type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
+import { base64Of, textOf } from '../rest/key-encoding.js';
 import type {
   ChangeDocument,
   ChangesDocument,
   HistoryDocument,
+  KeyName,
+  KeyValueDocument,
   LeasesDocument,
+  RangeDocument,
 } from '../rest/rest-documents.js';
-import { keyName, keyValueDocument, rangeBytesMax } from './replicated-store.js';
+
+/** A range query. */
+export interface RangeQuery {
+  /** Prefix of the keys; empty for all keys. */
+  readonly prefix: Uint8Array;
+  /** Maximum number of keys. */
+  readonly limit: number;
+  /** Whether to omit the values. */
+  readonly keysOnly: boolean;
+}
 
 /** A query for changes. */
 export interface ChangesQuery {
@@ -24,6 +37,36 @@ export interface ChangesQuery {
 /** Number of versions after which a query stops reading. */
 const scannedMax = 20_000;
 const keysPerLeaseMax = 10;
+/** Maximum size of the keys and values in a list. */
+const rangeBytesMax = 4 * 1024 * 1024;
+const rangePage = 100;
+
+/** Returns the range of the keys with a prefix; all keys for an empty prefix. */
+export function keysWith(prefix: Uint8Array): KeyRange<Uint8Array> {
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixRangeEnd(prefix) };
+}
+
+/** Lists keys. Reads in pages, so that the limit on bytes is enforced without reading everything first. */
+export function rangeOf(machine: KvStateMachine, { prefix, limit, keysOnly }: RangeQuery): RangeDocument {
+  const { revision } = machine;
+  const keys: RangeDocument['keys'][number][] = [];
+  let range = keysWith(prefix);
+  let bytes = 0;
+  let count: number | undefined;
+  for (;;) {
+    const page = machine.range({ ...range, limit: Math.min(rangePage, limit - keys.length), keysOnly });
+    count ??= page.count;
+    for (const keyValue of page.kvs) {
+      bytes += keyValue.key.length + keyValue.value.length;
+      if (bytes > rangeBytesMax && keys.length > 0) return { keys, count, more: true, revision };
+      keys.push(keysOnly ? keyDocument(keyValue) : keyValueDocument(keyValue));
+    }
+    const last = page.kvs.at(-1);
+    if (last === undefined || !page.more || keys.length >= limit)
+      return { keys, count, more: page.more, revision };
+    range = { ...range, key: Buffer.concat([last.key, Uint8Array.of(0)]) };
+  }
+}
 
 /**
  * Returns the most recent versions and deletions of a key. Versions that a compaction has discarded are not included.
@@ -143,4 +186,36 @@ class ChangePage {
     );
     return true;
   }
+}
+
+/** Converts a key and its value to a JSON document. */
+export function keyValueDocument(keyValue: KeyValue): KeyValueDocument {
+  const value = textOf(keyValue.value);
+  return {
+    ...keyDocument(keyValue),
+    ...(value === undefined ? {} : { value }),
+    valueBase64: base64Of(keyValue.value),
+  };
+}
+
+/** Returns the fields that name a key in a JSON document. */
+function keyName(key: Uint8Array): KeyName {
+  const text = textOf(key);
+  return text === undefined ? { keyBase64: base64Of(key) } : { key: text, keyBase64: base64Of(key) };
+}
+
+function keyDocument({
+  key,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: KeyValue): Omit<KeyValueDocument, 'value' | 'valueBase64'> {
+  return {
+    ...keyName(key),
+    createRevision,
+    modRevision,
+    version,
+    ...(lease === 0n ? {} : { lease: lease.toString(16) }),
+  };
 }

@@ -154,7 +154,12 @@ export class ReplicatedKv {
    * is enabled.
    */
   readable(timeoutMs?: number): Promise<unknown> {
-    return this.#hasCaughtUp ? this.replica.readBounded(ignore, anyAge) : this.barrier(timeoutMs);
+    return this.#hasCaughtUp ? this.checkState() : this.barrier(timeoutMs);
+  }
+
+  /** Rejects if the local state must not be read, because it has diverged. */
+  checkState(): Promise<unknown> {
+    return this.replica.readBounded(ignore, anyAge);
   }
 
   /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */

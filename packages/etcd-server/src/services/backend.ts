@@ -2,9 +2,8 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isSynodError, type NodeId } from '@synod/core';
-import { encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
+import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import { AccessControl, type Rule } from '../auth/access-control.js';
-import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
@@ -59,6 +58,8 @@ export class Backend {
   term: number;
   /** Whether the local state has ever diverged from the other nodes. */
   hasDiverged = false;
+  /** Whether the disk of this node is full. */
+  isDiskFull = false;
   readonly #memberId: bigint;
 
   constructor(kv: ReplicatedKv, members: EtcdMembers, settings: EtcdSettings) {
@@ -82,6 +83,24 @@ export class Backend {
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
   }
 
+  /** Runs a query of keys on the local state if the caller is allowed to. `bytesOf` returns the size of its result. */
+  async query<Result>(
+    call: Call,
+    rule: Rule,
+    query: () => Result,
+    bytesOf?: (result: Result) => number,
+  ): Promise<Result> {
+    if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
+    const checkedQuery = () => {
+      this.access.check(call, rule);
+      if (!this.kv.isCorrupt) return query();
+      const reason =
+        'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
+      throw new CommandRefusedError('CORRUPT', reason);
+    };
+    return await this.pacer.run(call, checkedQuery, bytesOf);
+  }
+
   /**
    * Applies a command if the caller is allowed to.
    *
@@ -95,7 +114,10 @@ export class Backend {
     space?: 'quota' | 'frees',
   ): Promise<KvResult> {
     const { access, settings } = this;
-    if (call.requestBytes > settings.requestBytesMax) throw etcdError('requestTooLarge');
+    if (call.requestBytes > settings.requestBytesMax) {
+      const reason = `the request has ${call.requestBytes} bytes, but at most ${settings.requestBytesMax} are allowed: store large values in parts`;
+      throw new CommandRefusedError('REQUEST_TOO_LARGE', reason);
+    }
     // A diverged node must refuse writes too, because even a forwarded command gets its result from the local state.
     if (this.hasDiverged) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
@@ -104,7 +126,8 @@ export class Backend {
       await this.kv.barrier(call.timeoutMs);
       if (this.exceedsQuota(call.requestBytes)) {
         await this.raiseAlarm('NOSPACE');
-        throw etcdError('noSpace');
+        const reason = `the write would exceed the quota of ${settings.quotaBytes} bytes: delete keys, compact, and clear the NOSPACE alarm`;
+        throw new CommandRefusedError('NO_SPACE', reason);
       }
     }
     const createChecked = () => {

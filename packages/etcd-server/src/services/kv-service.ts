@@ -14,7 +14,7 @@ import {
   readTransaction,
   type Transaction,
 } from '@synod/kv';
-import { rootOnly } from '../auth/access-control.js';
+import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
 import type * as wire from '../wire/messages.js';
@@ -64,18 +64,26 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
   };
 }
 
-/** Applies a transaction if the caller has the permissions for both of its branches. */
-export function transact(
+/**
+ * Applies a transaction if the caller is allowed to. By default, it needs the permissions for both branches.
+ *
+ * @param command - The encoded transaction.
+ */
+export async function transact(
   backend: Backend,
   call: Call,
   transaction: Transaction<Uint8Array>,
+  command = encodeTransaction(transaction),
+  rule: Rule = (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine),
 ): Promise<KvResult> {
-  return backend.write(
-    call,
-    (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine),
-    () => encodeTransaction(transaction),
-    contains(transaction, 'put') ? 'quota' : 'frees',
-  );
+  const { kv, machine } = backend;
+  const space = contains(transaction, 'put') ? 'quota' : 'frees';
+  const result = await backend.write(call, rule, () => command, space);
+  // The history still contains the deleted values, so on a full disk it is discarded, unless the store must keep it.
+  // If this compaction fails, the next deletion repeats it.
+  if (space === 'frees' && backend.isDiskFull && Number.isFinite(machine.historyLimit))
+    kv.write(() => encodeCompact(machine.revision), { freesSpace: true }).catch(() => {});
+  return result;
 }
 
 /**
@@ -95,13 +103,8 @@ async function read<Result extends OperationResponse>(
   query: () => Result,
 ): Promise<Result> {
   const rule = (rights: Rights) => allows(rights, operation, backend.machine);
-  await backend.beforeRead(call, rule, isSerializable);
-  const checkedQuery = () => {
-    backend.access.check(call, rule);
-    if (backend.kv.isCorrupt) throw etcdError('corrupt');
-    return query();
-  };
-  return await backend.pacer.run(call, checkedQuery, bytesIn);
+  await (isSerializable ? backend.kv.readable(call.timeoutMs) : backend.kv.barrier(call.timeoutMs));
+  return await backend.query(call, rule, query, bytesIn);
 }
 
 function bytesIn(response: OperationResponse): number {

@@ -1,0 +1,247 @@
+/**
+ * The REST routes for keys and sessions. They only translate between HTTP and the store of the etcd server, which
+ * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
+ */
+import { parseChoice, parseInteger } from '@synod/core/internal';
+import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
+import {
+  type Compare,
+  type KeyRange,
+  type KvStateMachine,
+  readCompareAndSet,
+  readDeleteRange,
+  readPut,
+  type SessionSequence,
+} from '@synod/kv';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
+import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
+import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
+import type {
+  CompareAndSetDocument,
+  DeleteDocument,
+  PutDocument,
+  ReadDocument,
+} from '../rest/rest-documents.js';
+import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
+import { credentialsOf, throwAsRestError } from './etcd-member.js';
+import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
+
+type KeyHandler = (store: GuardedStore, request: HttpRequest) => Promise<HttpAnswer>;
+
+const handlers: readonly (readonly [HttpRoute['method'], string, KeyHandler])[] = [
+  ['GET', '/v1/kv', range],
+  ['POST', '/v1/kv/*/compare-and-set', compareAndSet],
+  ['GET', '/v1/kv/*', get],
+  ['PUT', '/v1/kv/*', put],
+  ['DELETE', '/v1/kv/*', remove],
+  ['GET', '/v1/history', history],
+  ['GET', '/v1/changes', changes],
+  ['GET', '/v1/leases', leases],
+  ['POST', '/v1/sessions', openSession],
+];
+
+/** Paths of the routes. The store checks their permissions key by key. */
+export const keyPaths: readonly string[] = handlers.map(([, path]) => path);
+
+const octetStream = 'application/octet-stream';
+
+/**
+ * Returns the routes.
+ *
+ * @param id - The node.
+ * @param store - Returns its store, or throws while the node is starting.
+ */
+export function keyRoutes(id: string, store: () => GuardedStore): readonly HttpRoute[] {
+  return handlers.map(([method, path, handle]) => ({
+    method,
+    path,
+    handler: async (request) => {
+      const { status, headers, body } = await handle(store(), request).catch(throwAsRestError);
+      return { status, headers: { 'synod-node': id, 'cache-control': 'no-store', ...headers }, body };
+    },
+  }));
+}
+
+async function put(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const key = decodeKey(request.rest);
+  const success = [
+    { type: 'put', key, prevKv: request.flag('previous'), value: await request.body() },
+  ] as const;
+  const { revision, prevKv } = readPut(
+    await store.transact(callerOf(request), { success }, readSequence(request)),
+  );
+  return json({ revision, ...(prevKv && { previous: keyValueDocument(prevKv) }) } satisfies PutDocument);
+}
+
+async function remove(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const success = [{ type: 'deleteRange', key: decodeKey(request.rest) }] as const;
+  const { revision, deleted } = readDeleteRange(
+    await store.transact(callerOf(request), { success }, readSequence(request)),
+  );
+  return json({ revision, deleted } satisfies DeleteDocument);
+}
+
+async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const key = decodeKey(request.rest);
+  const document = parseJson((await request.body()).toString('utf8'));
+  if (typeof document !== 'object' || document === null) {
+    const message =
+      'the body is not a JSON object: send {"expectedModRevision": 2, "value": "…"}, for example';
+    throw new RestError({ code: 'MALFORMED_JSON', message });
+  }
+  const value = bytesField(document, 'value');
+  if (value === undefined) throw invalid('the body has no value: set "value" (text) or "valueBase64"');
+  const transaction = {
+    compares: [readExpectation(key, document)],
+    success: [{ type: 'put', key, value }],
+    failure: [{ type: 'range', key }],
+  } as const;
+  const result = await store.transact(callerOf(request), transaction, readSequence(request));
+  const { succeeded, revision, current } = readCompareAndSet(result);
+  return json({
+    succeeded,
+    revision,
+    ...(current && { current: keyValueDocument(current) }),
+  } satisfies CompareAndSetDocument);
+}
+
+async function openSession(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  return json({ session: await store.openSession(callerOf(request)) });
+}
+
+function get(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const key = decodeKey(request.rest);
+  return read(store, request, { key }, (machine) => {
+    const { revision } = machine;
+    const keyValue = machine.get(key);
+    if (keyValue === undefined) {
+      const message = `key ${preview(key)} does not exist at revision ${revision}`;
+      throw new RestError({ code: 'KEY_NOT_FOUND', message });
+    }
+    if (!acceptsOctetStream(request))
+      return json({ ...keyValueDocument(keyValue), revision } satisfies ReadDocument);
+    const headers = {
+      'content-type': octetStream,
+      'synod-revision': String(revision),
+      'synod-create-revision': String(keyValue.createRevision),
+      'synod-mod-revision': String(keyValue.modRevision),
+      'synod-version': String(keyValue.version),
+    };
+    return { status: 200, headers, body: keyValue.value };
+  });
+}
+
+function range(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const prefix = bytesParameter(request, 'prefix');
+  const query = { prefix, limit: readLimit(request), keysOnly: request.flag('keysOnly') };
+  return read(store, request, keysWith(prefix), (machine) => json(rangeOf(machine, query)));
+}
+
+function history(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const key = bytesParameter(request, 'key');
+  if (key.length === 0) throw invalid('the key is missing: add it as in /v1/history?key=color');
+  const limit = readLimit(request);
+  return read(store, request, { key }, (machine) => json(historyOf(machine, key, limit)));
+}
+
+function changes(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const prefix = bytesParameter(request, 'prefix');
+  const since = parseInteger(Number(request.query.get('since') ?? 0), 'since', 0);
+  const query = { prefix, since, limit: readLimit(request) };
+  return read(store, request, keysWith(prefix), (machine) => json(changesOf(machine, query)));
+}
+
+function leases(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+  const limit = readLimit(request);
+  return read(store, request, keysWith(new Uint8Array()), (machine) => json(leasesOf(machine, limit)));
+}
+
+function read(
+  store: GuardedStore,
+  request: HttpRequest,
+  keys: KeyRange<Uint8Array>,
+  query: (machine: KvStateMachine) => HttpAnswer,
+): Promise<HttpAnswer> {
+  const requested = request.query.get('consistency') ?? 'linearizable';
+  const consistency = parseChoice(requested, 'consistency', ['linearizable', 'stale']);
+  return store.read(callerOf(request), keys, consistency, query);
+}
+
+function callerOf(request: HttpRequest): StoreCaller {
+  return { token: credentialsOf(request), timeoutMs: readTimeoutMs(request) };
+}
+
+function readSequence(request: HttpRequest): SessionSequence | undefined {
+  const session = request.header('synod-session');
+  const sequence = request.header('synod-sequence');
+  if (session === undefined && sequence === undefined) return undefined;
+  if (session === undefined || sequence === undefined) {
+    throw invalid('Synod-Session and Synod-Sequence must be sent together: send both or neither');
+  }
+  return {
+    session: parseInteger(Number(session), 'Synod-Session', 1),
+    sequence: parseInteger(Number(sequence), 'Synod-Sequence', 1),
+  };
+}
+
+function readLimit(request: HttpRequest): number {
+  return parseInteger(Number(request.query.get('limit') ?? 100), 'limit', 1, 10_000);
+}
+
+function readExpectation(key: Uint8Array, document: object): Compare<Uint8Array> {
+  const modRevision = fieldOf(document, 'expectedModRevision');
+  const value = bytesField(document, 'expectedValue');
+  const absent = fieldOf(document, 'absent');
+  const given = [modRevision, value, absent].filter((expectation) => expectation !== undefined).length;
+  if (given !== 1 || (absent !== undefined && absent !== true)) {
+    throw invalid(
+      'the body needs exactly one of "expectedModRevision", "expectedValue" or "expectedValueBase64", and "absent": true',
+    );
+  }
+  if (value !== undefined) return { key, target: 'value', result: 'equal', value };
+  const expected = absent === true ? 0 : parseInteger(modRevision, 'expectedModRevision', 0);
+  return { key, target: 'modRevision', result: 'equal', value: expected };
+}
+
+/**
+ * Reads a field that contains bytes. The bytes are given as text in the field `NAME`, or as base64 in the field
+ * `NAMEBase64`.
+ */
+function bytesField(document: object, name: string): Uint8Array | undefined {
+  const text = fieldOf(document, name);
+  const base64 = fieldOf(document, `${name}Base64`);
+  if (text !== undefined && base64 !== undefined)
+    throw invalid(`set only one of "${name}" and "${name}Base64"`);
+  if (text !== undefined) {
+    if (typeof text !== 'string') throw invalid(`"${name}" must be a string`);
+    return Buffer.from(text, 'utf8');
+  }
+  if (base64 === undefined) return undefined;
+  if (typeof base64 !== 'string') throw invalid(`"${name}Base64" must be a string in base64`);
+  return bytesOfBase64(base64, `"${name}Base64"`);
+}
+
+/** Reads a query parameter as bytes. `URLSearchParams` would decode it to text. */
+function bytesParameter(request: HttpRequest, name: string): Uint8Array {
+  const query = request.target.slice(request.path.length + 1);
+  const found = query.split('&').find((parameter) => parameter.startsWith(`${name}=`));
+  return percentDecode(found?.slice(name.length + 1).replaceAll('+', '%20') ?? '', name);
+}
+
+function acceptsOctetStream(request: HttpRequest): boolean {
+  return (
+    request
+      .header('accept')
+      ?.split(',')
+      .some((type) => type.trim().startsWith(octetStream)) ?? false
+  );
+}
+
+function preview(key: Uint8Array): string {
+  const text = textOf(key.subarray(0, 60));
+  return text === undefined ? `base64 ${base64Of(key.subarray(0, 60))}` : JSON.stringify(text);
+}
+
+function invalid(message: string): RestError {
+  return new RestError({ code: 'INVALID_ARGUMENT', message });
+}

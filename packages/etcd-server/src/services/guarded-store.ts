@@ -1,0 +1,87 @@
+/** The store for other APIs on the same node, such as a REST interface, under the rules of etcd's API. */
+import {
+  encodeOpenSession,
+  encodeTransaction,
+  type KeyRange,
+  type KvResult,
+  type KvStateMachine,
+  readSession,
+  type SessionSequence,
+  type Transaction,
+} from '@synod/kv';
+import { type Rule, rootOnly } from '../auth/access-control.js';
+import type { Backend } from './backend.js';
+import { transact } from './kv-service.js';
+
+/** The client of a request. */
+export interface StoreCaller {
+  /** A token from `Authenticate`, with or without the prefix `Bearer `. */
+  readonly token: string | undefined;
+  /** Time limit in milliseconds. The server's request timeout is the default and the maximum. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * Reads and writes on the same path as etcd's API, so the quota, alarms, permissions and size limits apply alike. All
+ * methods work on any node. They reject with an {@link RpcError} if the caller lacks a permission, and otherwise with a
+ * SynodError whose `effect` says whether a write may have been applied.
+ */
+export class GuardedStore {
+  readonly #backend: Backend;
+
+  /** @hidden */
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  /**
+   * Applies a transaction at most once.
+   *
+   * @param sequence - Makes a retry return the first result. Needs the role `root`, because sessions have no owner.
+   */
+  transact(
+    caller: StoreCaller,
+    transaction: Transaction<Uint8Array>,
+    sequence?: SessionSequence,
+  ): Promise<KvResult> {
+    const command = encodeTransaction(transaction, sequence);
+    const rule = sequence === undefined ? undefined : rootOnly;
+    return transact(this.#backend, callOf(caller, command.length), transaction, command, rule);
+  }
+
+  /** Opens a session and returns its number. Needs the role `root`. */
+  async openSession(caller: StoreCaller): Promise<number> {
+    return readSession(await this.#backend.write(callOf(caller), rootOnly, encodeOpenSession));
+  }
+
+  /**
+   * Runs a query on the local state, if the caller may read `keys`.
+   *
+   * @param keys - All keys about which the result can reveal something.
+   * @param consistency - `stale` needs no leader. It applies the permissions that this node knows, so after a start,
+   * wait until the node has applied every entry for which {@link mayEnableAuth} is true.
+   */
+  async read<Value>(
+    caller: StoreCaller,
+    keys: KeyRange<Uint8Array>,
+    consistency: 'linearizable' | 'stale',
+    query: (machine: KvStateMachine) => Value,
+  ): Promise<Value> {
+    const { kv, machine } = this.#backend;
+    await (consistency === 'stale' ? kv.checkState() : kv.barrier(caller.timeoutMs));
+    const rule: Rule = (rights) => rights.canRead(keys);
+    return await this.#backend.query(callOf(caller), rule, () => query(machine));
+  }
+
+  /** Resolves if authentication is disabled, or if the caller has the role `root`. */
+  async authorizeRoot(caller: StoreCaller): Promise<void> {
+    const { access } = this.#backend;
+    if (access.accounts.isEnabled) await access.authorize(callOf(caller), rootOnly);
+  }
+}
+
+const neverAborted = new AbortController().signal;
+
+function callOf({ token, timeoutMs }: StoreCaller, requestBytes = 0) {
+  return { metadata: () => token, commonName: undefined, timeoutMs, requestBytes, signal: neverAborted };
+}
