@@ -275,7 +275,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
     return createWebSocketTransport({
       clusterId: cluster,
       id,
-      listen: { ...peer, additional: additional?.peers ?? [] },
+      listen: {
+        host: peer.host,
+        port: peer.port,
+        additional: (additional?.peers ?? []).map(({ host, port }) => ({ host, port })),
+      },
       ...(peerSecurity.tls === undefined ? {} : { tls: this.#peerTls(peerSecurity.tls.material) }),
       ...(peerSecurity.tokens === undefined ? {} : { token: peerSecurity.tokens }),
       ...(etcd === undefined ? {} : { onRequest: this.etcd.describeCluster }),
