@@ -95,6 +95,33 @@ describe('a timer', () => {
     game.advance(1000);
     expect(game.state.times).toEqual([start + 100, start + 200, start + 300]);
   });
+
+  it('runs again after its handler threw, with growing delays, and can start another timer', () => {
+    const game = play(
+      machine({
+        initial: { isBroken: true, failures: 0, reports: [] as string[] },
+        timers: {
+          sweep(state, _: number, { after, again, failures }) {
+            again(1000);
+            if (state.isBroken) throw new Error('bad record');
+            state.failures += failures;
+            after(1, 'report', 'swept');
+          },
+          report: (state, text: string) => void state.reports.push(text),
+        },
+        commands: {
+          start: (_state, _: undefined, { after }) => after(1000, 'sweep', 0),
+          repair: (state) => (state.isBroken = false),
+        },
+      }),
+    );
+    game.commands.start(undefined);
+    expect(() => game.advance(1000)).toThrow(/the timer sweep failed: bad record/);
+    game.advance(60_000);
+    game.commands.repair();
+    game.advance(10_000);
+    expect(game.state).toMatchObject({ failures: 12, reports: new Array(8).fill('swept') });
+  });
 });
 
 describe('a handler that is not deterministic', () => {

@@ -39,7 +39,15 @@ interface TimerRecord {
   readonly name: string;
   readonly input: unknown;
   readonly dueMs: number;
+  /** Number of times in a row that the handler has thrown. */
+  readonly failures: number;
 }
+
+/** Delay before a timer whose handler threw runs again, in milliseconds. It doubles with each failure. */
+const retryMs = 100;
+const retryMsMax = 10_000;
+/** The first failure of a timer is reported, and then one of this many: at most about one in ten minutes. */
+const failuresPerReport = 64;
 
 /** The replicated data. Other modules can add their own fields. */
 interface Root extends Record<string, unknown> {
@@ -70,7 +78,8 @@ export class MachineState {
   #queue = new TimerQueue();
 
   /**
-   * @param timerFailed - Called when the handler of a timer threw. That handler's changes are dropped.
+   * @param timerFailed - Called when the handler of a timer threw. That handler's changes are dropped, and it runs
+   * again later.
    * @throws PlainDataError when the initial state is not plain data.
    */
   constructor(machine: Machine<unknown, unknown>, timerFailed: (error: SynodError) => void) {
@@ -253,25 +262,27 @@ export class MachineState {
     this.tree.delete(timers, id);
     this.#queue.delete(id);
     if (timer === undefined) return;
-    const { name, input } = timer;
+    const { name, input, failures } = timer;
     const handler = this.#active.timers.get(name);
     if (handler === undefined)
       return this.#timerFailed(
         new CommandFailedError(`the timer ${name}`, `version ${this.version} has no handler for it`),
       );
-    const index = this.#nextIndex();
+    const context = new TimerRun(nowMs, this.#nextIndex(), this.#active.timers, timer);
     const call = (view: unknown, given: unknown, changes: TimerChange[]) =>
-      handler(view, given, {
-        now: nowMs,
-        index,
-        random: seededRandom(index),
-        again: (ms: number) => void changes.push({ name, input, ms: parseDelay(ms, name) }),
-      });
+      handler(view, given, context.begin(changes));
     try {
       this.#apply(runHandler(state, { name, call, input: copyPlain(input, 'the input'), isChecked }));
     } catch (cause) {
-      this.#timerFailed(errorOf(`the timer ${name}`, cause));
+      const dueMs = this.#root.uptimeMs + Math.min(retryMs * 2 ** failures, retryMsMax);
+      this.#schedule(id, { name, input, dueMs, failures: failures + 1 });
+      if (failures % failuresPerReport === 0) this.#timerFailed(errorOf(`the timer ${name}`, cause));
     }
+  }
+
+  #schedule(id: string, timer: TimerRecord): void {
+    this.tree.set(this.#root.timers, id, timer);
+    this.#queue.set(id, timer.dueMs);
   }
 
   #nextIndex(): number {
@@ -287,10 +298,7 @@ export class MachineState {
       // Deleted first, so that the order of the map is the order in which the timers were started.
       this.tree.delete(this.#root.timers, id);
       this.#queue.delete(id);
-      if (ms === undefined) continue;
-      const dueMs = this.#root.uptimeMs + ms;
-      this.tree.set(this.#root.timers, id, { name, input, dueMs });
-      this.#queue.set(id, dueMs);
+      if (ms !== undefined) this.#schedule(id, { name, input, dueMs: this.#root.uptimeMs + ms, failures: 0 });
     }
   }
 }
@@ -337,6 +345,18 @@ class CommandRun {
       );
     }
     this.#changes.push({ name, input: copyPlain(input, `the input of the timer ${name}`), ms });
+  }
+}
+
+/** Context of a timer. */
+class TimerRun extends CommandRun {
+  readonly failures: number;
+  readonly again: (ms: number) => void;
+
+  constructor(now: number, index: number, timers: ReadonlyMap<string, Handler>, timer: TimerRecord) {
+    super(now, index, timers);
+    this.failures = timer.failures;
+    this.again = (ms) => this.after(ms, timer.name, timer.input);
   }
 }
 

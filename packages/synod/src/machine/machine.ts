@@ -51,8 +51,13 @@ export interface CommandContext<Timers> extends HandlerContext {
   cancel<Name extends keyof Timers>(timer: Name, input: Timers[Name]): void;
 }
 
-/** Context of a timer. */
-export interface TimerContext extends HandlerContext {
+/**
+ * Context of a timer. Like a command, a timer can start and cancel timers. Their names are checked at run time, because
+ * TypeScript cannot infer the types of the timers from handlers that use those types.
+ */
+export interface TimerContext extends CommandContext<Record<string, unknown>> {
+  /** Number of times in a row that this timer's handler has thrown. To give up, return without a change. */
+  readonly failures: number;
   /**
    * Starts this timer again with the same input.
    *
@@ -84,7 +89,10 @@ export type CommandSchemas<Commands> = {
 export interface MachineDefinition<State extends object, Timers, Commands, Old, Views> {
   /** State of a new cluster. Plain data: objects, arrays, Map, Set, Date, Uint8Array, bigint and other primitives. */
   readonly initial: State;
-  /** Handlers of timers. Each changes the state. */
+  /**
+   * Handlers of timers. Each changes the state. If a handler throws, its changes are discarded, and it runs again after
+   * 100 ms. The delay doubles with each failure, up to ten seconds.
+   */
   readonly timers?: TimerHandlers<State, Timers>;
   /**
    * Handlers of commands. Each changes the state in place and returns a result. If a handler throws, its changes are

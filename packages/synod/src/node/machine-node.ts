@@ -10,7 +10,6 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import { describeValue, parseFunction, parseKnown } from '@synod/core/internal';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {
