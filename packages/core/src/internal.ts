@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { type AbortSource, onAbort } from './abort-listeners.js';
 export {
   isBytes,
   nearestName,

@@ -3,7 +3,7 @@
  * counted in ticks and grouped by tick, so a call needs neither a timer nor a closure.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseObject } from '@synod/core/internal';
+import { describeValue, onAbort, parseObject } from '@synod/core/internal';
 import type { CallOptions } from '../group/replica.js';
 
 /** A pending call. */
@@ -29,20 +29,14 @@ export type CallEnd = { readonly type: 'timeout' } | { readonly type: 'abort'; r
  */
 const ticksAheadMax = 1000;
 
-/** One listener serves all calls that share a signal, because Node.js warns about signals with many listeners. */
-interface WatchedSignal {
-  readonly calls: Set<number>;
-  readonly listener: () => void;
-}
-
 /** Pending calls of one kind. */
 export class CallTable<Call extends PendingCall> {
   readonly #tickMs: number;
   readonly #timeoutMs: number;
   readonly #ends: CallEnds<Call>;
   readonly #calls = new Map<number, Call>();
-  readonly #signalOf = new Map<number, AbortSignal>();
-  readonly #watched = new Map<AbortSignal, WatchedSignal>();
+  /** Functions that stop listening to the signals of calls, by call id. */
+  readonly #listening = new Map<number, () => void>();
   readonly #dueAt = new Map<number, number[]>();
   /** Deadlines that are more than `ticksAheadMax` ticks away, by call id. */
   readonly #later = new Map<number, number>();
@@ -103,16 +97,15 @@ export class CallTable<Call extends PendingCall> {
     this.#calls.delete(id);
     this.#ends.left?.(call);
     if (this.#later.size > 0) this.#later.delete(id);
-    if (this.#signalOf.size > 0) this.#unwatch(id);
+    if (this.#listening.size > 0) this.#unwatch(id);
     return call;
   }
 
   /** Removes all calls and returns them in the order in which they were added. */
   takeAll(): Call[] {
     const calls = [...this.#calls.values()];
-    for (const [signal, { listener }] of this.#watched) signal.removeEventListener('abort', listener);
-    this.#watched.clear();
-    this.#signalOf.clear();
+    for (const stop of this.#listening.values()) stop();
+    this.#listening.clear();
     this.#calls.clear();
     this.#dueAt.clear();
     this.#later.clear();
@@ -152,30 +145,13 @@ export class CallTable<Call extends PendingCall> {
   }
 
   #watch(id: number, signal: AbortSignal): void {
-    this.#signalOf.set(id, signal);
-    const watched = this.#watched.get(signal);
-    if (watched !== undefined) {
-      watched.calls.add(id);
-      return;
-    }
-    const calls = new Set([id]);
-    const listener = () => {
-      for (const call of calls) this.#end(call, { type: 'abort', reason: signal.reason });
-    };
-    signal.addEventListener('abort', listener, { once: true });
-    this.#watched.set(signal, { calls, listener });
+    const abort = () => this.#end(id, { type: 'abort', reason: signal.reason });
+    this.#listening.set(id, onAbort(signal, abort));
   }
 
   #unwatch(id: number): void {
-    const signal = this.#signalOf.get(id);
-    if (signal === undefined) return;
-    this.#signalOf.delete(id);
-    const watched = this.#watched.get(signal);
-    if (watched === undefined) return;
-    watched.calls.delete(id);
-    if (watched.calls.size > 0) return;
-    signal.removeEventListener('abort', watched.listener);
-    this.#watched.delete(signal);
+    this.#listening.get(id)?.();
+    this.#listening.delete(id);
   }
 }
 

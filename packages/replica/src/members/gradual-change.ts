@@ -13,7 +13,7 @@ import {
   type NodeId,
   nextMembership,
 } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { onAbort, parseInteger } from '@synod/core/internal';
 import { AbortedError, type ChangeStep, GradualChangeError, TimedOutError } from '../errors.js';
 import type { CallOptions, ChangeOptions, Replica } from '../group/replica.js';
 import { systemClock } from '../scheduling.js';
@@ -168,14 +168,15 @@ class GradualChange {
     return new Promise((resolve, reject) => {
       const aborted = () => {
         cancel();
+        stopListening();
         reject(new AbortedError('the membership change', signal?.reason));
       };
+      const stopListening = onAbort(signal, aborted);
       const cancel = this.#clock.after(delayMs, () => {
-        signal?.removeEventListener('abort', aborted);
+        stopListening();
         resolve();
       });
-      if (signal?.aborted === true) return aborted();
-      signal?.addEventListener('abort', aborted, { once: true });
+      if (signal?.aborted === true) aborted();
     });
   }
 }

@@ -15,7 +15,7 @@ export interface IncomingCall {
   /** Name of the called method. */
   readonly method: string;
   /** The caller's data. The handler may keep and change it. */
-  readonly payload: Uint8Array;
+  readonly payload: Uint8Array<ArrayBuffer>;
   /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
   readonly deadline: number;
   /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
@@ -176,7 +176,7 @@ function idOf(item: ExchangeItem): number {
 class ServedCall implements IncomingCall {
   readonly from: NodeId;
   readonly method: string;
-  readonly payload: Uint8Array;
+  readonly payload: Uint8Array<ArrayBuffer>;
   readonly deadline: number;
   /** Why the caller has stopped waiting; `undefined` while it still waits. */
   #failure: Failure | undefined;

@@ -3,7 +3,7 @@
  * aborted, or when the connection ends.
  */
 import type { Clock, NodeId } from '@synod/core';
-import { timerDelayMsMax } from '@synod/core/internal';
+import { onAbort, timerDelayMsMax } from '@synod/core/internal';
 import { definiteFailure, ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 
@@ -19,7 +19,7 @@ export interface CallOptions {
 
 interface OpenCall {
   readonly method: string;
-  resolve(payload: Uint8Array): void;
+  resolve(payload: Uint8Array<ArrayBuffer>): void;
   reject(error: ExchangeError): void;
   /** Stops the timer and removes the abort listener. */
   release(): void;
@@ -62,7 +62,7 @@ export class OutgoingCalls {
     payload: Uint8Array,
     deadlineMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<Uint8Array> {
+  ): Promise<Uint8Array<ArrayBuffer>> {
     const peer = this.#link.peer;
     const remainingMs = Math.floor(deadlineMs - this.#clock.now());
     const refusal = immediateFailure(remainingMs, signal);
@@ -73,11 +73,12 @@ export class OutgoingCalls {
         this.#link.push({ type: 'cancel', id }, 'forced');
         this.#settle(id, failure, { cause });
       };
-      const onAbort = (): void =>
+      const stopListening = onAbort(signal, () =>
         abandon(
           indefiniteFailure('CANCELLED', `the call to ${method} on ${peer} was cancelled`),
           signal?.reason,
-        );
+        ),
+      );
       const stopTimer = this.#clock.after(remainingMs, () =>
         abandon(
           indefiniteFailure('DEADLINE_EXCEEDED', `${peer} did not answer ${method} within ${remainingMs} ms`),
@@ -85,15 +86,12 @@ export class OutgoingCalls {
       );
       const release = (): void => {
         stopTimer();
-        signal?.removeEventListener('abort', onAbort);
+        stopListening();
       };
       const opened = this.#table.open({ method, resolve, reject, release });
       id = opened ?? 0;
       const failure = opened === undefined ? tooMany : this.#send({ id, method, remainingMs, payload });
-      if (failure === undefined) {
-        signal?.addEventListener('abort', onAbort);
-        return;
-      }
+      if (failure === undefined) return;
       this.#table.take(id);
       release();
       reject(new ExchangeError(peer, method, failure));
