@@ -7,17 +7,21 @@
  * up the transport. So are the listeners of the abort signals that handlers receive. If such a listener throws, Node.js
  * rethrows the error as an uncaught exception and the process ends, and a peer can abort a call at any time.
  */
-import { type Clock, InvalidArgumentError, type Random } from '@synod/core';
+import { type Clock, InvalidArgumentError, type Random, type TransportHandler } from '@synod/core';
 import {
   type CallbackFailure,
   CallbackGuard,
   describeValue,
+  guardHandler,
   parseFunction,
   parseFunctions,
+  parseKnown,
+  parseObject,
   timerDelayMs,
 } from '@synod/core/internal';
 import type { TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
+import type { TransportCallbacks } from './transport-contract.js';
 
 /**
  * Minimum time between two failure reports for the same callback. Without it, a callback could cause a report for every
@@ -66,6 +70,34 @@ export class Callbacks {
       this.onEvent({ type: 'callbackFailed', callback, reason: printable(reason), times });
     else warn(`${callback} of a WebSocket transport failed: ${printable(reason)}`);
   }
+}
+
+const callbackNames = ['onMessage', 'admit', 'onPeerUp', 'onPeerDown', 'onRefused', 'onPayload'] as const;
+
+/**
+ * Guards the callbacks given to `start`, and adds defaults for those that are missing.
+ *
+ * @throws InvalidArgumentError when a callback is not a function, or an object literal has an unknown key.
+ */
+export function completeHandler(given: TransportCallbacks, guard: CallbackGuard): TransportHandler {
+  // An instance of a class may have fields of its own.
+  const prototype: unknown = Object.getPrototypeOf(parseObject(given, 'handler'));
+  if (prototype === null || Object.getPrototypeOf(prototype) === null)
+    parseKnown(given, 'handler', callbackNames);
+  for (const name of callbackNames)
+    if (given[name] !== undefined) parseFunction(given[name], `handler.${name}`);
+  const complete: TransportHandler = {
+    admit: async (hello) => given.admit?.(hello),
+    onPeerUp: (peer) => given.onPeerUp?.(peer),
+    onPeerDown: (peer, reason) => given.onPeerDown?.(peer, reason),
+    onRefused: (peer, refusal) => given.onRefused?.(peer, refusal),
+    onPayload(from, group, payload) {
+      if (given.onMessage !== undefined)
+        guard.run('onMessage', () => given.onMessage?.(from, new Uint8Array(payload)));
+      return given.onPayload?.(from, group, payload);
+    },
+  };
+  return guardHandler(complete, guard);
 }
 
 /** Declares only the part that is used. Undefined outside of Node.js. */

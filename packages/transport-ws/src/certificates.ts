@@ -30,7 +30,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { describeValue, parseArray, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 
 /** A certificate and its private key, both in PEM. */
 export interface KeyPair {
@@ -84,6 +84,7 @@ const commonNameType = '2.5.4.3';
  * @throws InvalidArgumentError that names the invalid option.
  */
 export function createAuthority(options: AuthorityOptions): CertificateAuthority {
+  parseKnown(options, 'options', ['name', 'days', 'notBefore']);
   const name = checkName(options.name, 'name');
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const cert = certificate({
@@ -112,7 +113,10 @@ export function createAuthority(options: AuthorityOptions): CertificateAuthority
  * @throws InvalidArgumentError that names the invalid option, or when the authority's key cannot be read.
  */
 export function issueCertificate(authority: CertificateAuthority, options: CertificateOptions): KeyPair {
-  const { dnsNames, ipAddresses = [] } = options;
+  checkName(parseObject(authority, 'authority').name, 'authority.name');
+  parseKnown(options, 'options', ['dnsNames', 'ipAddresses', 'commonName', 'days', 'notBefore']);
+  const dnsNames = parseArray(options.dnsNames, 'dnsNames');
+  const ipAddresses = parseArray(options.ipAddresses ?? [], 'ipAddresses');
   const subject = checkName(options.commonName ?? dnsNames[0] ?? '', 'commonName');
   const names = new x509.SubjectAlternativeName([
     ...dnsNames.map((name) => new x509.GeneralName({ dNSName: checkName(name, 'dnsNames') })),
@@ -184,14 +188,14 @@ function encode(value: object): Uint8Array {
 function checkAddress(address: string): string {
   if (isIPv4(address) || (isIPv6(address) && !/[.%]/.test(address))) return address;
   throw new InvalidArgumentError(
-    `ipAddresses contains ${JSON.stringify(address)}: use addresses such as 127.0.0.1 or ::1`,
+    `ipAddresses contains ${describeValue(address)}: use addresses such as 127.0.0.1 or ::1`,
   );
 }
 
 function checkName(name: string, option: string): string {
-  if (/^[\x20-\x7e]{1,64}$/.test(name)) return name;
+  if (typeof name === 'string' && /^[\x20-\x7e]{1,64}$/.test(name)) return name;
   throw new InvalidArgumentError(
-    `${option} contains ${JSON.stringify(name)}: a name must have 1 to 64 printable ASCII characters`,
+    `${option} contains ${describeValue(name)}: a name must have 1 to 64 printable ASCII characters`,
   );
 }
 

@@ -4,19 +4,19 @@
  * any payload is sent. Everything sent in one turn of the event loop leaves in one checksummed frame. Queues are
  * bounded. Dead connections are detected and reopened.
  *
- * @example Two nodes in one process.
+ * @example One of two nodes.
  * ```ts
  * import { createWebSocketTransport } from '@synod/transport-ws';
  *
- * const transport = createWebSocketTransport({
- *   clusterId: 'orders',
- *   id: 'n1',
- *   listen: { port: 7001 },
- *   peers: [{ id: 'n2', address: 'ws://127.0.0.1:7002' }],
- * });
- * await transport.start(handler, incarnation); // handler: a TransportHandler of @synod/core
- * transport.send('n2', 0, Uint8Array.of(1, 2, 3)); // false when it was dropped
+ * const peers = [
+ *   { id: 'n1', address: 'ws://127.0.0.1:7001' },
+ *   { id: 'n2', address: 'ws://127.0.0.1:7002' },
+ * ];
+ * const transport = createWebSocketTransport({ id: 'n1', peers });
  * transport.handle('echo', ({ payload }) => payload);
+ * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
+ * await transport.waitForPeer('n2');
+ * transport.send('n2', Uint8Array.of(1, 2, 3)); // false when it was dropped
  * await transport.call('n2', 'echo', Uint8Array.of(4)); // Uint8Array [4]
  * await transport.close({ drainMs: 1000 });
  * ```
@@ -43,5 +43,12 @@ export {
   type TransportLimits,
   type WebSocketTransportOptions,
 } from './options.js';
-export type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
+export type {
+  CloseOptions,
+  CloseReport,
+  ListenAddress,
+  TransportCallbacks,
+  WaitOptions,
+  WebSocketTransport,
+} from './transport-contract.js';
 export type { PeerStats, RefusalReason, TransportStats } from './transport-stats.js';

@@ -12,18 +12,16 @@ import { SocketTransport } from './websocket-transport.js';
  * Creates a WebSocket transport. It neither listens nor connects before `start`.
  *
  * @param options - Identity, listen address and peers of this node, and settings.
- * @throws InvalidArgumentError that names the first invalid option.
+ * @throws InvalidArgumentError that names the first invalid or unknown option.
  *
  * @example
  * ```ts
  * const transport = createWebSocketTransport({
- *   clusterId: 'orders',
  *   id: 'n1',
  *   listen: { port: 7001 },
  *   peers: [{ id: 'n2', address: 'ws://127.0.0.1:7002' }],
  * });
- * await transport.start(handler, incarnation);
- * transport.send('n2', 0, payload);
+ * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
  * ```
  */
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {

@@ -16,7 +16,6 @@ import {
   parseInteger,
   parseKnown,
   parseNodeId,
-  parseObject,
   timerDelayMsMax,
 } from '@synod/core/internal';
 import { Callbacks, guardClock, platformClock } from './callbacks.js';
@@ -28,8 +27,8 @@ import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './listener
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */
 export interface TransportLimits extends HandshakeRateLimits {
   /**
-   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. A peer that sends a larger frame is
-   * disconnected, so use the same value on all nodes. 1024 to 2^30. Default 4 MiB.
+   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. Between two nodes the smaller value
+   * applies: a peer that sends a single payload above it is disconnected. 1024 to 2^30. Default 4 MiB.
    */
   readonly frameBytesMax: number;
   /**
@@ -135,15 +134,18 @@ export type HttpHandler = (
 
 /** Options of {@link createWebSocketTransport}. */
 export interface WebSocketTransportOptions {
-  /** Name of the cluster, 1 to 128 bytes of UTF-8. Nodes of other clusters are refused. */
-  readonly clusterId: string;
+  /** Name of the cluster, 1 to 128 bytes of UTF-8. Nodes of other clusters are refused. Default `synod`. */
+  readonly clusterId?: string;
   /** This node. */
   readonly id: NodeId;
-  /** Address on which the transport listens, or a path on the application's HTTP server. */
-  readonly listen: ListenOptions | SharedServerOptions;
+  /**
+   * Address on which the transport listens, or a path on the application's HTTP server. Default: this node's address in
+   * `peers`, which must be a loopback address unless there is a `token` or `tls`.
+   */
+  readonly listen?: ListenOptions | SharedServerOptions;
   /**
    * The other nodes, each with an address of the form `ws://host:port` or `ws://host:port/path`. Only listed nodes may
-   * connect. This node itself may be listed and is ignored. With `tls`, all addresses begin with `wss://`. Without it,
+   * connect. This node itself may be listed, so that all nodes can have the same list. With `tls`, all addresses begin with `wss://`. Without it,
    * `wss://` reaches a proxy or server whose certificate Node.js trusts for the host name.
    */
   readonly peers: readonly PeerAddress[];
@@ -168,7 +170,7 @@ export interface WebSocketTransportOptions {
   readonly limits?: Partial<TransportLimits>;
   /**
    * Milliseconds between heartbeats on an idle connection. A peer that was silent for three periods is considered dead.
-   * Use the same value on all nodes. 1 to 2^31 - 1. Default 1000.
+   * Nodes may differ: each sends heartbeats as often as its peer needs them. 1 to 2^31 - 1. Default 1000.
    */
   readonly heartbeatMs?: number;
   /** Backoff between attempts to connect to a peer. */
@@ -211,6 +213,18 @@ const rateLimitNames: readonly (keyof HandshakeRateLimits)[] = [
   'handshakesPerSecondPerAddress',
   'handshakeBurstPerAddress',
 ];
+/** Names of the options that a transport has on any sockets. */
+export const portableOptionNames = [
+  'clusterId',
+  'id',
+  'peers',
+  'random',
+  'clock',
+  'limits',
+  'heartbeatMs',
+  'reconnect',
+  'onEvent',
+];
 const bytesMax = 2 ** 30;
 
 /**
@@ -220,20 +234,20 @@ const bytesMax = 2 ** 30;
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
-  parseObject(options, 'options');
-  const { clock, listen, reconnect = {}, limits = {} } = options;
+  parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest']);
+  const { clusterId = 'synod', clock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
-  parseObject(reconnect, 'reconnect');
+  parseKnown(reconnect, 'reconnect', ['baseMs', 'capMs']);
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
   const capMs = reconnect.capMs ?? Math.max(2000, baseMs);
   const random = options.random ?? new Random(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
   return {
-    clusterId: parseClusterId(options.clusterId),
+    clusterId: parseClusterId(clusterId),
     id: parseNodeId(options.id, 'id'),
-    listen: parseListen(listen),
+    listen: parseListen(listen === undefined ? listenAtOwnAddress(options) : listen),
     random: parseFunctions(random, 'random', ['fork', 'float']),
     clock: clock === undefined ? platformClock : guardClock(clock, callbacks),
-    limits: parseLimits(parseObject(limits, 'limits')),
+    limits: parseLimits(parseKnown(limits, 'limits', Object.keys(defaultTransportLimits))),
     heartbeatMs: parseInteger(options.heartbeatMs ?? 1000, 'heartbeatMs', 1, timerDelayMsMax),
     reconnect: { baseMs, capMs: parseInteger(capMs, 'reconnect.capMs', baseMs, timerDelayMsMax) },
     onRequest: options.onRequest === undefined ? undefined : parseFunction(options.onRequest, 'onRequest'),
@@ -246,24 +260,47 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
  * Checks a list of peers.
  *
  * @param peers - The caller's value.
- * @param self - This node, which is ignored in the list.
+ * @param self - This node, which is left out of the result; `undefined` keeps all.
  * @param requiresTls - Whether the addresses must begin with `wss://`.
  * @returns Addresses by node id.
  * @throws InvalidArgumentError when a node is listed twice or an address is invalid.
  */
 export function parsePeers(
   peers: readonly PeerAddress[],
-  self: NodeId,
+  self: NodeId | undefined,
   requiresTls: boolean,
 ): Map<NodeId, string> {
   const addresses = new Map<NodeId, string>();
   for (const peer of parseArray(peers, 'peers')) {
-    const id = parseNodeId(parseObject(peer, 'peer').id, 'peer id');
+    const id = parseNodeId(parseKnown(peer, 'a peer', ['id', 'address']).id, 'peer id');
     if (addresses.has(id)) throw new InvalidArgumentError(`peer ${id} is listed twice: list each node once`);
     addresses.set(id, parseAddress(id, peer.address, requiresTls));
   }
-  addresses.delete(self);
+  if (self !== undefined) addresses.delete(self);
   return addresses;
+}
+
+/** Returns the default of the option `listen`. */
+function listenAtOwnAddress({ id, peers, token, tls }: WebSocketTransportOptions): ListenOptions {
+  const address = parsePeers(peers, undefined, tls !== undefined).get(id);
+  if (address === undefined)
+    throw new InvalidArgumentError(
+      `listen is missing: set it, such as { port: 7001 }, or list ${id} in peers`,
+    );
+  const { protocol, hostname, port, pathname } = new URL(address);
+  if (protocol === 'wss:' && tls === undefined)
+    throw new InvalidArgumentError(
+      `the address of ${id} is ${address}, but there is no tls: set tls, or set listen to where a proxy forwards the connections`,
+    );
+  if (token === undefined && tls === undefined && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname))
+    throw new InvalidArgumentError(
+      `the address of ${id} is ${address}, where anyone could connect as a peer: set token or tls, or set listen to accept that`,
+    );
+  return {
+    host: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port || (protocol === 'wss:' ? 443 : 80)),
+    ...(pathname === '/' ? {} : { path: pathname }),
+  };
 }
 
 function parseListen(listen: ListenOptions | SharedServerOptions): ListenSettings {

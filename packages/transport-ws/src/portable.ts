@@ -4,8 +4,9 @@
  * @packageDocumentation
  */
 import type { Defer, NodeId } from '@synod/core';
+import { parseFunctions, parseKnown } from '@synod/core/internal';
 import type { PeerSocket } from './connection/peer-socket.js';
-import { parseOptions, type WebSocketTransportOptions } from './options.js';
+import { parseOptions, portableOptionNames, type WebSocketTransportOptions } from './options.js';
 import type { WebSocketTransport } from './transport-contract.js';
 import { SocketTransport } from './websocket-transport.js';
 
@@ -34,6 +35,8 @@ export function createSocketTransport(
   options: Omit<WebSocketTransportOptions, 'listen' | 'token' | 'tls' | 'onRequest'>,
   sockets: SocketProvider,
 ): WebSocketTransport {
+  parseKnown(options, 'options', portableOptionNames);
+  parseFunctions(sockets, 'sockets', ['defer', 'dial', 'listen', 'close']);
   const settings = parseOptions({ ...options, listen: { port: 0 } });
   return new SocketTransport(settings, options.peers, {
     afterTurn: sockets.defer,

@@ -2,7 +2,15 @@
  * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
-import type { Lane, NodeId, PeerAddress, Transport } from '@synod/core';
+import type {
+  GroupId,
+  Incarnation,
+  Lane,
+  NodeId,
+  PeerAddress,
+  Transport,
+  TransportHandler,
+} from '@synod/core';
 import type { CallHandler } from './calls/incoming-calls.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -24,10 +32,38 @@ export interface ListenAddress {
 /** Options for closing a transport. */
 export interface CloseOptions {
   /**
-   * How long to wait for open calls to finish before closing the connections, in milliseconds. Peers are
-   * notified, and neither side starts new calls meanwhile. 0 to 2^31 - 1. Default 0.
+   * How long to wait until open calls have ended and the peers have received all messages and answers, in
+   * milliseconds. Peers are notified, and neither side starts new calls meanwhile. 0 to 2^31 - 1. Default 0.
    */
   readonly drainMs?: number;
+}
+
+/** What a graceful close could not deliver. */
+export interface CloseReport {
+  /**
+   * The peers that were connected when the close began, and did not confirm within `drainMs` that they had received
+   * everything. They may have missed messages and answers.
+   */
+  readonly unconfirmed: readonly NodeId[];
+  /** Number of messages that had not completely left this process when their connections were closed. */
+  readonly payloadsLost: number;
+}
+
+/** Time limit and abort signal of {@link WebSocketTransport.waitForPeer}. */
+export interface WaitOptions {
+  /** Milliseconds until the wait fails. 1 to 2^31 - 1. Default 30000. */
+  readonly timeoutMs?: number;
+  /** Cancels the wait when aborted. */
+  readonly signal?: AbortSignal;
+}
+
+/** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
+export interface TransportCallbacks extends Partial<TransportHandler> {
+  /**
+   * Called for each message, of any group, with a copy of its bytes that may be kept. `onPayload` tells the group and
+   * saves the copy.
+   */
+  onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
 }
 
 /** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */
@@ -38,11 +74,39 @@ export interface WebSocketTransport extends Transport {
    */
   readonly address: ListenAddress | undefined;
   /**
+   * Starts listening and connecting. Resolves once it listens; {@link waitForPeer} waits for a connection.
+   *
+   * @param handler - Receives messages and connection events.
+   * @param incarnation - Identifies this node's storage to the `admit` of its peers. Default: a random one.
+   * @throws TransportListenError (as a rejection) when it cannot listen.
+   * @throws InvalidArgumentError (as a rejection) when an argument is invalid, or it is started or closed already.
+   */
+  start(handler?: TransportCallbacks, incarnation?: Incarnation): Promise<void>;
+  /**
+   * Resolves once the connection to a peer is up; at once if it is up already.
+   *
+   * @throws SynodError (as a rejection) with the code `NOT_CONNECTED` and the latest reason when the time is over or
+   * the peer is removed, `CANCELLED` when the signal is aborted, and `CLOSED` when the transport is closed.
+   * @throws InvalidArgumentError (as a rejection) when the node is not a peer, or an option is invalid.
+   */
+  waitForPeer(peer: NodeId, options?: WaitOptions): Promise<void>;
+  /**
+   * Sends a message to a peer, in group 0. Messages arrive in order and at most once, and can be lost when the
+   * connection breaks.
+   *
+   * @param payload - At most `payloadBytesMax` bytes. Copied.
+   * @returns `false` when it was dropped, because there is no connection or the queue is full. See {@link ready}.
+   * @throws SynodError with the code `TOO_LARGE` or `INVALID_ARGUMENT`.
+   */
+  send(to: NodeId, payload: Uint8Array): boolean;
+  /** Sends a message like the form above, with a group number for the peer's `onPayload`, and in a lane. */
+  send(to: NodeId, group: GroupId, payload: Uint8Array, lane?: Lane): boolean;
+  /**
    * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
    * aborted, the connection is lost, or the transport is closed.
    *
    * @param method - Name of the peer's handler, 1 to 128 bytes of UTF-8.
-   * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied.
+   * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied. Default: empty.
    * @param options - Timeout and abort signal.
    * @returns The handler's answer.
    * @throws ExchangeError (as a rejection), whose `effect` tells whether the handler may have run.
@@ -54,7 +118,12 @@ export interface WebSocketTransport extends Transport {
    * await a.call('b', 'add', Uint8Array.of(2, 3), { timeoutMs: 500 }); // Uint8Array [5]
    * ```
    */
-  call(peer: NodeId, method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  call(
+    peer: NodeId,
+    method: string,
+    payload?: Uint8Array,
+    options?: CallOptions,
+  ): Promise<Uint8Array<ArrayBuffer>>;
   /**
    * Registers the handler for calls of a method from any peer.
    *
@@ -79,7 +148,7 @@ export interface WebSocketTransport extends Transport {
    *
    * @example
    * ```ts
-   * while (!transport.send('n2', 0, payload)) if (!(await transport.ready('n2'))) break;
+   * while (!transport.send('n2', payload)) if (!(await transport.ready('n2'))) break;
    * ```
    */
   ready(peer: NodeId, lane?: Lane): Promise<boolean>;
@@ -94,11 +163,15 @@ export interface WebSocketTransport extends Transport {
   /** Returns counters and the current state of each peer. */
   stats(): TransportStats;
   /**
-   * Stops listening, closes all connections, and resolves when no callback will be called any more. A second call
-   * returns the same promise.
+   * Stops listening, closes all connections, and resolves when no callback will be called any more. Open calls fail,
+   * and queued messages have half a second to leave. A second call waits for the first.
+   */
+  close(): Promise<void>;
+  /**
+   * Closes gracefully: waits for open calls and for the delivery of all that was accepted, then closes as above.
    *
-   * @param options - Whether to wait for open calls.
+   * @returns What could not be delivered in time.
    * @throws InvalidArgumentError (as a rejection) when `drainMs` is invalid. Nothing is closed then.
    */
-  close(options?: CloseOptions): Promise<void>;
+  close(options: CloseOptions | undefined): Promise<CloseReport>;
 }

@@ -18,8 +18,8 @@ export interface TransportStats {
   /** Bytes of the frames received from peers. */
   readonly bytesReceived: number;
   /**
-   * Payloads that were still queued here when their connection ended. Payloads that were lost in the socket are not
-   * counted.
+   * Payloads that had not completely left this process when their connection ended. Payloads that were lost in the
+   * operating system or the network are not counted.
    */
   readonly payloadsLost: number;
   /** Messages from peers that were not a complete frame or not a batch. Each of them closed its connection. */

@@ -14,23 +14,24 @@ import {
   type NodeId,
   type PeerAddress,
   type PeerHello,
+  SynodError,
   type TransportHandler,
 } from '@synod/core';
 import {
   checkLane,
   checkPayload,
   describeValue,
-  guardHandler,
   parseBytes,
   parseFunction,
   parseInteger,
+  parseKnown,
   parseNodeId,
-  parseObject,
   timerDelayMsMax,
 } from '@synod/core/internal';
-import { checkSignal } from './callbacks.js';
+import { checkSignal, completeHandler } from './callbacks.js';
+import type { Exchange } from './calls/exchange.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
-import { methodNameBytesMax } from './calls/exchange-items.js';
+import { type Failure, methodNameBytesMax } from './calls/exchange-items.js';
 import type { CallHandler } from './calls/incoming-calls.js';
 import { type CallOptions, deadlineOf, notConnected } from './calls/outgoing-calls.js';
 import { Connection, type ConnectionOwner } from './connection/connection.js';
@@ -42,7 +43,15 @@ import { Handshake, type HandshakeRole } from './handshake/handshake.js';
 import type { TransportTls } from './handshake/transport-tls.js';
 import { PendingHandshakes } from './listener/listener-limits.js';
 import { parsePeers, type TransportSettings } from './options.js';
-import type { CloseOptions, ListenAddress, WebSocketTransport } from './transport-contract.js';
+import { PeerWaiters } from './peer-waiters.js';
+import type {
+  CloseOptions,
+  CloseReport,
+  ListenAddress,
+  TransportCallbacks,
+  WaitOptions,
+  WebSocketTransport,
+} from './transport-contract.js';
 import {
   Refusals,
   removedDuringHandshake,
@@ -69,12 +78,13 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   readonly #links = new Map<NodeId, PeerLink>();
   /** Every connection whose socket is not closed yet, with the link of its peer, if known. */
   readonly #connections = new Map<Connection, PeerLink | undefined>();
+  readonly #waiters: PeerWaiters;
   readonly #refused = new WeakSet<Connection>();
   #running: Running | undefined;
   #starting: Promise<void> | undefined;
   #open = false;
   #draining = false;
-  #closing: Promise<void> | undefined;
+  #closing: Promise<CloseReport> | undefined;
   #onAllClosed: (() => void) | undefined;
 
   /**
@@ -86,6 +96,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.#platform = platform;
     const { clock, limits } = settings;
     this.payloadBytesMax = payloadBytesMaxOf(limits.frameBytesMax);
+    this.#waiters = new PeerWaiters(clock);
     this.#refusals = new Refusals(clock, settings.onEvent);
     this.#pendingHandshakes = new PendingHandshakes(
       clock,
@@ -108,7 +119,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return this.#open ? this.#running?.listener.address : undefined;
   }
 
-  async start(handler: TransportHandler, incarnation: Incarnation): Promise<void> {
+  async start(
+    handler: TransportCallbacks = {},
+    incarnation: Incarnation = randomIncarnation(),
+  ): Promise<void> {
     if (!isIncarnation(incarnation)) {
       throw new InvalidArgumentError(
         `incarnation is ${describeValue(incarnation)}: it must be 32 lower-case hexadecimal digits`,
@@ -118,7 +132,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       throw new InvalidArgumentError('the transport is closed: create another one');
     if (this.#running !== undefined)
       throw new InvalidArgumentError('the transport is already started: call start() only once');
-    const guarded = guardHandler(handler, this.#settings.callbacks.guard);
+    const guarded = completeHandler(handler, this.#settings.callbacks.guard);
     const listener = this.#platform.createListener(this.#pendingHandshakes, {
       onSocket: (socket, tcp, remote, certificateNames) =>
         this.#connect('listener', socket, { tcp, remote, certificateNames }, undefined),
@@ -135,7 +149,13 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     }
   }
 
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
+  send(to: NodeId, group: GroupId | Uint8Array, payload?: Uint8Array, lane: Lane = 'protocol'): boolean {
+    if (typeof group === 'number' || payload !== undefined)
+      return this.#send(to, group as GroupId, payload as Uint8Array, lane);
+    return this.#send(to, 0, group, lane);
+  }
+
+  #send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
     checkPayload(to, group, payload, lane, this.payloadBytesMax);
     const link = this.#links.get(to);
     const result = link?.connection?.send(group, payload, lane) ?? 'not-connected';
@@ -153,6 +173,19 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return up;
   }
 
+  async waitForPeer(peer: NodeId, options: WaitOptions = {}): Promise<void> {
+    const { timeoutMs = 30_000, signal } = parseKnown(options, 'options', ['timeoutMs', 'signal']);
+    parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+    checkSignal(signal);
+    const link = this.#links.get(peer);
+    if (link === undefined)
+      throw new InvalidArgumentError(
+        `${describeValue(peer)} is not among the peers of ${this.local} (${[...this.#links.keys()].join(', ')}): add it with updatePeers`,
+      );
+    if (this.#closing !== undefined) throw new SynodError(this.#closedFailure());
+    if (link.connection === undefined) await this.#waiters.wait(link, timeoutMs, signal);
+  }
+
   async ready(peer: NodeId, lane: Lane = 'protocol'): Promise<boolean> {
     checkLane(lane);
     return this.#links.get(peer)?.connection?.room(lane) ?? false;
@@ -161,9 +194,9 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   async call(
     peer: NodeId,
     method: string,
-    payload: Uint8Array,
+    payload: Uint8Array = new Uint8Array(0),
     options: CallOptions = {},
-  ): Promise<Uint8Array> {
+  ): Promise<Uint8Array<ArrayBuffer>> {
     checkMethodName(method);
     parseBytes(payload, 'payload');
     const deadlineMs = this.#deadlineOf(options);
@@ -186,7 +219,9 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     for (const link of [...this.#links.values()]) {
       if (addresses.has(link.peer)) continue;
       this.#links.delete(link.peer);
-      link.stop(`${link.peer} was removed from the peers of ${this.local}`);
+      const reason = `${link.peer} was removed from the peers of ${this.local}`;
+      this.#waiters.settle(link.peer, definiteFailure('NOT_CONNECTED', reason));
+      link.stop(reason);
     }
     for (const [peer, address] of addresses) {
       const known = this.#links.get(peer);
@@ -223,15 +258,22 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     };
   }
 
-  async close(options: CloseOptions = {}): Promise<void> {
-    const { drainMs = 0 } = parseObject(options, 'options');
+  close(): Promise<void>;
+  close(options: CloseOptions | undefined): Promise<CloseReport>;
+  async close(options?: CloseOptions): Promise<unknown> {
+    const { drainMs = 0 } = options === undefined ? {} : parseKnown(options, 'options', ['drainMs']);
     parseInteger(drainMs, 'drainMs', 0, timerDelayMsMax);
     this.#closing ??= this.#shutDown(drainMs);
-    return this.#closing;
+    const report = await this.#closing;
+    return options && report;
   }
 
   #deadlineOf(options: CallOptions): number {
-    const { timeoutMs, deadline, signal } = parseObject(options, 'options');
+    const { timeoutMs, deadline, signal } = parseKnown(options, 'options', [
+      'timeoutMs',
+      'deadline',
+      'signal',
+    ]);
     checkSignal(signal);
     if (timeoutMs !== undefined) parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     if (deadline !== undefined && (typeof deadline !== 'number' || Number.isNaN(deadline)))
@@ -242,10 +284,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   #exchangeWith(peer: NodeId, method: string) {
-    if (this.#draining) {
-      const failure = definiteFailure('CLOSED', `${this.local} is closed or shutting down`);
-      throw new ExchangeError(peer, method, failure);
-    }
+    if (this.#draining) throw new ExchangeError(peer, method, this.#closedFailure());
     const link = this.#links.get(peer);
     const exchange = link?.connection?.exchange;
     if (exchange === undefined) {
@@ -262,6 +301,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return exchange;
   }
 
+  #closedFailure(): Failure {
+    return definiteFailure('CLOSED', `${this.local} is closed or shutting down`);
+  }
+
   async #listen(listener: TransportListener): Promise<void> {
     await listener.listen();
     this.#open = true;
@@ -274,15 +317,17 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     }
   }
 
-  async #shutDown(drainMs: number): Promise<void> {
+  async #shutDown(drainMs: number): Promise<CloseReport> {
+    for (const peer of this.#links.keys()) this.#waiters.settle(peer, this.#closedFailure());
     const running = this.#running;
-    if (running === undefined) return;
     // Await `#starting` even if it has already settled, so that no callback is called synchronously from `close`.
-    const listens = await settled(this.#starting);
+    if (running === undefined || !(await settled(this.#starting)))
+      return { unconfirmed: [], payloadsLost: 0 };
     this.#draining = true;
-    if (listens && drainMs > 0) await this.#drain(drainMs);
+    const lostBefore = this.#counters.payloadsLost;
+    const exchanges = this.#exchanges();
+    if (drainMs > 0) await this.#drain(drainMs);
     this.#open = false;
-    if (!listens) return;
     const reason = `${this.local} was closed`;
     for (const link of this.#links.values()) link.stop(reason);
     for (const connection of [...this.#connections.keys()]) connection.end(reason, 'closing');
@@ -292,17 +337,31 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     });
     await Promise.all([allClosed, running.listener.close()]);
     this.#running = undefined;
+    return {
+      unconfirmed: exchanges.filter(({ isFinished }) => !isFinished).map(({ peer }) => peer),
+      payloadsLost: this.#counters.payloadsLost - lostBefore,
+    };
   }
 
-  /** Resolves when no call is open any more, or after `drainMs`. */
+  /** Resolves when no call is open and the peers have received everything, or after `drainMs`. */
   async #drain(drainMs: number): Promise<void> {
-    const idle = [...this.#connections.keys()].map((connection) => connection.exchange?.drain());
     let stopTimer = (): void => {};
-    const timeout = new Promise<void>((resolve) => {
-      stopTimer = this.#settings.clock.after(drainMs, resolve);
+    const timeout = new Promise<false>((resolve) => {
+      stopTimer = this.#settings.clock.after(drainMs, () => resolve(false));
     });
-    await Promise.race([Promise.all(idle), timeout]);
+    // Payloads are accepted until the calls of all peers have ended, because a handler may need any peer.
+    const isIdle = await Promise.race([Promise.all(this.#exchanges().map((one) => one.drain())), timeout]);
+    const finish = async (link: PeerLink): Promise<void> => {
+      await link.connection?.exchange?.finish();
+      link.stop(`${this.local} was closed`);
+    };
+    if (isIdle) await Promise.race([Promise.all([...this.#links.values()].map(finish)), timeout]);
     stopTimer();
+  }
+
+  /** Returns the exchanges of the connections that are up. */
+  #exchanges(): Exchange[] {
+    return [...this.#links.values()].flatMap((link) => link.connection?.exchange ?? []);
   }
 
   #dial(link: PeerLink, address: string): Connection {
@@ -331,6 +390,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       clusterId: this.#settings.clusterId,
       id: this.local,
       incarnation: this.#running?.incarnation ?? '',
+      settings: {
+        heartbeatMs: this.#settings.heartbeatMs,
+        frameBytesMax: this.#settings.limits.frameBytesMax,
+      },
       ...(link === undefined ? {} : { wantedId: link.peer }),
       isKnown: (peer) => this.#links.has(peer),
       ...(certificateNames === undefined ? {} : { certificateNames: certificateNames }),
@@ -354,6 +417,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
 
   /** Decides whether to admit a peer whose hello is valid. */
   async admit(connection: Connection, hello: PeerHello): Promise<HelloRefusal | undefined> {
+    if (this.#draining) throw new SynodError(this.#closedFailure());
     if (connection.role === 'listener') this.#pendingHandshakes.remove(connection.remote);
     const link = this.#links.get(hello.id);
     if (link === undefined) return removedDuringHandshake(hello.id);
@@ -367,7 +431,13 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       connection.end(removedDuringHandshake(peer).reason, 'goingAway');
       return;
     }
+    // The peer was admitted before the shutdown began, which does not wait for its calls and payloads.
+    if (this.#draining) {
+      connection.end(`${this.local} is shutting down`, 'closing');
+      return;
+    }
     if (!link.adopt(connection)) return;
+    this.#waiters.settle(peer);
     this.#settings.onEvent({
       type: 'up',
       peer,
@@ -440,6 +510,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   #notifyIfAllClosed(): void {
     if (this.#connections.size === 0) this.#onAllClosed?.();
   }
+}
+
+function randomIncarnation(): Incarnation {
+  return crypto.randomUUID().replaceAll('-', '');
 }
 
 function checkMethodName(name: string): void {

@@ -44,6 +44,7 @@ describe('every function of a transport', () => {
     Record<keyof Omit<WebSocketTransport, 'local' | 'address' | 'clusterId' | 'payloadBytesMax'>, unknown[]>
   > = {
     send: ['b', 0, bytesOf('x'), 'protocol'],
+    waitForPeer: ['b', { timeoutMs: 1000 }],
     ready: ['b', 'protocol'],
     call: ['b', 'echo', bytesOf('x'), { timeoutMs: 1000 }],
     handle: ['other', () => {}],
@@ -100,6 +101,31 @@ describe('every option of a transport', () => {
       }
     }
     expect(refusals).toBeGreaterThan(invalidValues.length / 2);
+  });
+});
+
+describe('an unknown option', () => {
+  it.each([
+    ['token', { tokn: 'sixteen bytes or more' }],
+    ['host', { listen: { port: 0, hots: '::' } }],
+    ['port', { listen: { port: 0, additional: [{ host: '::1', prot: 0 }] } }],
+    ['address', { peers: [{ id: 'b', adress: 'ws://h:1' }] }],
+    ['frameBytesMax', { limits: { frameByteMax: 4096 } }],
+    ['capMs', { reconnect: { capMS: 1 } }],
+    ['mutual', { tls: { mutal: true } }],
+  ])('is refused with the nearest name: %s', (nearest, wrong) => {
+    const options = { id: 'a', listen: { port: 0 }, peers: [], ...wrong };
+    expect(() => Reflect.apply(createWebSocketTransport, undefined, [options])).toThrow(`mean ${nearest}?`);
+  });
+
+  it.each([
+    ['start', 'onMessage', [{ onMesage() {} }]],
+    ['waitForPeer', 'signal', ['b', { singal: undefined }]],
+    ['call', 'timeoutMs', ['b', 'echo', undefined, { timeout: 1 }]],
+    ['close', 'drainMs', [{ drain: 1 }]],
+  ])('is refused by %s', async (name, nearest, args) => {
+    const transport = createWebSocketTransport({ id: 'a', listen: { port: 0 }, peers: [] });
+    expect(String(await thrownBy(transport, name, args))).toContain(`mean ${nearest}?`);
   });
 });
 

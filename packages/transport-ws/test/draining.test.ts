@@ -1,10 +1,95 @@
 import { ManualClock } from '@synod/core/memory';
-import { afterEach, describe, expect, it } from 'vitest';
-import { bytesOf, closeNodes, failureOf, nextTurn, startPair } from './test-node.js';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { NetworkProxy } from './network-proxy.js';
+import {
+  bytesOf,
+  closeNodes,
+  failureOf,
+  nextTurn,
+  portOf,
+  startNode,
+  startPair,
+  type TestNode,
+  untilUp,
+} from './test-node.js';
 
 afterEach(closeNodes);
 
+/** Connects two nodes through a proxy. Their clock stands still, so no timeout ends a wait by itself. */
+async function startBehindProxy() {
+  const clock = new ManualClock();
+  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], clock });
+  const proxy = await NetworkProxy.startBefore(portOf(b));
+  onTestFinished(() => proxy.close());
+  const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], clock });
+  await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
+  return { a, b, proxy, clock };
+}
+
+/** Sends until both lanes are full, and returns the number of accepted messages. */
+function fillLanes({ transport }: TestNode, peer: string): number {
+  const payload = new Uint8Array(200_000);
+  let accepted = 0;
+  for (const lane of ['snapshot', 'protocol'] as const)
+    while (transport.send(peer, 0, payload, lane)) accepted++;
+  return accepted;
+}
+
+const allDelivered = { unconfirmed: [], payloadsLost: 0 };
+
 describe('close with drainMs', () => {
+  it('delivers more answers than fit into the socket and the lane', async () => {
+    const { a, b } = await startPair();
+    let started = 0;
+    let closing: Promise<unknown> | undefined;
+    b.transport.handle('report', () => {
+      if (++started === 30) closing = b.transport.close({ drainMs: 60_000 });
+      return new Uint8Array(400_000);
+    });
+    await Promise.all(Array.from({ length: 30 }, () => a.transport.call('b', 'report')));
+    expect(await closing).toEqual(allDelivered);
+  });
+
+  it.each(['a', 'b', 'ab'])('delivers the accepted messages of both ends when closing %s', async (ids) => {
+    const { a, b } = await startPair();
+    const accepted = [fillLanes(a, 'b'), fillLanes(b, 'a')];
+    const closing = [a, b].filter(({ transport }) => ids.includes(transport.local));
+    for (const report of await Promise.all(
+      closing.map(({ transport }) => transport.close({ drainMs: 60_000 })),
+    ))
+      expect(report).toEqual(allDelivered);
+    expect([b.recorder.payloads.length, a.recorder.payloads.length]).toEqual(accepted);
+  });
+
+  it('waits for a slow peer, and meanwhile accepts no further messages', async () => {
+    const { a, b, proxy, clock } = await startBehindProxy();
+    proxy.pauseReading({ fromClient: true });
+    const accepted = fillLanes(a, 'b');
+    const closing = a.transport.close({ drainMs: 60_000 });
+    await nextTurn();
+    expect([a.transport.send('b', bytesOf('late')), await a.transport.ready('b')]).toEqual([false, false]);
+    clock.advance(1500);
+    proxy.resumeReading();
+    expect(await closing).toEqual(allDelivered);
+    expect(b.recorder.payloads).toHaveLength(accepted);
+  });
+
+  it('reports what a peer that stopped reading did not get', async () => {
+    const { a, proxy, clock } = await startBehindProxy();
+    proxy.pauseReading({ fromClient: true });
+    const accepted = fillLanes(a, 'b');
+    const closing = a.transport.close({ drainMs: 100 });
+    for (const ms of [100, 500]) {
+      await nextTurn();
+      clock.advance(ms);
+    }
+    const { unconfirmed, payloadsLost } = await closing;
+    expect(unconfirmed).toEqual(['b']);
+    expect(payloadsLost).toBeGreaterThan(accepted / 2);
+    expect(a.transport.stats().payloadsLost).toBe(payloadsLost);
+    proxy.close();
+  });
+
   it('lets open calls end, starts no new ones on either side, and notifies the peers', async () => {
     const { a, b } = await startPair();
     const release: (() => void)[] = [];
@@ -50,7 +135,7 @@ describe('close with drainMs', () => {
     await nextTurn();
     expect(b.transport.connected()).toEqual(['a']);
     clock.advance(1);
-    await closing;
+    expect(await closing).toEqual({ unconfirmed: ['a'], payloadsLost: 0 });
     expect(await call).toMatchObject({ code: 'PEER_LOST', effect: 'unknown' });
   });
 

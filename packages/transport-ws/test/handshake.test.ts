@@ -307,7 +307,7 @@ describe('a second connection of one peer', () => {
     pending[0]?.();
     await b.recorder.until(() => pending.length === 2);
     pending[1]?.();
-    expect(await second.frame(1)).toEqual({ type: 'welcome' });
+    expect(await second.frame(1)).toMatchObject({ type: 'welcome' });
     second.socket.send(sealWelcome());
     await untilUp(b, 'a');
     expect(most).toBe(1);
@@ -331,7 +331,7 @@ describe('a second connection of one peer', () => {
     pending[0]?.();
     await b.recorder.until(() => pending.length === 2);
     pending[1]?.();
-    expect(await newest.frame(1)).toEqual({ type: 'welcome' });
+    expect(await newest.frame(1)).toMatchObject({ type: 'welcome' });
     expect(b.recorder.all('admit')).toHaveLength(2);
   });
 });

@@ -9,6 +9,8 @@
  *  4 cancel    varint id
  * 11 draining
  * 12 beat
+ * 13 finish    follows the last payload of each side, when one of them closes
+ * 14 finished  answers finish
  *
  * failure: boolean unknown effect, boolean retryable, string code, string message
  * ```
@@ -51,8 +53,10 @@ export type ExchangeItem =
   | { readonly type: 'reply'; readonly id: number; readonly payload: Uint8Array }
   | { readonly type: 'failure'; readonly id: number; readonly failure: Failure }
   | { readonly type: 'cancel'; readonly id: number }
-  | { readonly type: 'draining' }
-  | { readonly type: 'beat' };
+  | { readonly type: (typeof emptyItems)[number] };
+
+/** Types of the items that have no body. */
+const emptyItems = ['draining', 'beat', 'finish', 'finished'] as const;
 
 /** Tag of each type of item. */
 export const itemTag: Readonly<Record<ExchangeItem['type'], number>> = {
@@ -62,6 +66,8 @@ export const itemTag: Readonly<Record<ExchangeItem['type'], number>> = {
   cancel: 4,
   draining: 11,
   beat: 12,
+  finish: 13,
+  finished: 14,
 };
 
 const nothing = new Uint8Array(0);
@@ -72,7 +78,7 @@ const nothing = new Uint8Array(0);
  * @returns The payload; empty if the item has none.
  */
 export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Array {
-  if (item.type === 'draining' || item.type === 'beat') return nothing;
+  if (!('id' in item)) return nothing;
   writer.varint(item.id);
   switch (item.type) {
     case 'call':
@@ -97,9 +103,10 @@ export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Arra
  * @throws DecodeError when the body is not valid for the tag.
  */
 export function readItem(tag: number, body: Uint8Array): ExchangeItem | undefined {
-  if (tag === itemTag.draining) return { type: 'draining' };
-  if (tag === itemTag.beat) return { type: 'beat' };
-  if (tag < itemTag.call || tag > itemTag.cancel) return undefined;
+  if (tag < itemTag.call || tag > itemTag.cancel) {
+    const type = emptyItems.find((name) => itemTag[name] === tag);
+    return type && { type };
+  }
   const reader = new ByteReader(body);
   const id = reader.varint();
   const item = readBody(tag, id, reader);
@@ -164,4 +171,6 @@ export interface ExchangeLink {
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult;
   /** Resolves with `true` once the lane `calls` has room, or with `false` when the connection ends. */
   room(): Promise<boolean>;
+  /** Writes everything that is queued to the socket, and accepts no further payloads. */
+  flush(): void;
 }

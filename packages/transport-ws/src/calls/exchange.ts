@@ -1,5 +1,9 @@
-/** Dispatches the items of one established connection to its calls. */
-import { type Clock, DecodeError } from '@synod/core';
+/**
+ * Dispatches the items of one established connection to its calls, and runs the two steps of a graceful close. In the
+ * first, open calls end. In the second, each side sends what it has queued and then a marker. Items arrive in order, so
+ * the answer to this side's marker shows that everything has arrived, in both directions.
+ */
+import { type Clock, DecodeError, type NodeId } from '@synod/core';
 import type { CallbackGuard } from '@synod/core/internal';
 import type { TransportLimits } from '../options.js';
 import { type ExchangeLink, type Failure, readItem } from './exchange-items.js';
@@ -12,9 +16,14 @@ export class Exchange {
   readonly outgoing: OutgoingCalls;
   /** Whether the peer announced that it is draining and accepts nothing new. */
   isPeerDraining = false;
+  /** Whether the peer has confirmed that it received everything, after {@link finish}. */
+  isFinished = false;
   readonly #incoming: IncomingCalls;
   readonly #link: ExchangeLink;
   #onIdle: (() => void) | undefined;
+  #isPeerFinishing = false;
+  #finishing: Promise<void> | undefined;
+  #onFinished: (() => void) | undefined;
 
   /**
    * @param link - The connection.
@@ -35,6 +44,11 @@ export class Exchange {
     this.#incoming = new IncomingCalls(link, clock, limits, handlers, guard);
     this.outgoing.onEnded = () => this.#notifyIfIdle();
     this.#incoming.onEnded = () => this.#notifyIfIdle();
+  }
+
+  /** The peer. */
+  get peer(): NodeId {
+    return this.#link.peer;
   }
 
   /**
@@ -62,6 +76,16 @@ export class Exchange {
       case 'draining':
         this.isPeerDraining = true;
         return;
+      case 'finish':
+        if (this.#isPeerFinishing) throw new DecodeError('received finish twice');
+        this.#isPeerFinishing = true;
+        void this.finish();
+        this.#link.push({ type: 'finished' }, 'forced');
+        return;
+      case 'finished':
+        this.isFinished = this.#finishing !== undefined;
+        this.#onFinished?.();
+        return;
     }
   }
 
@@ -75,6 +99,17 @@ export class Exchange {
     });
   }
 
+  /** Sends all that is queued. Resolves when the peer has confirmed it, or the connection has ended. */
+  finish(): Promise<void> {
+    this.#finishing ??= new Promise((resolve) => {
+      this.#onFinished = resolve;
+      // Without the flush, the marker would overtake the lane `snapshot`.
+      this.#link.flush();
+      this.#link.push({ type: 'finish' }, 'forced');
+    });
+    return this.#finishing;
+  }
+
   /**
    * Fails all open calls, because the connection ended.
    *
@@ -84,6 +119,7 @@ export class Exchange {
     this.outgoing.end(failure);
     this.#incoming.end(failure);
     this.#onIdle?.();
+    this.#onFinished?.();
   }
 
   #notifyIfIdle(): void {

@@ -20,6 +20,8 @@ class RecordingLink implements ExchangeLink {
     return 'queued';
   }
 
+  flush(): void {}
+
   room(): Promise<boolean> {
     return Promise.resolve(true);
   }

@@ -27,7 +27,7 @@ class OneTimer implements Clock {
 function watch() {
   const clock = new OneTimer();
   const seen = { bytes: 0, beats: 0, silences: 0 };
-  const heartbeat = new Heartbeat(clock, 1000, {
+  const heartbeat = new Heartbeat(clock, 1000, 1000, {
     bytesReceived: () => seen.bytes,
     beat: () => seen.beats++,
     onSilence: () => seen.silences++,

@@ -18,9 +18,9 @@ import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
 import type { ExchangeItem, ExchangeLink } from '../calls/exchange-items.js';
 import type { CallHandler } from '../calls/incoming-calls.js';
-import type { RejectReason } from '../events.js';
+import type { DropReason, RejectReason } from '../events.js';
 import type { Handshake, HandshakeRole, HandshakeStep } from '../handshake/handshake.js';
-import { printable } from '../handshake/handshake-frames.js';
+import { handshakeFrameBytesMax, printable } from '../handshake/handshake-frames.js';
 import type { TransportSettings } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
 import { BatchReader, exchangeFrameKind } from './batch.js';
@@ -154,7 +154,7 @@ export class Connection implements ExchangeLink {
    *
    * @param payload - The bytes. Copied.
    */
-  send(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
+  send(group: GroupId, payload: Uint8Array, lane: Lane): 'queued' | DropReason {
     return this.#outbox.push(group, payload, lane);
   }
 
@@ -180,9 +180,9 @@ export class Connection implements ExchangeLink {
     return result;
   }
 
-  /** Sends as much of the queued data as the socket has room for. Called just before the connection is closed. */
+  /** Writes all queued data to the socket, and accepts no further payloads. Called before the connection is closed. */
   flush(): void {
-    if (this.#state === 'up') this.#outbox.pump();
+    if (this.#state === 'up') this.#outbox.flush();
   }
 
   /**
@@ -308,7 +308,10 @@ export class Connection implements ExchangeLink {
     this.version = version;
     this.#cancelTimer();
     const { clock, heartbeatMs } = this.#settings;
-    this.#heartbeat = new Heartbeat(clock, heartbeatMs, {
+    const theirs = this.#handshake.peerSettings;
+    if (theirs !== undefined)
+      this.#outbox.limitFrames(Math.max(theirs.frameBytesMax, handshakeFrameBytesMax));
+    this.#heartbeat = new Heartbeat(clock, heartbeatMs, theirs?.heartbeatMs ?? heartbeatMs, {
       bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes,
       // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
       // alive.
@@ -426,21 +429,24 @@ export interface HeartbeatCallbacks {
 export class Heartbeat {
   readonly #clock: Clock;
   readonly #periodMs: number;
+  readonly #silentPeriodsMax: number;
   readonly #callbacks: HeartbeatCallbacks;
   #bytesSeen: number;
   #silentPeriods = 0;
   #cancel: () => void;
 
   /**
-   * @param periodMs - Milliseconds between heartbeats.
+   * @param ownMs - This node's `heartbeatMs`, which decides how long the peer may be silent.
+   * @param peerMs - The peer's. Heartbeats are sent with the shorter period, so that they are in time for both ends.
    * @param callbacks - The connection.
    */
-  constructor(clock: Clock, periodMs: number, callbacks: HeartbeatCallbacks) {
+  constructor(clock: Clock, ownMs: number, peerMs: number, callbacks: HeartbeatCallbacks) {
     this.#clock = clock;
-    this.#periodMs = periodMs;
+    this.#periodMs = Math.max(1, Math.min(ownMs, peerMs));
+    this.#silentPeriodsMax = (silentPeriodsMax * ownMs) / this.#periodMs;
     this.#callbacks = callbacks;
     this.#bytesSeen = callbacks.bytesReceived();
-    this.#cancel = clock.after(periodMs, () => this.#period());
+    this.#cancel = clock.after(this.#periodMs, () => this.#period());
   }
 
   /** Stops the heartbeat. No callback is called afterwards. */
@@ -452,7 +458,7 @@ export class Heartbeat {
     const bytes = this.#callbacks.bytesReceived();
     this.#silentPeriods = bytes === this.#bytesSeen ? this.#silentPeriods + 1 : 0;
     this.#bytesSeen = bytes;
-    if (this.#silentPeriods >= silentPeriodsMax) {
+    if (this.#silentPeriods >= this.#silentPeriodsMax) {
       this.#callbacks.onSilence();
       return;
     }

@@ -48,7 +48,7 @@ const fairFromBytes = 1024 * 1024;
 
 /** A first-in, first-out queue of frames. */
 export class LaneQueue {
-  readonly #frameBytesMax: number;
+  #frameBytesMax: number;
   readonly #laneBytesMax: number;
   readonly #kind: number;
   readonly #backlog: FairBacklog | undefined;
@@ -73,6 +73,11 @@ export class LaneQueue {
     this.#kind = kind;
     this.#backlog = fair ? new FairBacklog() : undefined;
     this.#fairFromBytes = Math.min(fairFromBytes, laneBytesMax / 4);
+  }
+
+  /** Keeps further frames within the peer's limit, too. Only a payload that exceeds it alone gets a larger frame. */
+  limitFrames(bytesMax: number): void {
+    this.#frameBytesMax = Math.min(this.#frameBytesMax, bytesMax);
   }
 
   /** Number of queued bytes. */
@@ -181,7 +186,9 @@ export class LaneQueue {
     const backlog = this.#backlog;
     if (backlog === undefined || backlog.payloads === 0) return;
     const writer = this.#begin(Math.min(backlog.bytes, batchBytesGoal));
-    this.#openPayloads = backlog.fill(writer, batchBytesGoal, this.#frameBytesMax);
+    this.#openPayloads =
+      backlog.fill(writer, batchBytesGoal, this.#frameBytesMax) ||
+      backlog.fill(writer, batchBytesGoal, Number.POSITIVE_INFINITY);
   }
 
   #begin(itemBytes: number): ByteWriter {

@@ -9,6 +9,7 @@
  */
 import { ByteWriter, type GroupId, type Lane } from '@synod/core';
 import { type ExchangeItem, itemTag, writeItemHead } from '../calls/exchange-items.js';
+import type { DropReason } from '../events.js';
 import { frameKind } from '../handshake/handshake-frames.js';
 import type { TransportLimits } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
@@ -31,7 +32,7 @@ const forcedBytesMax = 1024 * 1024;
 /** The outgoing lanes of a connection. */
 export class Outbox {
   /** The TCP socket, once the connection is up. */
-  tcp: { cork(): void; uncork(): void } | undefined;
+  tcp: { readonly destroyed: boolean; cork(): void; uncork(): void } | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
   readonly #counters: TransportCounters;
@@ -50,6 +51,7 @@ export class Outbox {
   };
   #flushes = false;
   #waitsForRoom = false;
+  #acceptsPayloads = true;
   #closed = false;
 
   /**
@@ -71,6 +73,11 @@ export class Outbox {
     };
   }
 
+  /** Keeps further frames within the peer's limit, in bytes. */
+  limitFrames(bytesMax: number): void {
+    for (const lane of Object.values(this.#lanes)) lane.limitFrames(bytesMax);
+  }
+
   /** Returns the number of bytes queued in a lane. */
   queuedBytes(lane: OutboxLane): number {
     return this.#lanes[lane].queuedBytes;
@@ -81,7 +88,8 @@ export class Outbox {
    *
    * @param payload - The bytes. Copied.
    */
-  push(group: GroupId, payload: Uint8Array, lane: Lane): Exclude<PushResult, 'too-large'> {
+  push(group: GroupId, payload: Uint8Array, lane: Lane): 'queued' | DropReason {
+    if (!this.#acceptsPayloads) return 'not-connected';
     const result = this.#lanes[lane].push(group, payload);
     if (result === 'queued') this.#flushSoon();
     return result;
@@ -104,7 +112,7 @@ export class Outbox {
 
   /** Resolves with `true` once a lane is at most half full, or with `false` when the connection ends. */
   room(lane: OutboxLane): Promise<boolean> {
-    if (this.#closed || this.#lanes[lane].hasRoom) return Promise.resolve(!this.#closed);
+    if (!this.#isOpen(lane) || this.#lanes[lane].hasRoom) return Promise.resolve(this.#isOpen(lane));
     return new Promise((resolve) => this.#waiting[lane].push(resolve));
   }
 
@@ -134,6 +142,13 @@ export class Outbox {
     const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
     corked?.uncork();
     this.#waitsForRoom = !(urgentSent && this.#pumpSnapshot());
+    this.#notifyWaiting();
+  }
+
+  /** Writes all queued data, however full the socket is, and accepts no further payloads. */
+  flush(): void {
+    this.#acceptsPayloads = false;
+    for (const lane of Object.values(this.#lanes)) while (!lane.empty) this.#sendFrom(lane);
     this.#notifyWaiting();
   }
 
@@ -171,18 +186,27 @@ export class Outbox {
   #sendFrom(lane: LaneQueue): void {
     const batch = lane.take();
     if (batch === undefined) return;
-    if (lane !== this.#lanes.calls) this.#counters.payloadsSent += batch.payloads;
+    const payloads = lane === this.#lanes.calls ? 0 : batch.payloads;
+    this.#counters.payloadsSent += payloads;
     this.#counters.framesSent++;
     this.#counters.bytesSent += batch.frame.length;
-    this.#socket.send(batch.frame, this.#onAccepted);
+    this.#socket.send(batch.frame, (error) => {
+      // Node.js reports no error for the write that was in progress when the socket was destroyed.
+      if (error || this.tcp?.destroyed) this.#counters.payloadsLost += payloads;
+      this.#afterAccepted();
+    });
   }
 
   #notifyWaiting(): void {
     for (const lane of ['protocol', 'calls', 'snapshot'] as const) {
       const waiting = this.#waiting[lane];
-      if (waiting.length === 0 || (!this.#closed && !this.#lanes[lane].hasRoom)) continue;
-      for (const resolve of waiting.splice(0)) resolve(!this.#closed);
+      if (waiting.length === 0 || (this.#isOpen(lane) && !this.#lanes[lane].hasRoom)) continue;
+      for (const resolve of waiting.splice(0)) resolve(this.#isOpen(lane));
     }
+  }
+
+  #isOpen(lane: OutboxLane): boolean {
+    return !this.#closed && (lane === 'calls' || this.#acceptsPayloads);
   }
 
   /** Called when the operating system has accepted a frame, or when the socket failed and is being closed. */

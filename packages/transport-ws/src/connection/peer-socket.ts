@@ -37,7 +37,7 @@ export interface PeerSocket {
   /**
    * Sends a binary message; `onAccepted` is called once the operating system has accepted it, or sending has failed.
    */
-  send(data: Uint8Array, onAccepted: () => void): void;
+  send(data: Uint8Array, onAccepted: (error?: Error) => void): void;
   /** Sends a ping; `undefined` where the platform does not support it. */
   readonly ping: (() => void) | undefined;
   /** Closes the socket with a close frame. */

@@ -5,7 +5,7 @@
  * ```text
  * 1 hello    varint least version, varint greatest version, string cluster, string id, string wanted id,
  *            string incarnation, from version 2 bytes nonce (empty without a token), then anything a later version adds
- * 2 welcome  then anything a later version adds
+ * 2 welcome  varint heartbeat milliseconds, varint frame size limit (both optional), then anything a later version adds
  * 3 refuse   string code, string reason, then anything a later version adds
  * 4 batch    items up to the end, each: varint group, varint length, payload
  * 5 proof    bytes proof, from version 2 and only between nodes that have a token
@@ -79,10 +79,18 @@ export interface Hello {
   readonly nonce: Uint8Array;
 }
 
+/** Settings that may differ between two nodes, for example while they are changed on one node after the other. */
+export interface LinkSettings {
+  /** Milliseconds between heartbeats. */
+  readonly heartbeatMs: number;
+  /** Maximum size of a frame that the node accepts, in bytes. */
+  readonly frameBytesMax: number;
+}
+
 /** A decoded handshake frame. */
 export type HandshakeFrame =
   | { readonly type: 'hello'; readonly hello: Hello }
-  | { readonly type: 'welcome' }
+  | { readonly type: 'welcome'; readonly settings?: LinkSettings }
   | { readonly type: 'proof'; readonly proof: Uint8Array }
   | { readonly type: 'refuse'; readonly refusal: HelloRefusal };
 
@@ -113,8 +121,13 @@ export function sealProof(proof: Uint8Array): Uint8Array {
 }
 
 /** Encodes a welcome. */
-export function sealWelcome(): Uint8Array {
-  return seal((writer) => writer.u8(frameKind.welcome));
+export function sealWelcome(settings?: LinkSettings): Uint8Array {
+  return seal((writer) => {
+    writer.u8(frameKind.welcome);
+    if (settings === undefined) return;
+    writer.varint(settings.heartbeatMs);
+    writer.varint(settings.frameBytesMax);
+  });
 }
 
 /**
@@ -147,7 +160,8 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
     case frameKind.hello:
       return { type: 'hello', hello: readHello(reader) };
     case frameKind.welcome:
-      return { type: 'welcome' };
+      if (reader.remaining === 0) return { type: 'welcome' };
+      return { type: 'welcome', settings: { heartbeatMs: reader.varint(), frameBytesMax: reader.varint() } };
     case frameKind.proof:
       return { type: 'proof', proof: readExactly(reader, proofBytes, 'proof') };
     case frameKind.refuse:

@@ -30,6 +30,7 @@
 import { DecodeError, type HelloRefusal, type Incarnation, type NodeId, type PeerHello } from '@synod/core';
 import {
   type Hello,
+  type LinkSettings,
   openHandshakeFrame,
   printable,
   sealHello,
@@ -80,6 +81,8 @@ export interface HandshakeTerms {
   readonly id: NodeId;
   /** This node's incarnation. */
   readonly incarnation: Incarnation;
+  /** This node's settings, which its welcome tells the peer. */
+  readonly settings?: LinkSettings;
   /** The node that a dialer wants to reach; unused by a listener. */
   readonly wantedId?: NodeId;
   /** Whether a node is a configured peer. */
@@ -125,6 +128,8 @@ interface CheckedHello {
 
 /** The handshake of one connection. */
 export class Handshake {
+  /** The peer's settings, once its welcome has told them. */
+  peerSettings: LinkSettings | undefined;
   readonly #terms: HandshakeTerms;
   /** Id that the other side claims, which may be unverified. Used only in error and log messages. */
   #peer: NodeId | undefined;
@@ -163,7 +168,7 @@ export class Handshake {
         case 'proof':
           return this.#onProof(frame.proof);
         case 'welcome':
-          return this.#onWelcome();
+          return this.#onWelcome(frame.settings);
         case 'refuse':
           return this.#onRefusal(frame.refusal);
       }
@@ -182,7 +187,7 @@ export class Handshake {
     if (refusal !== undefined) return this.#refuse(refusal.code, refusal.reason);
     if (this.#refused) return { type: 'wait', send: nothing };
     this.#sentWelcome = true;
-    return this.#upOrWait([sealWelcome()]);
+    return this.#upOrWait([sealWelcome(this.#terms.settings)]);
   }
 
   #onHello(checked: CheckedHello): HandshakeStep {
@@ -230,7 +235,7 @@ export class Handshake {
     return { type: 'admit', send, hello: { id, incarnation } };
   }
 
-  #onWelcome(): HandshakeStep {
+  #onWelcome(settings: LinkSettings | undefined): HandshakeStep {
     if (this.#refused) return { type: 'wait', send: nothing };
     if (this.#admissionPeer === undefined)
       return this.#refuse(
@@ -239,6 +244,7 @@ export class Handshake {
       );
     if (this.#receivedWelcome) return this.#refuse('MALFORMED', 'received a second welcome');
     this.#receivedWelcome = true;
+    this.peerSettings = settings;
     return this.#upOrWait(nothing);
   }
 

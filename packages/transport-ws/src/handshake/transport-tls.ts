@@ -9,7 +9,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { isBytes, parseObject } from '@synod/core/internal';
+import { isBytes, parseChoice, parseFunction, parseKnown } from '@synod/core/internal';
 
 /** Data in PEM format. */
 export type Pem = string | Uint8Array;
@@ -43,6 +43,16 @@ export interface TransportTls {
   readonly insecureSkipVerify?: boolean;
 }
 
+const tlsNames: readonly (keyof TransportTls)[] = [
+  'key',
+  'cert',
+  'ca',
+  'mutual',
+  'minVersion',
+  'ciphers',
+  'acceptsCertificate',
+  'insecureSkipVerify',
+];
 const pemCertificates = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** TLS settings of a node. They can be replaced while connections are up. */
@@ -166,13 +176,12 @@ function earliestExpiryMs(cert: Pem): number {
 }
 
 function readTls(tls: TransportTls, id: NodeId): SecureContextOptions {
-  parseObject(tls, 'tls');
+  parseKnown(tls, 'tls', tlsNames);
+  for (const name of ['mutual', 'insecureSkipVerify'] as const)
+    parseChoice(tls[name] ?? false, `tls.${name}`, [true, false]);
+  if (tls.acceptsCertificate !== undefined) parseFunction(tls.acceptsCertificate, 'tls.acceptsCertificate');
   const { key, cert, ca } = tls;
-  const minVersion = tls.minVersion ?? 'TLSv1.2';
-  if (minVersion !== 'TLSv1.2' && minVersion !== 'TLSv1.3')
-    throw new InvalidArgumentError(
-      `tls.minVersion is ${JSON.stringify(minVersion)}: it must be TLSv1.2 or TLSv1.3`,
-    );
+  const minVersion = parseChoice(tls.minVersion ?? 'TLSv1.2', 'tls.minVersion', ['TLSv1.2', 'TLSv1.3']);
   const authorities = (Array.isArray(ca) ? [...ca] : [ca]).map((pem) => pemText(pem, 'tls.ca'));
   // With an empty list, Node.js would trust all authorities that the platform trusts.
   if (authorities.every((text) => !text.includes('-----BEGIN CERTIFICATE-----')))

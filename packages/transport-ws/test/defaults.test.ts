@@ -1,0 +1,116 @@
+/** A transport with few options, and two nodes whose options differ. */
+import { getEventListeners } from 'node:events';
+import { ManualClock } from '@synod/core/memory';
+import { reservePorts } from '@synod/testing/processes';
+import { afterEach, describe, expect, it } from 'vitest';
+import { createWebSocketTransport } from '../src/index.js';
+import {
+  bytesOf,
+  closeNodes,
+  failureOf,
+  nextTurn,
+  startNode,
+  startPair,
+  untilDown,
+  urlOf,
+} from './test-node.js';
+
+afterEach(closeNodes);
+
+it('two nodes need only their ids and one list of peers', async () => {
+  const peers = [
+    { id: 'a', address: `ws://127.0.0.1:${await reservePorts()}` },
+    { id: 'b', address: `ws://127.0.0.1:${await reservePorts()}/path` },
+  ];
+  const a = createWebSocketTransport({ id: 'a', peers });
+  const b = createWebSocketTransport({ id: 'b', peers });
+  const kept: unknown[] = [];
+  await Promise.all([a.start(), b.start({ onMessage: (...message) => kept.push(message) })]);
+  await Promise.all([a.waitForPeer('b'), b.waitForPeer('a')]);
+  expect(b.address?.url).toBe(peers[1]?.address);
+  a.send('b', bytesOf('hello'));
+  await Promise.all([a.close({ drainMs: 60_000 }), b.close({ drainMs: 60_000 })]);
+  expect(kept).toEqual([['a', bytesOf('hello')]]);
+});
+
+it.each([
+  ['ws://10.0.0.1:7001', 'set token or tls'],
+  ['ws://127.0.0.1.example.org:7001', 'set token or tls'],
+  ['wss://localhost/synod', 'set tls, or set listen'],
+])('a node does not listen at %s by default', (address, remedy) => {
+  expect(() => createWebSocketTransport({ id: 'a', peers: [{ id: 'a', address }] })).toThrow(remedy);
+});
+
+describe('waitForPeer', () => {
+  it('says why the peer did not connect in time', async () => {
+    const clock = new ManualClock();
+    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], clusterId: 'other' });
+    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], clock });
+    const failure = failureOf(a.transport.waitForPeer('b', { timeoutMs: 1000 }));
+    await a.recorder.until(() => a.recorder.events('retrying').length > 0);
+    clock.advance(1000);
+    expect(await failure).toMatchObject({
+      code: 'NOT_CONNECTED',
+      message: expect.stringContaining('belongs to cluster'),
+    });
+  });
+
+  it('ends when it is aborted, the peer is removed or the transport is closed', async () => {
+    const peers = ['a', 'b'].map((id) => ({ id, address: 'ws://127.0.0.1:1' }));
+    const { transport } = await startNode('c', { peers });
+    const controller = new AbortController();
+    const waits = [
+      transport.waitForPeer('a', { signal: controller.signal }),
+      transport.waitForPeer('b'),
+      transport.waitForPeer('a'),
+      transport.waitForPeer('unknown'),
+    ].map(failureOf);
+    controller.abort();
+    transport.updatePeers(peers.slice(0, 1));
+    await transport.close();
+    const codes = ['CANCELLED', 'NOT_CONNECTED', 'CLOSED', 'INVALID_ARGUMENT'];
+    expect(await Promise.all(waits)).toMatchObject(codes.map((code) => ({ code })));
+  });
+});
+
+it('calls that share a signal do not look like a leak of listeners', async () => {
+  const { a, b } = await startPair();
+  b.transport.handle('echo', ({ payload }) => payload);
+  const { signal } = new AbortController();
+  const calls = Array.from({ length: 50 }, () => a.transport.call('b', 'echo', undefined, { signal }));
+  expect(getEventListeners(signal, 'abort')).toHaveLength(1);
+  await Promise.all(calls);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+describe('nodes with different settings', () => {
+  it.each([
+    [100, 5000],
+    [5000, 100],
+  ])('stay connected with heartbeats of %i and %i ms, and still detect silence', async (ofA, ofB) => {
+    const [clockA, clockB] = [new ManualClock(), new ManualClock()];
+    const { a, b } = await startPair(
+      { heartbeatMs: ofA, clock: clockA },
+      { heartbeatMs: ofB, clock: clockB },
+    );
+    for (let elapsedMs = 0; elapsedMs < 30_000; elapsedMs += 100) {
+      for (const clock of [clockA, clockB]) clock.advance(100);
+      await nextTurn();
+    }
+    expect([...a.recorder.all('peerDown'), ...b.recorder.all('peerDown')]).toEqual([]);
+    clockA.advance(4 * ofA);
+    await untilDown(a, 'b');
+  });
+
+  it('batch messages within the smaller frameBytesMax, and refuse larger calls', async () => {
+    const { a, b } = await startPair({}, { limits: { frameBytesMax: 4096 } });
+    for (let sent = 0; sent < 2000; sent++) a.transport.send('b', new Uint8Array(1000));
+    await b.recorder.until(
+      () => b.recorder.payloads.length === 2000 || b.recorder.all('peerDown').length > 0,
+    );
+    expect(await failureOf(a.transport.call('b', 'any', new Uint8Array(5000)))).toMatchObject({
+      code: 'TOO_LARGE',
+    });
+    expect(b.recorder.all('peerDown')).toEqual([]);
+  });
+});
