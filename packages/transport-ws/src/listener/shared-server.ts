@@ -9,8 +9,8 @@ import { InvalidArgumentError } from '@synod/core';
 
 /** Receives the requests for one path. */
 export interface Mount {
-  /** Answers a request for the path, or for one below it. */
-  respond(request: IncomingMessage, response: ServerResponse): void;
+  /** Answers a request for the path, or for one below it. Without it, the application gets these requests. */
+  respond?(request: IncomingMessage, response: ServerResponse): void;
   /** Takes over the connection of a request for an upgrade at exactly the path. */
   upgrade(request: IncomingMessage, head: Buffer): void;
 }
@@ -27,8 +27,9 @@ const mountsOf = new WeakMap<Server, Map<string, Mount>>();
  */
 export function mountAt(server: Server, path: string, mount: Mount): () => void {
   const mounts = mountsOf.get(server) ?? wrapEmit(server);
-  for (const taken of mounts.keys()) {
-    if (urlBelow(taken, path) !== undefined || urlBelow(path, taken) !== undefined)
+  for (const [taken, other] of mounts) {
+    const isNested = urlBelow(taken, path) !== undefined || urlBelow(path, taken) !== undefined;
+    if (taken === path || (isNested && mount.respond !== undefined && other.respond !== undefined))
       throw new InvalidArgumentError(
         `listen.path is ${path}, but another transport has ${taken} on this server: choose a separate path`,
       );
@@ -61,8 +62,8 @@ function wrapEmit(server: Server): Map<string, Mount> {
     const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
     for (const [path, mount] of mounts) {
       const url = urlBelow(path, request.url);
-      if (url === undefined || (event === 'upgrade' && url !== '/')) continue;
-      if (event === 'request') mount.respond(request, response);
+      if (url === undefined || (event === 'upgrade' ? url !== '/' : mount.respond === undefined)) continue;
+      if (event === 'request') mount.respond?.(request, response);
       else mount.upgrade(request, head);
       return true;
     }
