@@ -1,6 +1,6 @@
 /**
- * Client for web pages and other programs that are not nodes of the cluster. It calls commands and watches views (named
- * parts of the state). A node offers both through its option `serve`.
+ * Client for web pages and other programs that are not nodes of the cluster. It calls commands, and reads and watches
+ * views (named queries). A node offers both through its option `serve`.
  *
  * @example A page that switches a flag.
  * ```ts
@@ -9,7 +9,8 @@
  *
  * const config = connect<Config>('ws://localhost:8080');
  * document.onclick = () => config.commands.set({ name: 'dark', on: true });
- * for await (const flags of config.watch('flags')) document.body.className = flags.dark ? 'dark' : 'light';
+ * for await (const flags of config.watch('flags', { staleMs: Infinity }))
+ *   document.body.className = flags.dark ? 'dark' : 'light';
  * ```
  *
  * @packageDocumentation
@@ -17,9 +18,12 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
+import { call, events, parseInput, read, watch } from './clients/client-requests.js';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
-import type { CallOptions, Calls, Machine } from './machine/machine.js';
-import { parseSignal } from './options.js';
+import type { EventLog, LoggedEvent } from './machine/event-log.js';
+import type { CallOptions, Calls, CommandInput, Machine } from './machine/machine.js';
+import type { EventOptions, ReadOptions, WatchOptions } from './node/node.js';
+import { parsePosition, parseWatchOptions } from './options.js';
 
 export type { ClientSocket } from './clients/connection.js';
 export type { CallOptions, Calls } from './machine/machine.js';
@@ -35,24 +39,62 @@ export interface ConnectOptions {
   ) => ClientSocket;
 }
 
+/** What a view returns. */
+export type ViewResult<View> = View extends (...parameters: never[]) => infer Value ? Value : never;
+
+/** The option `input`, which is required if the view takes an input. */
+export type ViewInput<View> =
+  undefined extends CommandInput<View>
+    ? { readonly input?: CommandInput<View> }
+    : { readonly input: CommandInput<View> };
+
+/** The options of a read or watch as a list of parameters. They are optional if the view takes no input. */
+export type ViewOptions<View, Options> =
+  undefined extends CommandInput<View>
+    ? [options?: Options & ViewInput<View>]
+    : [options: Options & ViewInput<View>];
+
 /** Commands and views of a cluster. */
 export interface Client<Commands, Views> {
   /**
-   * Calls commands. If the connection is lost, calls are retried, but each command is still executed only once. The
-   * time limit is at most five minutes.
+   * Calls commands. If the connection is lost, calls are retried, but each command is still executed only once, and
+   * in the order of the calls. A call that fails does not stop later ones. The time limit is at most five minutes.
    */
   readonly commands: Calls<Commands>;
   /**
+   * Reads a view. The answer is linearizable, unless you pass `staleMs`. Unlike a call, a read writes nothing to the log.
+   *
+   * @param options - Input of the view, time limit, signal, and how old the answer may be.
+   */
+  read<Name extends keyof Views & string>(
+    view: Name,
+    ...options: ViewOptions<Views[Name], ReadOptions>
+  ): Promise<ViewResult<Views[Name]>>;
+  /**
    * Watches a view. Yields the current value, and then the new value after each change. After a reconnect it continues
    * with the newest value. If the value changes several times before the consumer asks for the next one, only the
-   * latest value is yielded.
+   * latest value is yielded. After its first value, the watch throws an error with the code `STALE` if no node confirms
+   * within `staleMs` that it is up to date.
    *
-   * @param options - Abort signal that stops the watch.
+   * @param options - Input of the view, signal, and how old the value may be.
    */
   watch<Name extends keyof Views & string>(
     view: Name,
-    options?: { readonly signal?: AbortSignal },
-  ): AsyncGenerator<Views[Name], undefined>;
+    ...options: ViewOptions<Views[Name], WatchOptions>
+  ): AsyncGenerator<ViewResult<Views[Name]>, undefined>;
+  /**
+   * Yields every event of a view that returns an `EventLog`, in order and without gaps, also across reconnects. Throws
+   * like a watch, and with the code `EVENTS_TRIMMED` when the next event has been deleted.
+   *
+   * @param options - First position, input of the view, signal, and how long new events may go unnoticed.
+   */
+  events<Name extends keyof Views & string>(
+    view: Name,
+    options: EventOptions & ViewInput<Views[Name]>,
+  ): AsyncGenerator<
+    ViewResult<Views[Name]> extends EventLog<infer Event> ? LoggedEvent<Event> : never,
+    undefined
+  >;
   /** Closes the connection. */
   close(): void;
 }
@@ -94,12 +136,24 @@ export function connect<M>(url: string | readonly string[], options: ConnectOpti
         // would call them on the cluster.
         typeof name === 'symbol' || name === 'then' || name === 'toJSON'
           ? undefined
-          : (input: unknown, callOptions?: CallOptions) => connection.call(name, input, callOptions),
+          : (input: unknown, callOptions?: CallOptions) => call(connection, name, input, callOptions),
     },
   );
-  const client: Client<unknown, Readonly<Record<string, unknown>>> = {
+  const subscription = (
+    view: string,
+    given: WatchOptions & { input?: unknown },
+    others: readonly string[],
+  ) => ({
+    view,
+    ...parseWatchOptions(given, ['input', ...others]),
+    input: parseInput(view, given.input).input,
+  });
+  const client: Record<keyof Client<never, never>, unknown> = {
     commands,
-    watch: (view, { signal } = {}) => connection.watch(view, parseSignal(signal)),
+    read: (view: string, given?: ReadOptions) => read(connection, view, given),
+    watch: (view: string, given: WatchOptions = {}) => watch(connection, subscription(view, given, [])),
+    events: (view: string, given: EventOptions) =>
+      events(connection, subscription(view, given, ['from']), parsePosition(given.from)),
     close: () => connection.close(),
   };
   return client as ClientOf<M>;

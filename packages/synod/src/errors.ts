@@ -45,3 +45,19 @@ export class CallTimeoutError extends SynodError {
     super({ code: 'TIMED_OUT', message, effect, retryable: effect === 'none' });
   }
 }
+
+/**
+ * A watch could not confirm in time that it is up to date, so its last value may be wrong. Start a new watch, which
+ * waits until the cluster can be reached. Code `STALE`.
+ */
+export class StaleError extends SynodError {
+  /**
+   * @param staleMs - The option of the watch.
+   * @param reason - Why the watch could not confirm its value.
+   * @param cause - The error of the last attempt.
+   */
+  constructor(staleMs: number, reason: string, cause?: unknown) {
+    const message = `the watch may be more than ${staleMs} ms out of date: ${reason}. Do not rely on its last value, and start a new watch`;
+    super({ code: 'STALE', message, retryable: true, cause });
+  }
+}

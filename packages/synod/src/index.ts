@@ -28,7 +28,9 @@ export {
   CommandFailedError,
   InvalidInputError,
   NotDeterministicError,
+  StaleError,
 } from './errors.js';
+export type { EventLog, LoggedEvent } from './machine/event-log.js';
 export {
   type CallOptions,
   type Calls,
@@ -46,7 +48,15 @@ export {
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
-export type { ClusterMember, MemberOptions, Members, Node, ReadOptions, WatchOptions } from './node/node.js';
+export type {
+  ClusterMember,
+  EventOptions,
+  MemberOptions,
+  Members,
+  Node,
+  ReadOptions,
+  WatchOptions,
+} from './node/node.js';
 export { type OpenOptions, open } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';

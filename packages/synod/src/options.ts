@@ -54,6 +54,35 @@ export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsM
   };
 }
 
+/** Options of a watch, with their defaults. */
+export interface WatchSettings {
+  readonly signal: AbortSignal | undefined;
+  readonly staleMs: number;
+}
+
+/**
+ * Checks the options of a watch.
+ *
+ * @param others - Names of further options, which the caller checks.
+ */
+export function parseWatchOptions(
+  options: Partial<WatchSettings>,
+  others: readonly string[] = [],
+): WatchSettings {
+  const { signal, staleMs = callTimeoutMs } = parseKnown(options, 'options', [
+    'signal',
+    'staleMs',
+    ...others,
+  ]);
+  if (staleMs !== Number.POSITIVE_INFINITY) parseInteger(staleMs, 'staleMs', 1, timerDelayMsMax);
+  return { signal: parseSignal(signal), staleMs };
+}
+
+/** Checks the position at which a consumer of events begins. */
+export function parsePosition(from: number): number {
+  return parseInteger(from, 'from', 0);
+}
+
 /** Checks the name of an engine, and returns it or the default. */
 export function parseEngine(engine: unknown = 'raft'): EngineKind {
   return parseChoice(engine, 'engine', ['raft', 'paxos']);

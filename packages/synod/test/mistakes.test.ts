@@ -2,8 +2,6 @@
 import { SynodError } from '@synod/core';
 import { expect, it } from 'vitest';
 import { machine, open, type StandardSchema } from '../src/index.js';
-import { clientKeyPrefix, KeptResults } from '../src/machine/sessions.js';
-import { StateTree } from '../src/state/state-tree.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 import { locks } from './support/locks.js';
 
@@ -97,18 +95,6 @@ it('the results that a session keeps are limited by bytes', async () => {
   );
   expect(calls.at(-1)).toMatchObject({ reason: { code: 'OVERLOADED', effect: 'none' } });
   expect(await text(1)).toBe('x');
-});
-
-it('the keys of clients are limited by bytes, without blocking those of nodes, until they expire', () => {
-  const entry = { command: 'text', result: 'x'.repeat(2 ** 20), atMs: 0 };
-  const keys = new Map(Array.from({ length: 127 }, (_, number) => [clientKeyPrefix + number, entry]));
-  const kept = new KeptResults(new StateTree(), { keys });
-  expect(kept.hasRoomFor(clientKeyPrefix)).toBe(true);
-  kept.keep(clientKeyPrefix, entry);
-  kept.expire(0, 599_999);
-  expect([kept.hasRoomFor(clientKeyPrefix), kept.hasRoomFor('order')]).toEqual([false, true]);
-  kept.expire(599_999, 600_000);
-  expect([kept.hasRoomFor(clientKeyPrefix), keys.size]).toEqual([true, 0]);
 });
 
 it('a timer is moved whatever the order of the keys in its input, however often', () => {

@@ -4,6 +4,7 @@ import { machine } from '../src/index.js';
 import { encodeRequest, type LogRequest, stampRequest } from '../src/machine/log-format.js';
 import type { Outcome } from '../src/machine/machine-state.js';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
+import type { Skipped } from '../src/machine/sessions.js';
 
 const adding = (factor: number) =>
   machine({
@@ -17,7 +18,7 @@ const adding = (factor: number) =>
   });
 
 function replica(factor = 1) {
-  const outcomes: [session: number, call: number, outcome: Outcome | undefined][] = [];
+  const outcomes: [session: number, call: number, outcome: Outcome | Skipped][] = [];
   const replicated = new ReplicatedMachine(adding(factor), {
     opened: () => undefined,
     answered: (...answer) => outcomes.push(answer),
@@ -30,11 +31,12 @@ function replica(factor = 1) {
     const stamp = { nowMs: 1000, uptimeMs: 1000, isChecked: false, version: 1 };
     replicated.apply(++index, stampRequest(stamp, encodeRequest(request)).slice());
   };
-  const add = (session: number, number: number, lowest: number) =>
+  const add = (session: number, number: number, lowest: number, after = 0) =>
     apply({
       type: 'calls',
       session,
       lowest,
+      after,
       calls: [{ number, name: 'add', input: 5, key: undefined }],
     });
   return { replicated, outcomes, apply, add };
@@ -43,18 +45,23 @@ function replica(factor = 1) {
 const open = { type: 'open', node: 'n1', token: 'first', version: 1 } as const;
 
 describe('a session', () => {
-  it('executes each call once, in any order, until its answer was received', () => {
+  it('executes each call once, and never before an earlier open call or after a later one', () => {
     const { replicated, outcomes, apply, add } = replica();
     apply(open);
-    add(1, 2, 1);
+    add(1, 2, 1, 1);
     add(1, 1, 1);
-    add(1, 2, 1);
-    add(1, 4, 3);
+    add(1, 2, 1, 1);
+    add(1, 2, 1, 1);
+    // The node has given up call 3, and a late copy of it arrives.
+    add(1, 4, 1, 2);
+    add(1, 3, 1, 2);
     // A late copy of a call whose answer was received, and is not kept any more.
+    add(1, 4, 4);
     add(1, 1, 1);
     expect(outcomes.map(([, call, outcome]) => [call, outcome])).toEqual([
-      [2, { type: 'done', result: 5 }],
-      [1, { type: 'done', result: 10 }],
+      [1, { type: 'early' }],
+      [1, { type: 'done', result: 5 }],
+      [2, { type: 'done', result: 10 }],
       [4, { type: 'done', result: 15 }],
     ]);
     expect([...(replicated.answersOf(1)?.keys() ?? [])]).toEqual([4]);
@@ -68,9 +75,9 @@ describe('a session', () => {
     apply({ ...open, token: 'second' });
     add(1, 2, 1);
     add(4, 1, 1);
-    expect(outcomes.map(([session, , outcome]) => [session, outcome?.type])).toEqual([
+    expect(outcomes.map(([session, , outcome]) => [session, outcome.type])).toEqual([
       [1, 'done'],
-      [1, undefined],
+      [1, 'replaced'],
       [4, 'done'],
     ]);
   });

@@ -3,7 +3,7 @@
 import { Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkExtensions } from '../src/clients/client-server.js';
+import { checkExtensions } from '../src/clients/check-extensions.js';
 import { decode, encode } from '../src/state/codec.js';
 import type { Container } from '../src/state/container.js';
 import { copyPlain, plainSize } from '../src/state/plain-data.js';

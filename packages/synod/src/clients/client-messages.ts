@@ -6,8 +6,8 @@ import { DecodeError } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 
 /**
- * Longest allowed call timeout, in milliseconds. Results expire after ten minutes, and a retry must arrive before the
- * first attempt's result expires.
+ * Longest allowed call timeout, in milliseconds. The session of a client expires after ten minutes, and a retry
+ * must arrive before that.
  */
 export const callTimeoutMsMax = 5 * 60_000;
 
@@ -17,21 +17,45 @@ export type CallMessage = readonly [
   type: 'call',
   command: string,
   input: unknown,
-  /** Idempotency key, so that a call can be repeated on another connection. */
-  key: string,
+  /** Idempotency key, if the caller has chosen one. */
+  key: string | undefined,
+  timeoutMs: number,
+  /** Identifies the client, so that a call can be repeated on another connection. */
+  token: string,
+  /** Number of the oldest open call. The results of earlier calls can be deleted. */
+  lowest: number,
+];
+
+/** Reads a view once. */
+export type ReadMessage = readonly [
+  number: number,
+  type: 'read',
+  view: string,
+  input: unknown,
+  staleMs: number,
   timeoutMs: number,
 ];
 
-/** Watches a view. */
-export type WatchMessage = readonly [number: number, type: 'watch', view: string];
+/**
+ * Watches a view. With a position, the view must be an event log, and the node sends the events from there on as one
+ * page. If there are none yet, it first sends an empty page.
+ */
+export type WatchMessage = readonly [
+  number: number,
+  type: 'watch',
+  view: string,
+  input: unknown,
+  from?: number,
+];
 
 /** A message from a client to a node. */
 export type ClientMessage =
   | CallMessage
+  | ReadMessage
   | WatchMessage
-  /** Ends a call or subscription. */
+  /** Ends a call, read or subscription. */
   | readonly [number: number, type: 'end']
-  /** Asks whether the node can answer calls. The reply also shows that the connection works. */
+  /** Asks whether the node is up to date. The reply also shows that the connection works. */
   | readonly [number: number, type: 'ping'];
 
 /** A message from a node to a client. */

@@ -1,16 +1,11 @@
 /**
- * Connection of a client to a node. If the connection is lost, the client reconnects and resends the pending calls and
- * subscriptions. Each call has an idempotency key, so it is still executed once.
+ * Connection of a client to a node. If the connection is lost, the client reconnects and resends the open requests in
+ * their order. The client's session in the replicated state ensures that each call is still executed once.
  */
 
-import { compareBytes, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeValue } from '@synod/core/internal';
-import { CallTimeoutError } from '../errors.js';
-import { checkInputSize } from '../machine/input-size.js';
-import type { CallOptions } from '../machine/machine.js';
-import { parseCallOptions } from '../options.js';
-import { copyPlain } from '../state/plain-data.js';
-import { callTimeoutMsMax, decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
+import { type ClientMessage, decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
 
 /** The part of the platform's WebSocket that is used. */
 export interface ClientSocket {
@@ -24,16 +19,26 @@ export interface ClientSocket {
   addEventListener(type: 'open' | 'message' | 'close' | 'error', listener: (event: object) => void): void;
 }
 
-/** An open call or subscription. */
-interface OpenRequest {
-  /** The encoded message. */
-  readonly bytes: Uint8Array<ArrayBuffer>;
+/** An open call, read or subscription. */
+export interface OpenRequest {
+  /** Returns the message; `undefined` if it must not be sent any more. `lowest` is the oldest open call or read. */
+  readonly message: (lowest: number) => ClientMessage | undefined;
+  /** Size of the input of a call or read, in bytes; `undefined` for a subscription. */
+  readonly bytes: number | undefined;
+  /** Whether the request can change the state. */
+  readonly isCall: boolean;
   readonly received: (value: unknown, answer: Uint8Array) => void;
   readonly failed: (error: SynodError) => void;
   /** Number of connections on which the message was sent. */
   sent: number;
 }
 
+/**
+ * Limits on the calls and reads that are sent and not answered. Further ones wait in the client, because the node would
+ * refuse them.
+ */
+const windowRequestsMax = 256;
+const windowBytesMax = 4 * 1024 * 1024;
 /** Delay before the first attempt to reconnect, in milliseconds. It doubles with each failure. */
 const againMs = 100;
 const againMsMax = 5000;
@@ -53,8 +58,16 @@ export class ClientConnection {
    * Random string that distinguishes the calls of this client from those of all others. It is not a UUID, because
    * browsers offer `randomUUID` only in secure contexts.
    */
-  readonly #token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
+  readonly token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
+  /** Number of times that a node has confirmed that it is up to date. */
+  confirmations = 0;
+  /** Requests that are sent on each new connection, by number. */
   readonly #open = new Map<number, OpenRequest>();
+  /** Numbers of the calls and reads among them, ascending, and the size of their inputs. */
+  readonly #window = new Set<number>();
+  #windowBytes = 0;
+  /** Calls and reads that wait for room in the window, ascending. */
+  readonly #waiting = new Map<number, OpenRequest>();
   #last = 0;
   /** The socket, once it is open. */
   #socket: ClientSocket | undefined;
@@ -90,103 +103,49 @@ export class ClientConnection {
     this.#urls = urls;
     this.#createSocket = createSocket;
     this.#connect();
-    this.#pings = setInterval(() => this.#ping(), pingMs);
+    this.#pings = setInterval(() => this.#check(), pingMs);
   }
 
-  /** Calls a command. */
-  async call(command: string, given: unknown, options: CallOptions = {}): Promise<unknown> {
-    const { timeoutMs, signal } = parseCallOptions(options, callTimeoutMsMax);
-    // Validate the input before sending it. The node would respond to invalid input by closing the connection, and
-    // would do so again at every retry.
-    const input = copyPlain(given, `the input of ${command}`);
-    checkInputSize(command, input);
-    const aborted = (effect: Effect) =>
-      new SynodError({ code: 'ABORTED', message: `${command} was aborted by its caller`, effect });
-    if (signal?.aborted === true) throw aborted('none');
-    const number = ++this.#last;
-    const key = options.key ?? `${this.#token}/${number}`;
-    const bytes = encodeMessage([number, 'call', command, input, key, timeoutMs]);
-    return await new Promise((resolve, reject) => {
-      const end = (errorOf: (effect: Effect) => SynodError) => {
-        const request = this.#open.get(number);
-        if (request === undefined) return;
-        this.#end(number);
-        request.failed(errorOf(request.sent > 0 ? 'unknown' : 'none'));
-      };
-      const abort = () => end(aborted);
-      signal?.addEventListener('abort', abort);
-      const timer = setTimeout(
-        () =>
-          end(
-            (effect) =>
-              new CallTimeoutError(
-                `${command} was not answered within ${timeoutMs} ms${this.#hint()}`,
-                effect,
-              ),
-          ),
-        timeoutMs,
-      );
-      const settled = () => {
-        clearTimeout(timer);
-        signal?.removeEventListener('abort', abort);
-        this.#open.delete(number);
-      };
-      this.#request(number, {
-        bytes,
-        received: (value) => {
-          settled();
-          resolve(value);
-        },
-        failed: (error) => {
-          settled();
-          reject(error);
-        },
-        sent: 0,
-      });
-    });
+  /** Whether {@link ClientConnection.close} was called. */
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
-  /** Watches a view. */
-  async *watch(view: string, signal?: AbortSignal): AsyncGenerator<unknown, undefined> {
-    const number = ++this.#last;
-    let wake: () => void = () => undefined;
-    let newest: { readonly value: unknown } | undefined;
-    let last: Uint8Array = new Uint8Array();
-    let failure: SynodError | undefined;
-    const end = () => wake();
-    this.#request(number, {
-      bytes: encodeMessage([number, 'watch', view]),
-      received: (value, answer) => {
-        // Skip duplicates: after a reconnect, the node sends the newest value again.
-        if (compareBytes(answer, last) === 0) return;
-        last = answer;
-        newest = { value };
-        wake();
-      },
-      failed: (error) => {
-        failure = error;
-        wake();
-      },
-      sent: 0,
-    });
-    signal?.addEventListener('abort', end);
-    try {
-      while (signal?.aborted !== true && !this.#isClosed) {
-        if (failure !== undefined) throw failure;
-        if (newest === undefined) {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-          continue;
-        }
-        const { value } = newest;
-        newest = undefined;
-        yield value;
-      }
-    } finally {
-      signal?.removeEventListener('abort', end);
-      this.#end(number);
+  /** Why the node does not answer. Browsers do not tell why a connection failed, so this names the usual reasons. */
+  get problem(): string {
+    return this.#socket === undefined
+      ? 'no node is connected. Check the address, serve.origins and serve.authorize'
+      : 'the node is silent or has no leader';
+  }
+
+  /** Returns the number for a new request. */
+  nextNumber(): number {
+    return ++this.#last;
+  }
+
+  /** Sends a request, now or as soon as possible. It stays open until {@link ClientConnection.end}. */
+  request(number: number, request: OpenRequest): void {
+    if (this.#isClosed)
+      return request.failed(new SynodError({ code: 'CLOSED', message: 'the connection is closed' }));
+    if (request.bytes === undefined) {
+      this.#open.set(number, request);
+      return this.#send(request);
     }
+    this.#waiting.set(number, request);
+    this.#fillWindow();
+  }
+
+  /** @param isAnswered - Whether the node has finished the request. If not, it is told to stop. */
+  end(number: number, isAnswered: boolean): void {
+    if (this.#window.delete(number)) this.#windowBytes -= this.#open.get(number)?.bytes ?? 0;
+    if (this.#open.delete(number) && !isAnswered) this.#socket?.send(encodeMessage([number, 'end']));
+    this.#waiting.delete(number);
+    this.#fillWindow();
+  }
+
+  /** Asks the node to confirm that it is up to date. */
+  ping(): void {
+    this.#socket?.send(encodeMessage([0, 'ping']));
   }
 
   /** Closes the connection. Open calls fail, and subscriptions end. */
@@ -196,46 +155,44 @@ export class ClientConnection {
     clearTimeout(this.#timer);
     clearInterval(this.#pings);
     this.#drop();
-    for (const { failed, sent } of [...this.#open.values()])
+    for (const { failed, sent, isCall } of [...this.#open.values(), ...this.#waiting.values()])
       failed(
         new SynodError({
           code: 'CLOSED',
           message: 'the connection was closed',
-          effect: sent > 0 ? 'unknown' : 'none',
+          effect: isCall && sent > 0 ? 'unknown' : 'none',
         }),
       );
   }
 
-  #request(number: number, request: OpenRequest): void {
-    if (this.#isClosed)
-      return request.failed(new SynodError({ code: 'CLOSED', message: 'the connection is closed' }));
-    this.#open.set(number, request);
-    this.#send(request);
+  #fillWindow(): void {
+    for (const [number, request] of this.#waiting) {
+      if (this.#window.size >= windowRequestsMax || this.#windowBytes >= windowBytesMax) return;
+      this.#waiting.delete(number);
+      this.#open.set(number, request);
+      this.#window.add(number);
+      this.#windowBytes += request.bytes ?? 0;
+      this.#send(request);
+    }
   }
 
   #send(request: OpenRequest): void {
-    if (this.#socket === undefined) return;
+    const [lowest = 1] = this.#window;
+    const message = this.#socket && request.message(lowest);
+    if (message === undefined) return;
     request.sent++;
-    this.#socket.send(request.bytes);
+    this.#socket?.send(encodeMessage(message));
   }
 
-  /** Browsers do not tell why a connection failed, so this names the usual reasons. */
-  #hint(): string {
-    return this.#socket === undefined
-      ? ': no node is connected. Check the address, serve.origins and serve.authorize'
-      : '';
-  }
-
-  /** Gives up a connection, or an attempt to connect, if the node is silent or has no leader. */
-  #ping(): void {
-    if (++this.#silentPings < this.#silentPingsMax) return this.#socket?.send(encodeMessage([0, 'ping']));
+  /**
+   * Gives up a connection, or an attempt to connect, if the node is silent or has no leader. Pings are counted instead
+   * of time, because the timers of a background tab may fire only once a minute.
+   */
+  #check(): void {
+    if (++this.#silentPings < this.#silentPingsMax) return this.ping();
     this.#silentPings = 0;
     this.#silentPingsMax = Math.min(2 * this.#silentPingsMax, silentPingsMax);
     this.#drop();
-  }
-
-  #end(number: number): void {
-    if (this.#open.delete(number)) this.#socket?.send(encodeMessage([number, 'end']));
   }
 
   #connect(): void {
@@ -258,6 +215,7 @@ export class ClientConnection {
       if (isOver) return;
       this.#socket = socket;
       for (const request of this.#open.values()) this.#send(request);
+      this.ping();
     });
     socket.addEventListener('message', (event) => {
       if (!isOver && 'data' in event && event.data instanceof ArrayBuffer)
@@ -290,6 +248,7 @@ export class ClientConnection {
     }
     if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) this.#silentPings = 0;
     if (message[0] === 0) {
+      if (message[2] === true) this.confirmations++;
       this.#attempts = 0;
       this.#silentPingsMax = silentPingsMin;
     }
@@ -298,7 +257,7 @@ export class ClientConnection {
     if (message[1] === 'value') return request.received(message[2], bytes);
     const [, , code, text, isEffectUnknown, retryable] = message;
     // The error is about the last attempt. An earlier one, whose answer was lost, may still take effect.
-    const effect = isEffectUnknown || request.sent > 1 ? 'unknown' : 'none';
+    const effect = isEffectUnknown || (request.isCall && request.sent > 1) ? 'unknown' : 'none';
     request.failed(
       new SynodError({ code, message: text, effect, retryable: retryable && effect === 'none' }),
     );

@@ -14,6 +14,18 @@ export interface Command {
   readonly input: unknown;
   /** Idempotency key. */
   readonly key: string | undefined;
+  /** Present if a remote client made the call. */
+  readonly client?: ClientCall | undefined;
+}
+
+/** Identifies a call of a remote client, whichever node submits it. */
+export interface ClientCall {
+  /** Random string that identifies the client. */
+  readonly token: string;
+  /** Sequence number of the call. */
+  readonly number: number;
+  /** Number of the oldest call for whose result the client still waits. */
+  readonly lowest: number;
 }
 
 /** A command and its sequence number within the session. */
@@ -48,6 +60,8 @@ export type LogRequest =
       readonly session: number;
       /** Number of the oldest call that is still waiting for its result. */
       readonly lowest: number;
+      /** Number of the call that must be executed before these; 0 if there is none. */
+      readonly after: number;
       readonly calls: readonly NumberedCommand[];
     };
 
@@ -70,6 +84,7 @@ export function encodeRequest(request: LogRequest): Uint8Array {
   else if (request.type === 'calls') {
     writer.varint(request.session);
     writer.varint(request.lowest);
+    writer.varint(request.after);
     writer.raw(encode(request.calls.map(partsOf)));
   }
   return writer.view();
@@ -114,11 +129,12 @@ function decodeRequest(entry: Uint8Array, reader: ByteReader): LogRequest {
     if (command !== undefined) return { type: 'direct', command };
   }
   if (type !== types.calls) throw new DecodeError(`request has the unknown type ${type}`);
-  const [session, lowest] = [reader.varint(), reader.varint()];
-  return { type: 'calls', session, lowest, calls: commandsIn(entry, reader.position) };
+  const [session, lowest, after] = [reader.varint(), reader.varint(), reader.varint()];
+  return { type: 'calls', session, lowest, after, calls: commandsIn(entry, reader.position) };
 }
 
-function partsOf({ number, name, input, key }: NumberedCommand): readonly unknown[] {
+function partsOf({ number, name, input, key, client }: NumberedCommand): readonly unknown[] {
+  if (client !== undefined) return [number, name, input, key, client.token, client.number, client.lowest];
   return key === undefined ? [number, name, input] : [number, name, input, key];
 }
 
@@ -127,9 +143,11 @@ function commandsIn(entry: Uint8Array, start: number): readonly NumberedCommand[
   if (!Array.isArray(commands)) throw new DecodeError('a request has no list of commands');
   return commands.map((parts: unknown) => {
     if (!Array.isArray(parts)) throw new DecodeError('a command is not an array');
-    const [number, name, input, key]: readonly unknown[] = parts;
+    const [number, name, input, key, token, call, lowest]: readonly unknown[] = parts;
     if (typeof number !== 'number' || typeof name !== 'string')
       throw new DecodeError('a command has no name');
-    return { number, name, input, key: typeof key === 'string' ? key : undefined };
+    const isClient = typeof token === 'string' && typeof call === 'number' && typeof lowest === 'number';
+    const client = isClient ? { token, number: call, lowest } : undefined;
+    return { number, name, input, key: typeof key === 'string' ? key : undefined, client };
   });
 }

@@ -7,7 +7,7 @@ import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core
 import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
-import { StateAccessError } from '../state/draft-owner.js';
+import { type ReadListener, StateAccessError } from '../state/draft-owner.js';
 import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
 import { Transaction } from '../state/transaction.js';
@@ -135,12 +135,15 @@ export class MachineState {
    * Reads from the state.
    *
    * @param select - A synchronous function that returns plain data.
+   * @param onRead - Is told on which parts of the tree the result depends.
    * @returns A copy of its result.
    * @throws StateAccessError when `select` changes the state; PlainDataError when its result is not plain data; and any
    * error that `select` throws.
    */
-  read<Value>(select: (state: never) => Value): Value {
-    const transaction = new Transaction(true);
+  read<Value>(select: (state: never) => Value, onRead?: ReadListener): Value {
+    // The migrated copy that a newer version reads is no part of the tree, and any handler can change it.
+    onRead?.(this.#root, this.version === this.newestVersion ? 'state' : undefined);
+    const transaction = new Transaction(true, onRead);
     try {
       const value = select(transaction.view(this.#newestState()) as never);
       const late = describeAsyncValue(value);

@@ -102,8 +102,13 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;
   /** Validators of inputs. They run on the node that receives the call, before the command is sent. */
   readonly schemas?: CommandSchemas<NoInfer<Commands>>;
-  /** Named parts of the state that web pages and other clients can watch. See the option `serve` of `open`. */
-  readonly views?: { readonly [Name in keyof Views]: (state: State) => Views[Name] };
+  /**
+   * Named queries that web pages and other clients can read and watch. Each takes the state and, if it wants, an input.
+   * See the option `serve` of `open`.
+   */
+  readonly views?: Views & Record<string, (state: State, input: never) => unknown>;
+  /** Validators of the inputs of views. */
+  readonly viewSchemas?: CommandSchemas<NoInfer<Views>>;
   /**
    * Number of this version. Raise it whenever a handler changes: nodes execute old commands again when they restart,
    * and must then use the old handlers. Default: the version of `previous` plus 1, or 1 without `previous`.
@@ -131,8 +136,10 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly timers: Readonly<Record<string, unknown>>;
   /** Validators of inputs. */
   readonly schemas: Readonly<Record<string, unknown>>;
-  /** Parts of the state that clients can watch. */
-  readonly views: { readonly [Name in keyof Views]: (state: never) => Views[Name] };
+  /** Queries that clients can read and watch. */
+  readonly views: Views;
+  /** Validators of the inputs of views. */
+  readonly viewSchemas: Readonly<Record<string, unknown>>;
   /** Number of this version. */
   readonly version: number;
   /** The previous version of the machine. */
@@ -200,9 +207,9 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
   definition: MachineDefinition<State, Timers, Commands, Old, Views>,
 ): Machine<State, Commands, Views> {
   const { initial, commands, timers = {}, schemas = {} } = parseKnown(definition, 'the definition', parts);
-  const { previous, migrate } = definition;
+  const { previous, migrate, viewSchemas = {} } = definition;
   if (previous !== undefined) parseMachine(previous, 'previous');
-  const views = definition.views ?? ({} as Machine<State, Commands, Views>['views']);
+  const views = definition.views ?? ({} as Views & object);
   const least = (previous?.version ?? 0) + 1;
   const version = parseInteger(definition.version ?? least, 'version', least);
   if (migrate !== undefined) parseFunction(migrate, 'migrate');
@@ -217,24 +224,40 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     parseFunction(handler, `the timer ${name}`);
   for (const [name, view] of Object.entries(parseObject(views, 'views')))
     parseFunction(view, `the view ${name}`);
-  for (const [name, schema] of Object.entries(parseKnown(schemas, 'schemas', Object.keys(commands))))
-    if (!isStandardSchema(schema))
-      throw new InvalidArgumentError(
-        `the schema of ${name} is ${describeValue(schema)}: it must implement Standard Schema`,
-      );
+  parseSchemas(schemas, 'schemas', commands);
+  parseSchemas(viewSchemas, 'viewSchemas', views);
   return {
     initial,
     commands,
     timers: { ...timers },
     schemas: { ...schemas },
     views,
+    viewSchemas: { ...viewSchemas },
     version,
     previous,
     migrate,
   };
 }
 
-const parts = ['initial', 'commands', 'timers', 'schemas', 'views', 'version', 'previous', 'migrate'];
+const parts = [
+  'initial',
+  'commands',
+  'timers',
+  'schemas',
+  'views',
+  'viewSchemas',
+  'version',
+  'previous',
+  'migrate',
+];
+
+function parseSchemas(schemas: object, subject: string, functions: object): void {
+  for (const [name, schema] of Object.entries(parseKnown(schemas, subject, Object.keys(functions))))
+    if (!isStandardSchema(schema))
+      throw new InvalidArgumentError(
+        `the schema of ${name} is ${describeValue(schema)}: it must implement Standard Schema`,
+      );
+}
 
 /**
  * Checks that a value is a machine.

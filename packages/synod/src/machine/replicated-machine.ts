@@ -5,23 +5,19 @@ import {
   type NodeId,
   type StateMachine,
   type StateMachineRestore,
-  SynodError,
+  type SynodError,
 } from '@synod/core';
-import { OverloadedError } from '@synod/replica';
 import { type Command, decodeEntry, type LogRequest } from './log-format.js';
 import type { Machine } from './machine.js';
 import { MachineState, type Outcome } from './machine-state.js';
-import { type Answer, KeptResults, Sessions } from './sessions.js';
+import { type Answer, ClientSessions, KeptResults, Sessions, type Skipped } from './sessions.js';
 
 /** Receives events about the calls made on any node. Its methods must not throw. */
 export interface MachineListener {
   /** A node opened a session. */
   opened(node: NodeId, token: string, session: number): void;
-  /**
-   * A call was executed or refused. The outcome is `undefined` if the call was refused because its session had been
-   * replaced.
-   */
-  answered(session: number, call: number, outcome: Outcome | undefined): void;
+  /** A call was executed, or a request of the session was skipped. */
+  answered(session: number, call: number, outcome: Outcome | Skipped): void;
   /** The state was replaced by a snapshot, which may contain the outcomes of pending calls. */
   restored(): void;
   /** The handler of a timer threw. */
@@ -38,12 +34,14 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   readonly state: MachineState;
   readonly #listener: MachineListener;
   #sessions: Sessions;
+  #clients: ClientSessions;
   #kept: KeptResults;
 
   constructor(machine: Machine<unknown, unknown>, listener: MachineListener) {
     this.state = new MachineState(machine, (error) => listener.timerFailed(error));
     this.#listener = listener;
     this.#sessions = new Sessions(this.state.tree, this.state.runtime);
+    this.#clients = new ClientSessions(this.state.tree, this.state.runtime);
     this.#kept = new KeptResults(this.state.tree, this.state.runtime);
   }
 
@@ -56,6 +54,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
         this.state.upgrade(request.version);
       const { uptimeMs } = this.state;
       this.state.advance(stamp);
+      this.#clients.expire(uptimeMs, this.state.uptimeMs);
       this.#kept.expire(uptimeMs, this.state.uptimeMs);
       if (request.type === 'direct') return this.#execute(request.command, stamp.isChecked);
       this.#handle(index, request, stamp.isChecked);
@@ -79,6 +78,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   restore(): StateMachineRestore {
     return this.state.restore(() => {
       this.#sessions = new Sessions(this.state.tree, this.state.runtime);
+      this.#clients = new ClientSessions(this.state.tree, this.state.runtime);
       this.#kept = new KeptResults(this.state.tree, this.state.runtime);
       this.#listener.restored();
       this.#listener.changed();
@@ -101,41 +101,18 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       return;
     }
     if (request.type !== 'calls') return;
-    const { session } = request;
-    const isOpen = this.#sessions.received(session, request.lowest);
-    for (const command of request.calls) {
-      const { number } = command;
-      if (!isOpen) this.#listener.answered(session, number, undefined);
-      else if (!this.#sessions.isRepeated(session, number)) {
-        const outcome = this.#sessions.hasRoom(session)
-          ? this.#execute(command, isChecked)
-          : overloaded('the open calls of this node');
-        this.#sessions.answer(session, number, outcome);
-        this.#listener.answered(session, number, outcome);
-      }
-    }
+    this.#sessions.execute(
+      request,
+      (command) => this.#execute(command, isChecked),
+      (call, outcome) => this.#listener.answered(request.session, call, outcome),
+    );
   }
 
-  #execute({ name, input, key }: Command, isChecked: boolean): Outcome {
-    if (key === undefined) return this.state.execute(name, input, isChecked);
-    const kept = this.#kept.get(key);
-    if (kept?.command === name) return { type: 'done', result: kept.result };
-    if (kept !== undefined) {
-      const message = `the key of this call was already used for the command ${kept.command}: use a new key for each request`;
-      return { type: 'failed', error: new SynodError({ code: 'KEY_REUSED', message }) };
-    }
-    if (!this.#kept.hasRoomFor(key)) return overloaded('the calls with a key in the last ten minutes');
-    const outcome = this.state.execute(name, input, isChecked);
-    // A call that failed has changed nothing, so it can be repeated with the same key.
-    if (outcome.type === 'done')
-      this.#kept.keep(key, { command: name, result: outcome.result, atMs: this.state.uptimeMs });
-    return outcome;
+  #execute(command: Command, isChecked: boolean): Outcome {
+    const { name, input, key, client } = command;
+    const { state } = this;
+    const run = () => state.execute(name, input, isChecked);
+    const runOnce = key === undefined ? run : () => this.#kept.execute(command, state.uptimeMs, run);
+    return client === undefined ? runOnce() : this.#clients.execute(name, client, state.uptimeMs, runOnce);
   }
-}
-
-function overloaded(calls: string): Outcome {
-  return {
-    type: 'failed',
-    error: new OverloadedError(`the results of ${calls} have reached their maximum size`),
-  };
 }

@@ -1,13 +1,17 @@
 /**
  * Sessions, which ensure that a command is executed only once, even if it is proposed several times (Raft dissertation
- * §6.3). They are part of the replicated state. A node has one session at a time. Because many calls can be in flight,
- * a session stores the results of its node's oldest unanswered call and of all later calls. The results of calls with
- * an idempotency key are kept separately, for a fixed time.
+ * §6.3), and never after a later call of the same caller. They are part of the replicated state. A node has one session
+ * at a time, and so has each remote client. Because many calls can be in flight, a session stores the results of its
+ * caller's oldest unanswered call and of all later calls. The results of calls with an idempotency key are kept
+ * separately, for a fixed time.
  */
-import type { NodeId } from '@synod/core';
+import { type NodeId, SynodError } from '@synod/core';
+import { OverloadedError } from '@synod/replica';
 import type { Key } from '../state/container.js';
 import { plainSize } from '../state/plain-data.js';
 import type { StateTree } from '../state/state-tree.js';
+import { ClientShares } from './client-shares.js';
+import type { ClientCall, Command, LogRequest } from './log-format.js';
 import type { Outcome } from './machine-state.js';
 
 /**
@@ -15,19 +19,40 @@ import type { Outcome } from './machine-state.js';
  */
 export type Answer = { readonly result: unknown } | { readonly code: string };
 
+/** Why a request was skipped: an earlier call has not been executed yet, or a newer session has replaced its session. */
+export type Skipped = { readonly type: 'early' } | { readonly type: 'replaced' };
+
 interface Session extends Record<string, unknown> {
+  /** Answers by call number, ascending. */
+  readonly answers: Map<Key, Answer>;
+  /** Calls up to this number have been executed or given up, and are never executed again. */
+  last: number;
+}
+
+interface NodeSession extends Session {
   /** Random string that identifies the process that opened the session. */
   readonly token: string;
-  /** Answers by call number. */
-  readonly answers: Map<Key, Answer>;
-  /** Calls below this number have been answered, and are never executed again. */
-  lowest: number;
+}
+
+interface ClientSession extends Session {
+  /** Cluster uptime (see `Stamp.uptimeMs`) of the last call. */
+  atMs: number;
 }
 
 /**
  * Limit on the total size of a session's stored answers, in bytes. Above the limit, the session's calls are refused.
  */
 const answerBytesMax = 64 * 1024 * 1024;
+/** Memory that an answer needs besides its result, in bytes. */
+const answerBytes = 64;
+/**
+ * What the session of a node stores for the call of a client. The outcome is in the client's session, so that clients
+ * cannot fill the node's. With this code, the node closes the connection, and the client asks again.
+ */
+const askAgainCode = 'OUTCOME_UNKNOWN';
+const lostCode = 'RESULT_LOST';
+
+type CallsRequest = Extract<LogRequest, { type: 'calls' }>;
 
 /** The session that a process opens. */
 interface OpenRequest {
@@ -41,7 +66,7 @@ export class Sessions {
   readonly #tree: StateTree;
   /** Session ids by node. A session's id is the log index of the entry that opened the session. */
   readonly #nodes: Map<Key, number>;
-  readonly #sessions: Map<Key, Session>;
+  readonly #sessions: Map<Key, NodeSession>;
   /** Newest version of the machine that each node has. */
   readonly #versions: Map<Key, number>;
   /** Size of the answers of each session, in bytes. */
@@ -57,10 +82,10 @@ export class Sessions {
     runtime.sessions ??= new Map();
     runtime.versions ??= new Map();
     this.#nodes = runtime.nodes as Map<Key, number>;
-    this.#sessions = runtime.sessions as Map<Key, Session>;
+    this.#sessions = runtime.sessions as Map<Key, NodeSession>;
     this.#versions = runtime.versions as Map<Key, number>;
     for (const [id, { answers }] of this.#sessions)
-      for (const answer of answers.values()) this.#count(id, answer, 1);
+      for (const answer of answers.values()) this.#count(id, sizeOf(answer));
   }
 
   /** Opens the session of a node unless the same process has opened it already. Returns the session id. */
@@ -69,7 +94,7 @@ export class Sessions {
     if (this.#sessions.get(current)?.token === token) return current;
     this.#tree.delete(this.#sessions, current);
     this.#bytes.delete(current);
-    this.#tree.set(this.#sessions, index, { token, answers: new Map(), lowest: 1 });
+    this.#tree.set(this.#sessions, index, { token, answers: new Map(), last: 0 });
     this.#tree.set(this.#nodes, node, index);
     this.#tree.set(this.#versions, node, version);
     return index;
@@ -81,38 +106,32 @@ export class Sessions {
   }
 
   /**
-   * Deletes the stored results that the session's node has already received.
+   * Executes those calls of a request that have not been executed before, unless the request must be skipped.
    *
-   * @param id - The session.
-   * @param lowest - Sequence number of the oldest unanswered call.
-   * @returns Whether the session exists.
+   * @param answered - Receives the outcome of each call, or the reason for which the request was skipped.
    */
-  received(id: number, lowest: number): boolean {
+  execute(
+    { session: id, lowest, after, calls }: CallsRequest,
+    execute: (command: Command) => Outcome,
+    answered: (call: number, outcome: Outcome | Skipped) => void,
+  ): void {
     const session = this.#sessions.get(id);
-    if (session === undefined) return false;
-    const { answers } = session;
-    if (lowest <= session.lowest) return true;
-    for (let number = session.lowest; number < lowest && answers.size > 0; number++) {
-      this.#count(id, answers.get(number), -1);
-      this.#tree.delete(answers, number);
+    if (session === undefined) return answered(lowest, { type: 'replaced' });
+    this.#count(id, -release(this.#tree, session, lowest));
+    if (after > session.last) return answered(lowest, { type: 'early' });
+    let last = Math.max(session.last, lowest - 1);
+    for (const command of calls) {
+      if (command.number <= last) continue;
+      last = command.number;
+      const isOwn = command.client === undefined;
+      const isFull = isOwn && (this.#bytes.get(id) ?? 0) >= answerBytesMax;
+      const outcome = isFull ? overloaded('the open calls of this node') : execute(command);
+      const answer = isOwn ? answerOf(outcome) : { code: askAgainCode };
+      this.#tree.set(session.answers, last, answer);
+      this.#count(id, sizeOf(answer));
+      answered(last, outcome);
     }
-    this.#tree.set(session, 'lowest', lowest);
-    return true;
-  }
-
-  /** Returns whether a call was executed before, or its answer was received. */
-  isRepeated(id: number, call: number): boolean {
-    const session = this.#sessions.get(id);
-    return session === undefined || call < session.lowest || session.answers.has(call);
-  }
-
-  /** Keeps the answer of a call. */
-  answer(id: number, call: number, outcome: Outcome): void {
-    const answers = this.#sessions.get(id)?.answers;
-    if (answers === undefined) return;
-    const answer = outcome.type === 'done' ? { result: outcome.result } : { code: outcome.error.code };
-    this.#tree.set(answers, call, answer);
-    this.#count(id, answer, 1);
+    this.#tree.set(session, 'last', last);
   }
 
   /** Returns the answers of a session; `undefined` if it was replaced by another one. */
@@ -120,34 +139,99 @@ export class Sessions {
     return this.#sessions.get(id)?.answers;
   }
 
-  /** Returns whether a session can keep another result. */
-  hasRoom(id: number): boolean {
-    return (this.#bytes.get(id) ?? 0) < answerBytesMax;
+  #count(id: Key, bytes: number): void {
+    this.#bytes.set(id, (this.#bytes.get(id) ?? 0) + bytes);
+  }
+}
+
+/** Time for which the result of a call with a key, and the session of an idle client, are kept. In milliseconds. */
+const keptMs = 10 * 60_000;
+/** Maximum number of client sessions. At the limit, new clients are refused: an evicted client's call could run twice. */
+const clientsMax = 100_000;
+/** Memory for the answers that clients have not acknowledged, and what each client can always use. In bytes. */
+const clientAnswerBytesMax = 128 * 1024 * 1024;
+const clientShareBytesMin = 2048;
+/** Time between two searches for idle clients, in milliseconds. */
+const sweepMs = 30_000;
+
+/**
+ * The sessions of remote clients. A node submits the calls of a connection in their order, and a client that reconnects
+ * repeats all its open calls in their order. So it is enough to refuse calls that have been overtaken.
+ */
+export class ClientSessions {
+  readonly #tree: StateTree;
+  /** Sessions by the token of their client. */
+  readonly #sessions: Map<Key, ClientSession>;
+  readonly #shares = new ClientShares<Key>(clientAnswerBytesMax, clientShareBytesMin);
+
+  /**
+   * @param tree - Tree of the replicated state.
+   * @param runtime - The subtree that holds the sessions.
+   */
+  constructor(tree: StateTree, runtime: Record<string, unknown>) {
+    this.#tree = tree;
+    runtime.clients ??= new Map();
+    this.#sessions = runtime.clients as Map<Key, ClientSession>;
+    for (const [token, { answers }] of this.#sessions)
+      for (const answer of answers.values()) this.#shares.add(token, sizeOf(answer));
   }
 
-  #count(id: Key, answer: Answer | undefined, sign: 1 | -1): void {
-    if (answer !== undefined && 'result' in answer)
-      this.#bytes.set(id, (this.#bytes.get(id) ?? 0) + sign * plainSize(answer.result));
+  /** Executes the call of a client, or returns its earlier outcome. */
+  execute(
+    name: string,
+    { token, number, lowest }: ClientCall,
+    atMs: number,
+    execute: () => Outcome,
+  ): Outcome {
+    if (!this.#sessions.has(token) && this.#sessions.size < clientsMax)
+      this.#tree.set(this.#sessions, token, { answers: new Map(), last: 0, atMs });
+    const session = this.#sessions.get(token);
+    if (session === undefined) {
+      const message = `${clientsMax} clients have made calls in the last ten minutes, which is the maximum`;
+      return { type: 'failed', error: new OverloadedError(message) };
+    }
+    this.#shares.add(token, -release(this.#tree, session, lowest));
+    this.#tree.set(session, 'atMs', atMs);
+    if (number <= session.last) return outcomeOf(name, session.answers.get(number));
+    this.#tree.set(session, 'last', number);
+    const outcome = execute();
+    const answer = answerOf(outcome);
+    const bytes = sizeOf(answer);
+    // The answer is only needed if the connection is lost. Without it, the call is still not executed twice.
+    if (this.#shares.fits(token, bytes)) {
+      this.#tree.set(session.answers, number, answer);
+      this.#shares.add(token, bytes);
+    }
+    return outcome;
+  }
+
+  /** Deletes the sessions of idle clients. Called when the uptime has advanced. */
+  expire(fromMs: number, toMs: number): void {
+    if (Math.floor(fromMs / sweepMs) === Math.floor(toMs / sweepMs)) return;
+    for (const [token, session] of this.#sessions) {
+      if (session.atMs + keptMs > toMs) continue;
+      for (const answer of session.answers.values()) this.#shares.add(token, -sizeOf(answer));
+      this.#tree.delete(this.#sessions, token);
+    }
   }
 }
 
 interface KeptResult {
   readonly command: string;
-  readonly result: unknown;
-  /** Cluster uptime (see `Stamp.uptimeMs`) at which the command was executed. */
+  /** `undefined` if the result was too large for the share of its client. */
+  readonly answer: Answer | undefined;
+  /** Cluster uptime at which the command was executed. */
   readonly atMs: number;
+  /** Token of the client that made the call; `undefined` for the call of a node. */
+  readonly client: string | undefined;
 }
 
-/**
- * Prefix added to the idempotency keys of remote clients, so that a client can neither use nor block the keys of the
- * application.
- */
-export const clientKeyPrefix = '\0';
-/** Time for which a result is kept, in milliseconds. */
-const keptMs = 10 * 60_000;
+/** Prefix of the keys that remote clients choose, so that they can neither use nor block those of the application. */
+const clientKeyPrefix = 'c';
+const nodeKeyPrefix = 'n';
 /**
  * Limit for the size of the kept results in bytes, applied separately to calls from clients and calls from nodes. At
- * the limit, calls with new keys are refused: evicting a result early could let its command run twice.
+ * the limit, calls with new keys are refused: evicting a key early could let its command run twice.
  */
 const keptBytesMax = 128 * 1024 * 1024;
 
@@ -155,7 +239,8 @@ const keptBytesMax = 128 * 1024 * 1024;
 export class KeptResults {
   readonly #tree: StateTree;
   readonly #results: Map<Key, KeptResult>;
-  readonly #bytes = { clients: 0, nodes: 0 };
+  readonly #shares = new ClientShares<string>(keptBytesMax, clientShareBytesMin);
+  #nodeBytes = 0;
 
   /**
    * @param tree - Tree of the replicated state.
@@ -168,20 +253,28 @@ export class KeptResults {
     for (const [key, kept] of this.#results) this.#count(key, kept, 1);
   }
 
-  /** Returns the result of an earlier call with this key. */
-  get(key: string): KeptResult | undefined {
-    return this.#results.get(key);
-  }
-
-  /** Returns whether the result of a call with this key can be kept. */
-  hasRoomFor(key: string): boolean {
-    return this.#bytes[ownerOf(key)] < keptBytesMax;
-  }
-
-  /** Keeps a result, which must not change afterwards. */
-  keep(key: string, kept: KeptResult): void {
+  /** Executes a command, or returns the result of an earlier call with the same key. */
+  execute(command: Command, atMs: number, execute: () => Outcome): Outcome {
+    const { name } = command;
+    const client = command.client?.token;
+    const key = (client === undefined ? nodeKeyPrefix : clientKeyPrefix) + command.key;
+    const earlier = this.#results.get(key);
+    if (earlier?.command === name) return outcomeOf(name, earlier.answer);
+    if (earlier !== undefined) {
+      const message = `the key of this call was already used for the command ${earlier.command}: use a new key for each request`;
+      return { type: 'failed', error: new SynodError({ code: 'KEY_REUSED', message }) };
+    }
+    if (client === undefined ? this.#nodeBytes >= keptBytesMax : !this.#shares.fits(client, 0))
+      return overloaded('the calls with a key in the last ten minutes');
+    const outcome = execute();
+    // A call that failed has changed nothing, so it can be repeated with the same key.
+    if (outcome.type === 'failed') return outcome;
+    const answer = answerOf(outcome);
+    const fits = client === undefined || this.#shares.fits(client, sizeOf(answer));
+    const kept = { command: name, answer: fits ? answer : undefined, atMs, client };
     this.#tree.set(this.#results, key, kept);
     this.#count(key, kept, 1);
+    return outcome;
   }
 
   /** Deletes expired results. Called when the uptime has advanced. */
@@ -197,10 +290,44 @@ export class KeptResults {
   }
 
   #count(key: Key, kept: KeptResult, sign: 1 | -1): void {
-    this.#bytes[ownerOf(key)] += sign * (plainSize(key) + plainSize(kept));
+    const bytes = sign * (plainSize(key) + plainSize(kept));
+    if (kept.client === undefined) this.#nodeBytes += bytes;
+    else this.#shares.add(kept.client, bytes);
   }
 }
 
-function ownerOf(key: Key): 'clients' | 'nodes' {
-  return String(key).startsWith(clientKeyPrefix) ? 'clients' : 'nodes';
+/** Converts a stored answer to the outcome of its call. `undefined` stands for an answer that was not stored. */
+export function outcomeOf(command: string, answer: Answer | undefined): Outcome {
+  if (answer === undefined) {
+    const message = `${command} was sent before and is not executed again, but its outcome was not kept: read the state to find out`;
+    return { type: 'failed', error: new SynodError({ code: lostCode, message, effect: 'unknown' }) };
+  }
+  if ('result' in answer) return { type: 'done', result: answer.result };
+  const message = `${command} failed; the error message is not available, because only the code of an error is replicated`;
+  const effect = answer.code === lostCode ? 'unknown' : 'none';
+  return { type: 'failed', error: new SynodError({ code: answer.code, message, effect }) };
+}
+
+function answerOf(outcome: Outcome): Answer {
+  return outcome.type === 'done' ? { result: outcome.result } : { code: outcome.error.code };
+}
+
+/** Deletes the answers of the calls below `lowest`, which the caller has received. Returns their size in bytes. */
+function release(tree: StateTree, { answers }: Session, lowest: number): number {
+  let bytes = 0;
+  for (const [number, answer] of answers) {
+    if (Number(number) >= lowest) break;
+    bytes += sizeOf(answer);
+    tree.delete(answers, number);
+  }
+  return bytes;
+}
+
+function sizeOf(answer: Answer): number {
+  return answerBytes + ('result' in answer ? plainSize(answer.result) : 0);
+}
+
+function overloaded(calls: string): Outcome {
+  const error = new OverloadedError(`the results of ${calls} have reached their maximum size`);
+  return { type: 'failed', error };
 }

@@ -9,12 +9,11 @@ import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } f
  *
  * @param input - The caller's value.
  * @returns A copy of the value that the schema returns, with its defaults and conversions. The result is a promise only
- * if the schema is asynchronous, so that calls with synchronous schemas are submitted in the order in which they were
- * made.
+ * if the schema is asynchronous.
  * @throws {@link InvalidInputError} naming all problems, and PlainDataError.
  */
 export function validateInput(
-  { schemas }: Machine<unknown, unknown>,
+  { schemas }: Pick<Machine<unknown, unknown>, 'schemas'>,
   command: string,
   input: unknown,
 ): unknown {

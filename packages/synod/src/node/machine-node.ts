@@ -22,6 +22,7 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
+import type { EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
@@ -29,7 +30,7 @@ import { type CallSettings, callTimeoutMs, parseCallOptions } from '../options.j
 import { lostDisk } from './join-request.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { MemberService } from './member-service.js';
-import type { MemberOptions, Node, ReadOptions, WatchOptions } from './node.js';
+import type { EventOptions, MemberOptions, Node, ReadOptions, WatchOptions } from './node.js';
 import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
 import type { PeerAddresses } from './peer-addresses.js';
@@ -191,17 +192,17 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#reads.watch(select, options);
   }
 
+  events<Event>(
+    select: (state: State) => EventLog<Event>,
+    options: EventOptions,
+  ): AsyncGenerator<LoggedEvent<Event>, undefined> {
+    return this.#reads.events(select, options);
+  }
+
   /** Offers commands and views to clients. */
   async serve(options: ServeOptions<never, never>): Promise<void> {
-    this.#server = await ClientServer.open(
-      {
-        machine: this.#parts.machine,
-        call: (name, input, settings) => this.#call(name, input, settings),
-        reads: this.#reads,
-        canAnswer: () => this.#leader !== undefined && this.#isMember,
-      },
-      options,
-    );
+    const node = { machine: this.#parts.machine, calls: this.#calls, reads: this.#reads };
+    this.#server = await ClientServer.open(node, options);
     if (this.#isClosed) await this.#server.close();
   }
 

@@ -1,5 +1,6 @@
 /** Public interface of a node, and of the members of its cluster. */
 import type { NodeId } from '@synod/core';
+import type { EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls } from '../machine/machine.js';
 
 /** Options of {@link Node.read}. */
@@ -16,6 +17,17 @@ export interface ReadOptions extends Omit<CallOptions, 'key'> {
 export interface WatchOptions {
   /** Ends the watch. */
   readonly signal?: AbortSignal;
+  /**
+   * The watch throws a `StaleError` when it cannot confirm that it is at most this many milliseconds out of date, as
+   * when it is cut off from the cluster. With `Infinity` it waits instead. Default 10 000.
+   */
+  readonly staleMs?: number;
+}
+
+/** Options of {@link Node.events}. */
+export interface EventOptions extends WatchOptions {
+  /** Position of the first event. */
+  readonly from: number;
 }
 
 /** One node of a cluster, with a copy of the state. */
@@ -33,6 +45,9 @@ export interface Node<State, Commands> {
    * Calls commands. Each call is sent to the current leader and takes effect once. It resolves after the command is
    * durable on a majority of nodes. When a call fails, check the error's `effect`: `none` means that the command never
    * takes effect, and `unknown` means that it may.
+   *
+   * The calls of one node are executed in the order in which they were made, also through changes of the leader. A call
+   * that fails does not stop later ones. If its effect is `unknown`, it is executed before them or never.
    */
   readonly commands: Calls<Commands>;
   /** Lists and changes the members of the cluster. */
@@ -56,10 +71,13 @@ export interface Node<State, Commands> {
 
   /**
    * Watches a part of the state. Yields the current value, and then the new value after each change. If the value
-   * changes several times before the consumer asks for the next one, only the latest value is yielded. The loop ends
-   * when the node is closed or the signal is aborted, and throws when the node has failed.
+   * changes several times before the consumer asks for the next one, only the latest value is yielded. The first
+   * value is linearizable, and the watch waits for it as long as there is no leader. The loop ends when the node is
+   * closed or the signal is aborted. It throws when the node has failed, and when the value may be out of date.
    *
-   * @param select - Returns the value to watch, as plain data, as for {@link Node.read}.
+   * @param select - Returns the value to watch, as plain data, as for {@link Node.read}. It runs again when a part of the
+   * state that it has read changes.
+   * @param options - Signal, and how old the value may be.
    *
    * @example
    * ```ts
@@ -67,6 +85,24 @@ export interface Node<State, Commands> {
    * ```
    */
   watch<Value>(select: (state: State) => Value, options?: WatchOptions): AsyncGenerator<Value, undefined>;
+
+  /**
+   * Yields every event of a log in the state, in order and without gaps, and then waits for new ones. The loop ends and
+   * throws like that of {@link Node.watch}. It also throws an error with the code `EVENTS_TRIMMED` when the next event has
+   * been deleted.
+   *
+   * @param select - Returns the log.
+   * @param options - First position, signal, and how long new events may go unnoticed.
+   *
+   * @example
+   * ```ts
+   * for await (const { position, event } of node.events((state) => state.orders, { from: 0 })) console.log(position, event);
+   * ```
+   */
+  events<Event>(
+    select: (state: State) => EventLog<Event>,
+    options: EventOptions,
+  ): AsyncGenerator<LoggedEvent<Event>, undefined>;
 
   /**
    * Transfers the leadership, for example before maintenance of the leader. Works on every node.

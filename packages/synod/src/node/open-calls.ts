@@ -1,17 +1,18 @@
 /**
  * Calls of this node that have no answer yet. All calls made in the same turn of the event loop are sent in one
- * request. A call is resent to the leader after an election, after a refusal, and when no answer arrives. Resending
- * stops when the call is applied on this node or times out.
+ * request. Requests can be lost, repeated and reordered, so each names the open call that must be executed before it,
+ * and the session skips a request that arrives too early. As in Go-Back-N, all open calls are then sent again, from the
+ * oldest: after a skipped or refused request, after an election, and when no answer arrives.
  */
 
 import { type Clock, type NodeId, SynodError } from '@synod/core';
-import { AbortedError, ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
+import { onAbort } from '@synod/core/internal';
+import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
 import type { Outcome } from '../machine/machine-state.js';
-import type { Answer } from '../machine/sessions.js';
-import type { CallSettings } from '../options.js';
+import { type Answer, outcomeOf, type Skipped } from '../machine/sessions.js';
 import { copyPlain } from '../state/plain-data.js';
 
 /** Functions that the calls need. */
@@ -33,21 +34,16 @@ export interface CallParts {
 }
 
 interface OpenCall {
-  readonly command: Command;
+  /** Its input is a promise while an asynchronous schema validates it. */
+  command: Command;
   /** Approximate size in memory, in bytes. */
-  readonly bytes: number;
+  bytes: number;
   readonly timeoutMs: number;
   readonly endMs: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: SynodError) => void;
   /** Attempts that may still take effect. */
   attempts: readonly number[];
-  /** Number of attempts so far. */
-  count: number;
-  /** Node to which the last attempt was sent; `undefined` if that attempt was refused. */
-  sentTo: NodeId | undefined;
-  /** Time at which the call is sent again. */
-  againMs: number;
   /** Stops listening to the caller's signal. */
   ignoreSignal: (() => void) | undefined;
 }
@@ -68,8 +64,11 @@ const batchCallsMax = 128;
 const batchBytesMax = 128 * 1024;
 /** Time between two checks of all calls, in milliseconds. */
 const checkMs = 50;
-/** Time after which a call is sent to the same leader again; it doubles with each attempt. In milliseconds. */
-const againMs = 500;
+/** Time after which the request to open a session is sent again, in milliseconds. */
+const openAgainMs = 500;
+/** Number of checks without any answer after which the calls are sent to the same leader again. It doubles each time. */
+const silentChecksMin = 20;
+const silentChecksMax = 160;
 /** Error codes for which a retry would not help. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
@@ -87,8 +86,16 @@ export class OpenCalls {
   /** No open call has a lower number. */
   #lowest = 1;
   #session: number | undefined;
-  /** Calls that are sent at the end of this turn. */
-  #unsent = new Set<number>();
+  /** Calls up to this number have been sent. */
+  #sent = 0;
+  /** Node to which the last request was sent. */
+  #sentTo: NodeId | undefined;
+  /** Whether a request was refused or skipped. Later ones would be skipped too, so none is sent until the next check. */
+  #isStalled = false;
+  /** Whether calls are sent at the end of this turn. */
+  #isPlanned = false;
+  #silentChecks = 0;
+  #silentChecksMax = silentChecksMin;
   /** Requests that were sent and not refused, by the number of the attempt. */
   readonly #batches = new Map<number, Batch>();
   /** Number of requests so far. */
@@ -107,38 +114,31 @@ export class OpenCalls {
   /**
    * Sends a command, and resolves with its result when it is applied on this node.
    *
-   * @param command - The command. Its input must not change afterwards.
+   * @param command - The command. Its input must not change afterwards. If the input is a promise, this call and all
+   * later ones wait for it.
    * @param timeoutMs - Time limit.
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+    const number = ++this.#last;
+    if (command.input instanceof Promise)
+      command.input
+        .then((input) => this.#validated(number, input))
+        .catch((error: SynodError) => this.#take(number)?.reject(error));
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const { name, input, key } = command;
-    if (input instanceof Promise) return this.#callWhenValid(name, input, { timeoutMs, signal, key });
     return new Promise((resolve, reject) => {
-      const bytes = callBytes + checkInputSize(command.name, command.input);
-      if (this.#bytes + bytes > openBytesMax)
-        throw new OverloadedError(
-          `${this.#calls.size} calls of ${this.#bytes} bytes are open: at most ${openBytesMax} bytes are allowed`,
-        );
-      this.#bytes += bytes;
-      const number = ++this.#last;
-      const endMs = this.#parts.clock.now() + timeoutMs;
       this.#calls.set(number, {
         command,
-        bytes,
+        bytes: this.#reserve(callBytes + checkInputSize(command.name, command.input)),
         timeoutMs,
-        endMs,
+        endMs: this.#parts.clock.now() + timeoutMs,
         resolve,
         reject,
         attempts: [],
-        count: 0,
-        sentTo: undefined,
-        againMs: 0,
-        ignoreSignal: signal === undefined ? undefined : this.#listen(number, signal),
+        ignoreSignal: signal === undefined ? undefined : onAbort(signal, () => this.#abort(number, signal)),
       });
       // A signal that is already aborted does not emit the `abort` event again.
       if (signal?.aborted === true) this.#abort(number, signal);
-      this.#send(number);
+      this.#planSend();
       this.#startTimer();
     });
   }
@@ -150,7 +150,7 @@ export class OpenCalls {
     // The session is opened even without calls, because it also tells the others which version this node has.
     if (this.#session === undefined) this.#open();
     this.#startTimer();
-    for (const [number, { sentTo }] of this.#calls) if (sentTo !== leader) this.#send(number);
+    this.#resend();
   }
 
   /** An attempt was refused. */
@@ -162,7 +162,7 @@ export class OpenCalls {
     for (const number of batch?.numbers ?? []) {
       const call = this.#calls.get(number);
       if (call === undefined) continue;
-      if (call.attempts.at(-1) === attempt) call.sentTo = undefined;
+      if (call.attempts.at(-1) === attempt) this.#isStalled = true;
       if (error.effect === 'none') call.attempts = call.attempts.filter((each) => each !== attempt);
       if (finalCodes.includes(error.code) && call.attempts.length === 0) this.#take(number)?.reject(error);
     }
@@ -172,17 +172,23 @@ export class OpenCalls {
   opened(token: string, session: number): void {
     if (token !== this.#parts.token || session === this.#session) return;
     this.#session = session;
-    for (const number of this.#calls.keys()) this.#send(number);
+    this.#resend();
   }
 
-  /** A call was applied. The outcome is `undefined` if its session was replaced. */
-  answered(session: number, number: number, outcome: Outcome | undefined): void {
+  /** A call was applied or skipped. */
+  answered(session: number, number: number, outcome: Outcome | Skipped): void {
     if (session !== this.#session) return;
-    if (outcome === undefined) {
+    if (outcome.type === 'early') {
+      this.#isStalled ||= this.#calls.size > 0;
+      return;
+    }
+    if (outcome.type === 'replaced') {
       this.#session = undefined;
       for (const [open, { attempts }] of this.#calls) if (attempts.length > 0) this.#endUnknown(open);
       return;
     }
+    this.#silentChecks = 0;
+    this.#silentChecksMax = silentChecksMin;
     const call = this.#take(number);
     if (outcome.type === 'failed') call?.reject(outcome.error);
     // Return a copy, because the original result is part of the replicated state.
@@ -200,12 +206,7 @@ export class OpenCalls {
     const answers = answersOf(session);
     for (const [number, { command }] of [...this.#calls]) {
       const answer = answers?.get(number);
-      if (answer === undefined) continue;
-      if ('result' in answer) this.answered(session, number, { type: 'done', result: answer.result });
-      else {
-        const message = `${command.name} failed; the error message is not available, because this node received the outcome in a snapshot`;
-        this.#take(number)?.reject(new SynodError({ code: answer.code, message }));
-      }
+      if (answer !== undefined) this.answered(session, number, outcomeOf(command.name, answer));
     }
   }
 
@@ -235,83 +236,86 @@ export class OpenCalls {
     }
   }
 
-  /** Submits a call after asynchronous input validation. The call's timeout and abort signal cover both steps. */
-  async #callWhenValid(
-    name: string,
-    valid: Promise<unknown>,
-    { timeoutMs, signal, key }: CallSettings,
-  ): Promise<unknown> {
-    const { clock } = this.#parts;
-    const endMs = clock.now() + timeoutMs;
-    let stop: () => void = () => undefined;
-    let abort: () => void = () => undefined;
-    const input = await new Promise((resolve, reject) => {
-      valid.then(resolve, reject);
-      stop = clock.after(timeoutMs, () =>
-        reject(new CallTimeoutError(`validation of ${name} did not finish within ${timeoutMs} ms`, 'none')),
-      );
-      abort = () => reject(new AbortedError(name, signal?.reason));
-      signal?.addEventListener('abort', abort);
-      if (signal?.aborted === true) abort();
-    }).finally(() => {
-      stop();
-      signal?.removeEventListener('abort', abort);
-    });
-    return await this.call({ name, input, key }, Math.ceil(endMs - clock.now()), signal);
+  #validated(number: number, input: unknown): void {
+    const call = this.#calls.get(number);
+    if (call === undefined) return;
+    call.bytes += this.#reserve(checkInputSize(call.command.name, input));
+    call.command = { ...call.command, input };
+    this.#planSend();
   }
 
-  /** Sends a call at the end of this turn, when all other calls of the turn have been made. */
-  #send(number: number): void {
-    if (this.#unsent.size === 0) process.nextTick(() => this.#sendAll());
-    this.#unsent.add(number);
+  #reserve(bytes: number): number {
+    if (this.#bytes + bytes > openBytesMax)
+      throw new OverloadedError(
+        `${this.#calls.size} calls of ${this.#bytes} bytes are open: at most ${openBytesMax} bytes are allowed`,
+      );
+    this.#bytes += bytes;
+    return bytes;
+  }
+
+  /** Sends all open calls again, from the oldest. */
+  #resend(): void {
+    this.#sent = 0;
+    this.#isStalled = false;
+    this.#silentChecks = 0;
+    this.#planSend();
+  }
+
+  /** Sends the unsent calls at the end of this turn, when all other calls of the turn have been made. */
+  #planSend(): void {
+    if (!this.#isPlanned) process.nextTick(() => this.#sendAll());
+    this.#isPlanned = true;
   }
 
   #sendAll(): void {
-    const numbers = [...this.#unsent].filter((number) => this.#calls.has(number));
-    this.#unsent = new Set();
-    if (numbers.length === 0) return;
+    this.#isPlanned = false;
+    if (this.#calls.size === 0) return;
     // Without a session, request one first. The pending calls are sent once it is open.
-    if (this.#session === undefined) this.#open();
-    else
-      for (let start = 0; start < numbers.length; start += batchCallsMax)
-        this.#sendBatch(this.#session, numbers.slice(start, start + batchCallsMax));
+    if (this.#session === undefined) return this.#open();
+    while (!this.#calls.has(this.#lowest)) this.#lowest++;
+    let batch: NumberedCommand[] = [];
+    for (let number = Math.max(this.#sent + 1, this.#lowest); number <= this.#last; number++) {
+      const command = this.#calls.get(number)?.command;
+      if (command === undefined) continue;
+      const { name, input, key, client } = command;
+      if (this.#isStalled || input instanceof Promise) break;
+      if (batch.push({ number, name, input, key, client }) < batchCallsMax) continue;
+      this.#sendBatch(this.#session, batch);
+      batch = [];
+    }
+    this.#sendBatch(this.#session, batch);
   }
 
-  #sendBatch(session: number, numbers: readonly number[]): void {
-    while (!this.#calls.has(this.#lowest)) this.#lowest++;
-    const open: OpenCall[] = [];
-    const calls: NumberedCommand[] = [];
-    for (const number of numbers) {
-      const call = this.#calls.get(number);
-      if (call === undefined) continue;
-      const { name, input, key } = call.command;
-      open.push(call);
-      calls.push({ number, name, input, key });
-    }
-    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, calls });
-    if (request.length > batchBytesMax && numbers.length > 1) {
-      const half = numbers.length >> 1;
-      this.#sendBatch(session, numbers.slice(0, half));
-      this.#sendBatch(session, numbers.slice(half));
+  #sendBatch(session: number, calls: readonly NumberedCommand[]): void {
+    const [first] = calls;
+    if (first === undefined || this.#isStalled) return;
+    let after = first.number - 1;
+    while (after >= this.#lowest && !this.#calls.has(after)) after--;
+    if (after < this.#lowest) after = 0;
+    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, calls });
+    if (request.length > batchBytesMax && calls.length > 1) {
+      const half = calls.length >> 1;
+      this.#sendBatch(session, calls.slice(0, half));
+      this.#sendBatch(session, calls.slice(half));
       return;
     }
     const attempt = ++this.#attempts;
+    const numbers = calls.map(({ number }) => number);
     // Record the batch before sending it, so that even an immediate refusal can be matched to the batch.
-    this.#batches.set(attempt, { numbers, open: open.length });
-    for (const call of open) call.attempts = [...call.attempts, attempt];
-    const sentTo = this.#parts.send(attempt, request);
-    const nowMs = this.#parts.clock.now();
-    for (const call of open) {
-      call.sentTo = sentTo;
-      call.againMs = nowMs + againMs * 2 ** Math.min(++call.count, 6);
+    this.#batches.set(attempt, { numbers, open: numbers.length });
+    for (const number of numbers) {
+      const call = this.#calls.get(number);
+      if (call !== undefined) call.attempts = [...call.attempts, attempt];
+      this.#sent = number;
     }
-    if (sentTo === undefined) this.refused(attempt, notSent);
+    this.#sentTo = this.#parts.send(attempt, request);
+    if (this.#sentTo === undefined) this.refused(attempt, notSent);
   }
 
   #open(): void {
     const nowMs = this.#parts.clock.now();
     if (nowMs < this.#openAgainMs) return;
-    this.#openAgainMs = nowMs + againMs;
+    this.#openAgainMs = nowMs + openAgainMs;
     const { id: node, token, version } = this.#parts;
     const sentTo = this.#parts.send(++this.#attempts, encodeRequest({ type: 'open', node, token, version }));
     if (sentTo === undefined) this.#openAgainMs = Number.NEGATIVE_INFINITY;
@@ -330,13 +334,19 @@ export class OpenCalls {
     const nowMs = this.#parts.clock.now();
     if (this.#session === undefined) this.#open();
     let reason: string | undefined;
-    for (const [number, call] of [...this.#calls]) {
-      if (nowMs >= call.endMs) {
-        reason ??= this.#parts.explain();
-        this.#timeOut(number, call, reason);
-      } else if (call.sentTo === undefined || (call.sentTo !== this.#parts.id && nowMs >= call.againMs))
-        this.#send(number);
+    for (const [number, call] of this.#calls) {
+      if (nowMs < call.endMs) continue;
+      reason ??= this.#parts.explain();
+      this.#timeOut(
+        number,
+        call,
+        call.command.input instanceof Promise ? 'its validation did not finish' : reason,
+      );
     }
+    // Requests to this node itself cannot be lost.
+    const isSilent = this.#sentTo !== this.#parts.id && ++this.#silentChecks >= this.#silentChecksMax;
+    if (isSilent) this.#silentChecksMax = Math.min(2 * this.#silentChecksMax, silentChecksMax);
+    if (isSilent || this.#isStalled) this.#resend();
   }
 
   #timeOut(number: number, { command, timeoutMs, attempts }: OpenCall, reason: string): void {
@@ -346,12 +356,6 @@ export class OpenCalls {
         ? new CallTimeoutError(`${end} and never takes effect: ${reason}`, 'none')
         : new CallTimeoutError(`${end}: it may or may not take effect. ${reason}`, 'unknown');
     this.#take(number)?.reject(error);
-  }
-
-  #listen(number: number, signal: AbortSignal): () => void {
-    const abort = () => this.#abort(number, signal);
-    signal.addEventListener('abort', abort);
-    return () => signal.removeEventListener('abort', abort);
   }
 
   #abort(number: number, signal: AbortSignal): void {
@@ -375,6 +379,8 @@ export class OpenCalls {
     this.#bytes -= call?.bytes ?? 0;
     if (this.#calls.size === 0) this.#onIdle?.();
     call?.ignoreSignal?.();
+    // Later calls may have waited for the validation of this one.
+    if (number > this.#sent) this.#planSend();
     for (const attempt of call?.attempts ?? []) {
       const batch = this.#batches.get(attempt);
       if (batch !== undefined && --batch.open === 0) this.#batches.delete(attempt);

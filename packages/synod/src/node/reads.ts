@@ -1,32 +1,40 @@
-/** Reads and watches of one node. */
+/** Reads, watches and event streams of one node. */
 import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodError } from '@synod/core';
-import { describeValue, parseFunction, parseKnown } from '@synod/core/internal';
+import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/internal';
 import { AbortedError, type Replica } from '@synod/replica';
+import { StaleError } from '../errors.js';
+import { type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
 import type { MachineState } from '../machine/machine-state.js';
-import { callTimeoutMs, parseSignal, parseTimeout } from '../options.js';
-import { encode } from '../state/codec.js';
-import type { ReadOptions, WatchOptions } from './node.js';
-
-/**
- * A value that a subscription has read, and its encoding. Encodings are compared to detect whether the value has
- * changed.
- */
-interface Selected<Value> {
-  readonly value: Value;
-  readonly bytes: Uint8Array;
-}
+import {
+  callTimeoutMs,
+  parsePosition,
+  parseSignal,
+  parseTimeout,
+  parseWatchOptions,
+  type WatchSettings,
+} from '../options.js';
+import type { EventOptions, ReadOptions, WatchOptions } from './node.js';
+import { type Pace, Queries, Query, type Selected } from './query.js';
 
 /** Time between two attempts to read while there is no leader, in milliseconds. */
 const readAgainMs = 25;
+/**
+ * A watch checks this many times per `staleMs` that the state is fresh. The state can be two such periods old when a
+ * check begins, and the rest of `staleMs` is the time limit of the check.
+ */
+const checksPerStaleMs = 10;
 
-/** Implements `Node.read` and `Node.watch`. */
+/** Implements `Node.read`, `Node.watch` and `Node.events`. */
 export class Reads {
   readonly #state: MachineState;
   readonly #running: () => Replica<unknown>;
   readonly #clock: Clock;
-  readonly #changes: ChangeSignal;
-  /** Cached view values, valid until the state changes. All clients share them. */
-  #views: Map<unknown, Selected<unknown>> | undefined;
+  readonly #defer: Defer;
+  readonly #queries: Queries;
+  /** The queries of the views that clients watch. Clients with the same view and input share one. */
+  readonly #views = new Map<string, Query>();
+  /** Functions that wake the waiting watches. */
+  readonly #sleepers = new Set<() => void>();
   #failure: SynodError | undefined;
   #isClosed = false;
 
@@ -39,7 +47,8 @@ export class Reads {
     this.#state = state;
     this.#running = running;
     this.#clock = clock;
-    this.#changes = new ChangeSignal(defer);
+    this.#defer = defer;
+    this.#queries = new Queries(state, clock);
   }
 
   async read<Value>(select: (state: never) => Value, options: ReadOptions = {}): Promise<Value> {
@@ -61,27 +70,148 @@ export class Reads {
     select: (state: never) => Value,
     options: WatchOptions = {},
   ): AsyncGenerator<Value, undefined> {
-    const { signal } = parseKnown(options, 'options', ['signal']);
-    parseFunction(select, 'the query');
-    return this.#watch(() => this.#select(select), parseSignal(signal));
+    const query = new Query(parseFunction(select, 'the query'));
+    // The body of the consumer's loop may change a variable that its query uses.
+    const yielding = () => this.#queries.outdateSoon(query);
+    const values = this.#watch(query, parseWatchOptions(options), { readyMs: 0 }, yielding);
+    return values as AsyncGenerator<Value, undefined>;
   }
 
-  /** Watches a view. All watchers of one view share its value. */
-  watchView(view: (state: never) => unknown, signal: AbortSignal): AsyncGenerator<unknown, undefined> {
-    return this.#watch(() => this.#selectView(view), signal);
+  events<Event>(
+    select: (state: never) => EventLog<Event>,
+    options: EventOptions,
+  ): AsyncGenerator<LoggedEvent<Event>, undefined> {
+    const settings = parseWatchOptions(options, ['from']);
+    const events = this.#events(parseFunction(select, 'the query'), parsePosition(options.from), settings);
+    return events as AsyncGenerator<LoggedEvent<Event>, undefined>;
+  }
+
+  /**
+   * Watches a view for a client, which checks by itself that this node is up to date.
+   *
+   * @param id - Identifies the view and its input.
+   * @param pace - Shared by all watches of the client.
+   */
+  async *watchView(
+    id: string,
+    select: (state: never) => unknown,
+    pace: Pace,
+    signal: AbortSignal,
+  ): AsyncGenerator<unknown, undefined> {
+    const query = this.#views.get(id) ?? new Query(select);
+    this.#views.set(id, query);
+    try {
+      yield* this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, pace);
+    } finally {
+      if (query.watches === 0) this.#views.delete(id);
+    }
   }
 
   /** Must be called when a command was applied or a snapshot restored. */
   changed(): void {
-    this.#views = undefined;
-    this.#changes.give();
+    this.#queries.applied();
   }
 
   /** Ends all watches, because the node is closed. If it has failed, they throw its error. */
   end(failure: SynodError | undefined): void {
     this.#isClosed = true;
     this.#failure = failure;
-    this.#changes.give();
+    for (const wake of this.#sleepers) wake();
+  }
+
+  async *#events(
+    select: (state: never) => unknown,
+    first: number,
+    settings: WatchSettings,
+  ): AsyncGenerator<LoggedEvent<unknown>, undefined> {
+    let from = first;
+    const query = new Query((state) => pageOf(select(state), from));
+    const pace = { readyMs: 0 };
+    for await (const page of this.#watch(query, settings, pace)) {
+      for (const logged of page as readonly LoggedEvent<unknown>[]) {
+        if (settings.signal?.aborted === true) return;
+        from++;
+        this.#queries.outdate(query);
+        yield logged;
+      }
+      // Each event is read only once, so a pause would save nothing.
+      pace.readyMs = 0;
+    }
+  }
+
+  async *#watch(
+    query: Query,
+    { signal, staleMs }: WatchSettings,
+    pace: Pace,
+    yielding?: () => void,
+  ): AsyncGenerator<unknown, undefined> {
+    const run = () => this.#queries.run(query, pace);
+    let last: Uint8Array | undefined;
+    query.watches++;
+    try {
+      while (!this.#isClosed && signal?.aborted !== true) {
+        const selected = await this.#check(run, last === undefined ? undefined : staleMs, signal);
+        if (selected === undefined) continue;
+        const checkMs = this.#clock.now() + staleMs / checksPerStaleMs;
+        const isNew =
+          last === undefined || (selected.bytes !== last && Buffer.compare(selected.bytes, last) !== 0);
+        last = selected.bytes;
+        if (isNew) {
+          yielding?.();
+          yield selected.value;
+        }
+        if (query.selected === selected) await this.#sleep(checkMs, signal, query);
+        await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
+      }
+      if (this.#failure !== undefined) throw this.#failure;
+    } finally {
+      if (--query.watches === 0) this.#queries.outdate(query);
+    }
+  }
+
+  /**
+   * Runs the query of a watch on a state that is fresh enough. Returns `undefined` if the watch should try again or end.
+   *
+   * @param staleMs - `undefined` for the first value, which is linearizable, and for which the watch waits without limit.
+   */
+  async #check(
+    run: () => Selected,
+    staleMs: number | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Selected | undefined> {
+    const periodMs = (staleMs ?? 0) / checksPerStaleMs;
+    const isLimited = staleMs !== undefined && Number.isFinite(staleMs);
+    const timeoutMs = isLimited ? staleMs - 2 * periodMs : callTimeoutMs;
+    const outcome = await this.#read(run, periodMs, timeoutMs, signal).catch((cause: unknown) => {
+      if (this.#isClosed || signal?.aborted === true) return undefined;
+      if (!isPassing(cause) && !(isSynodError(cause) && cause.code === 'TIMED_OUT')) throw cause;
+      if (isLimited) throw new StaleError(staleMs, this.#running().status().explanation, cause);
+      return undefined;
+    });
+    return outcome?.();
+  }
+
+  /** Waits until a time, or until a query is outdated. Closing the node and aborting the signal also end the wait. */
+  async #sleep(endMs: number, signal: AbortSignal | undefined, query?: Query): Promise<void> {
+    const delayMs = endMs - this.#clock.now();
+    // Without a delay, still wait for the end of the turn, so that all its changes count as one.
+    if (delayMs < 1 && query === undefined) return await new Promise((resolve) => this.#defer(resolve));
+    if (this.#isClosed || signal?.aborted === true) return;
+    await new Promise<void>((resolve) => {
+      const wake = () => {
+        stop?.();
+        ignoreSignal();
+        this.#sleepers.delete(wake);
+        query?.waiters.delete(wake);
+        resolve();
+      };
+      const stop = Number.isFinite(delayMs)
+        ? this.#clock.after(Math.max(1, Math.floor(delayMs)), wake)
+        : undefined;
+      const ignoreSignal = onAbort(signal, wake);
+      this.#sleepers.add(wake);
+      query?.waiters.add(wake);
+    });
   }
 
   /**
@@ -111,49 +241,6 @@ export class Reads {
       }
     }
   }
-
-  async *#watch<Value>(
-    query: () => Selected<Value>,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Value, undefined> {
-    const wake = () => this.#changes.give();
-    signal?.addEventListener('abort', wake);
-    try {
-      let last: Uint8Array | undefined;
-      while (!this.#isClosed && signal?.aborted !== true) {
-        // Get the promise before reading, so that a change during the read is not missed.
-        const change = this.#changes.next;
-        const staleMs = last === undefined ? 0 : Number.POSITIVE_INFINITY;
-        const outcome = await this.#read(query, staleMs, callTimeoutMs, signal).catch((error: unknown) => {
-          const isOver = isSynodError(error) && ['TIMED_OUT', 'ABORTED', 'CLOSED'].includes(error.code);
-          if (!isOver && !isPassing(error)) throw error;
-          return undefined;
-        });
-        if (outcome === undefined) continue;
-        const { value, bytes } = outcome();
-        if (last === undefined || Buffer.compare(bytes, last) !== 0) {
-          last = bytes;
-          yield value;
-        }
-        await change;
-      }
-      if (this.#failure !== undefined) throw this.#failure;
-    } finally {
-      signal?.removeEventListener('abort', wake);
-    }
-  }
-
-  #select<Value>(select: (state: never) => Value): Selected<Value> {
-    const value = this.#state.read(select);
-    return { value, bytes: encode(value) };
-  }
-
-  #selectView(view: (state: never) => unknown): Selected<unknown> {
-    this.#views ??= new Map();
-    const selected = this.#views.get(view) ?? this.#select(view);
-    this.#views.set(view, selected);
-    return selected;
-  }
 }
 
 function outcomeOf<Value>(query: () => Value): () => Value {
@@ -170,35 +257,4 @@ function outcomeOf<Value>(query: () => Value): () => Value {
 /** Returns whether an error is transient, such as the absence of a leader. */
 function isPassing(error: unknown): boolean {
   return isSynodError(error) && error.retryable && !['OVERLOADED', 'TIMED_OUT'].includes(error.code);
-}
-
-/** Wakes the readers that wait for a change of the state. All changes of one turn of the event loop count as one. */
-class ChangeSignal {
-  readonly #defer: Defer;
-  #next: Promise<void> | undefined;
-  #resolve: () => void = () => undefined;
-  #isPlanned = false;
-
-  constructor(defer: Defer) {
-    this.#defer = defer;
-  }
-
-  /** Resolves after the next change. */
-  get next(): Promise<void> {
-    this.#next ??= new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    return this.#next;
-  }
-
-  /** Reports a change. */
-  give(): void {
-    if (this.#next === undefined || this.#isPlanned) return;
-    this.#isPlanned = true;
-    this.#defer(() => {
-      this.#isPlanned = false;
-      this.#next = undefined;
-      this.#resolve();
-    });
-  }
 }

@@ -4,6 +4,7 @@
  */
 
 import { SynodError } from '@synod/core';
+import type { Container, Key } from './container.js';
 import type { StateTree } from './state-tree.js';
 
 /** Functions that drafts need from their transaction. */
@@ -14,11 +15,18 @@ export interface DraftOwner {
   view(value: unknown, depth: number): unknown;
   /** If the handler has modified its copy of a date or byte array in place, returns that copy. */
   changedCopy(value: unknown): object | undefined;
-  /** Throws if the state cannot be read any more. */
-  checkReadable(): void;
+  /**
+   * Must be called at each read of a container. Throws if the state cannot be read any more.
+   *
+   * @param key - The key that is read. Default: the read depends on the whole container.
+   */
+  checkReadable(container: Container, key?: Key): void;
   /** Throws if the state cannot be changed. */
   checkWritable(): void;
 }
+
+/** Is told what a query reads. The key is `undefined` if the query depends on the whole container. */
+export type ReadListener = (container: Container, key: Key) => void;
 
 /** The changes of one container. */
 export interface Edit {

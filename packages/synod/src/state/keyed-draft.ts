@@ -235,20 +235,21 @@ export class KeyedChanges implements Edit {
 
   /** Number of keys of a map or set. */
   get size(): number {
-    this.#owner.checkReadable();
+    this.#owner.checkReadable(this.#base);
     const base = this.#base;
     return (base instanceof Map || base instanceof Set ? base.size : 0) + this.#growth;
   }
 
   has(key: Key): boolean {
-    this.#owner.checkReadable();
-    return this.#has(copyScalar(key));
+    const stored = copyScalar(key);
+    this.#owner.checkReadable(this.#base, stored);
+    return this.#has(stored);
   }
 
   get(key: Key): unknown {
-    this.#owner.checkReadable();
+    this.#owner.checkReadable(this.#base, key);
     const value = this.#get(key);
-    return value === undefined ? this.#get(copyScalar(key)) : value;
+    return value === undefined && this.has(key) ? this.#get(copyScalar(key)) : value;
   }
 
   set(key: Key, value: unknown): void {
@@ -279,7 +280,7 @@ export class KeyedChanges implements Edit {
    * iteration.
    */
   *keys(): Generator<Key, undefined> {
-    this.#owner.checkReadable();
+    this.#owner.checkReadable(this.#base);
     for (const key of keysOf(this.#base)) {
       if (this.#values?.get(key) !== deleted && this.#moved?.has(key) !== true) yield key;
     }

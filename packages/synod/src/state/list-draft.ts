@@ -40,7 +40,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   }
 
   get(_target: unknown[], name: string | symbol, proxy: unknown): unknown {
-    this.#owner.checkReadable();
+    this.#owner.checkReadable(this.#base);
     if (name === 'length') return this.#list.length;
     const position = positionOf(name);
     if (position !== undefined) return this.#view(this.#list[position]);

@@ -1,6 +1,15 @@
 /** The state of a machine: a tree of plain data that can be written to a snapshot while it changes. */
 import { DecodeError, type StateMachineRestore } from '@synod/core';
-import { deleteKey, hasKey, isContainer, type Key, type Keyed, setKey, valueAt } from './container.js';
+import {
+  type Container,
+  deleteKey,
+  hasKey,
+  isContainer,
+  type Key,
+  type Keyed,
+  setKey,
+  valueAt,
+} from './container.js';
 import { Capture, StateReader, writeState } from './snapshot-format.js';
 
 /**
@@ -18,6 +27,9 @@ export class StateTree {
   #captures: readonly Capture[] = [];
   readonly #digest = new ChangeDigest();
 
+  /** Called at each change. The key is `undefined` if any part of the container may have changed. */
+  onChange: ((container: Container, key: Key) => void) | undefined;
+
   /** Digest of all changes. Equal on replicas that have applied the same commands. */
   get digest(): number {
     return this.#digest.value;
@@ -28,6 +40,7 @@ export class StateTree {
     this.#digest.changed(key, value);
     for (const capture of this.#captures) capture.keep(container, key, false);
     setKey(container, key, value);
+    this.onChange?.(container, key);
   }
 
   /** Deletes a key, if it exists. */
@@ -36,6 +49,7 @@ export class StateTree {
     this.#digest.deleted(key);
     for (const capture of this.#captures) capture.keep(container, key, true);
     deleteKey(container, key);
+    this.onChange?.(container, key);
   }
 
   /** Replaces all elements of an array. */
@@ -44,6 +58,7 @@ export class StateTree {
     for (const capture of this.#captures) capture.keepList(list);
     list.length = elements.length;
     for (let position = 0; position < elements.length; position++) list[position] = elements[position];
+    this.onChange?.(list, undefined);
   }
 
   /**

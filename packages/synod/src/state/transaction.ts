@@ -3,8 +3,8 @@
  * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
  * leaves no trace, not even in the order of keys.
  */
-import { type Container, isContainer, type Keyed } from './container.js';
-import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
+import { type Container, isContainer, type Key, type Keyed } from './container.js';
+import { type DraftOwner, type Edit, type ReadListener, StateAccessError } from './draft-owner.js';
 import { KeyedChanges, MapView, ObjectTraps, SetView, viewTraps } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 
@@ -23,10 +23,12 @@ export class Transaction implements DraftOwner {
   /** The handler's copies of dates and byte arrays, which cannot be wrapped in proxies. */
   #copies: Map<unknown, Date | Uint8Array> | undefined;
   readonly #isReadOnly: boolean;
+  readonly #onRead: ReadListener | undefined;
   #isOpen = true;
 
   /** @param isReadOnly - Whether writing throws. Default `false`. */
-  constructor(isReadOnly = false) {
+  constructor(isReadOnly = false, onRead?: ReadListener) {
+    this.#onRead = onRead;
     this.#isReadOnly = isReadOnly;
   }
 
@@ -49,7 +51,8 @@ export class Transaction implements DraftOwner {
     return isSame ? undefined : copy;
   }
 
-  checkReadable(): void {
+  checkReadable(container?: Container, key?: Key): void {
+    if (container !== undefined) this.#onRead?.(container, key);
     if (this.#isOpen) return;
     throw new StateAccessError(
       'the state was used after its handler had returned: return what you need from the handler instead of keeping a reference',
@@ -87,6 +90,7 @@ export class Transaction implements DraftOwner {
 
   #draft(base: Container, depth: number): Draft {
     const draft = draftOf(base, this, depth + 1);
+    if (Array.isArray(base)) this.checkReadable(base);
     this.#drafts.push(draft);
     if (this.#drafts.length === draftsListMax)
       this.#draftsByBase = new Map(this.#drafts.map((each) => [each.base, each]));

@@ -1,0 +1,242 @@
+/** The calls, reads, watches and event streams of a client. */
+import { compareBytes, type Effect, SynodError } from '@synod/core';
+import { onAbort, parseKnown } from '@synod/core/internal';
+import { CallTimeoutError, StaleError } from '../errors.js';
+import type { LoggedEvent } from '../machine/event-log.js';
+import { checkInputSize } from '../machine/input-size.js';
+import type { CallOptions } from '../machine/machine.js';
+import type { ReadOptions } from '../node/node.js';
+import { type CallSettings, parseCallOptions, type WatchSettings } from '../options.js';
+import { copyPlain } from '../state/plain-data.js';
+import { callTimeoutMsMax } from './client-messages.js';
+import type { ClientConnection, OpenRequest } from './connection.js';
+
+/** A view that is watched. */
+interface Subscription extends WatchSettings {
+  readonly view: string;
+  readonly input: unknown;
+}
+
+/** A watch asks this many times per `staleMs` whether its node is up to date, and throws if it never got a yes. */
+const pingsPerStaleMs = 5;
+
+/** Calls a command. */
+export async function call(
+  connection: ClientConnection,
+  command: string,
+  given: unknown,
+  options: CallOptions = {},
+): Promise<unknown> {
+  const settings = parseCallOptions(options, callTimeoutMsMax);
+  const { key, timeoutMs } = settings;
+  const { input, bytes } = parseInput(command, given);
+  const number = connection.nextNumber();
+  // Timers stop while a computer sleeps. A call that is repeated after its session has expired could run twice.
+  const lastMs = Date.now() + callTimeoutMsMax;
+  return await ask(connection, number, command, settings, {
+    bytes,
+    isCall: true,
+    message: (lowest) =>
+      Date.now() > lastMs
+        ? undefined
+        : [number, 'call', command, input, key, timeoutMs, connection.token, lowest],
+  });
+}
+
+/** Reads a view. */
+export async function read(
+  connection: ClientConnection,
+  view: string,
+  options: ReadOptions & { readonly input?: unknown } = {},
+): Promise<unknown> {
+  const {
+    input: given,
+    staleMs = 0,
+    ...limits
+  } = parseKnown(options, 'options', ['input', 'staleMs', 'timeoutMs', 'signal']);
+  const settings = parseCallOptions(limits, callTimeoutMsMax);
+  const { input, bytes } = parseInput(view, given);
+  const number = connection.nextNumber();
+  const message = () => [number, 'read', view, input, Number(staleMs), settings.timeoutMs] as const;
+  return await ask(connection, number, `the read of ${view}`, settings, { bytes, message, isCall: false });
+}
+
+/** Yields the events of a view. It asks for the next page only when the consumer has taken the last one. */
+export async function* events(
+  connection: ClientConnection,
+  subscription: Subscription,
+  first: number,
+): AsyncGenerator<LoggedEvent<unknown>, undefined> {
+  for (let from = first; ; ) {
+    let page: readonly LoggedEvent<unknown>[] = [];
+    for await (const value of watch(connection, subscription, { from, isContinued: from > first })) {
+      page = value as typeof page;
+      if (page.length > 0) break;
+    }
+    if (page.length === 0) return;
+    for (const logged of page) {
+      if (subscription.signal?.aborted === true) return;
+      from++;
+      yield logged;
+    }
+  }
+}
+
+/**
+ * Watches a view.
+ *
+ * @param page - For an event log: the position, and whether the consumer has received earlier events.
+ */
+export async function* watch(
+  connection: ClientConnection,
+  { view, input, signal, staleMs }: Subscription,
+  page?: { readonly from: number; readonly isContinued: boolean },
+): AsyncGenerator<unknown, undefined> {
+  const number = connection.nextNumber();
+  let wake: () => void = () => undefined;
+  let newest: { readonly value: unknown } | undefined;
+  let last: Uint8Array | undefined;
+  let failure: SynodError | undefined;
+  const end = () => wake();
+  connection.request(number, {
+    bytes: undefined,
+    isCall: false,
+    message: () =>
+      page === undefined ? [number, 'watch', view, input] : [number, 'watch', view, input, page.from],
+    received: (value, answer) => {
+      // Skip duplicates: after a reconnect, the node sends the newest value again.
+      if (last !== undefined && compareBytes(answer, last) === 0) return;
+      if (last === undefined) freshness.reset();
+      last = answer;
+      newest = { value };
+      wake();
+    },
+    failed: (error) => {
+      failure = error;
+      wake();
+    },
+    sent: 0,
+  });
+  const freshness = new Freshness(connection, staleMs, end);
+  const ignoreSignal = onAbort(signal, end);
+  try {
+    while (signal?.aborted !== true && !connection.isClosed) {
+      if (failure !== undefined) throw failure;
+      if (freshness.isStale && (last !== undefined || page?.isContinued === true))
+        throw new StaleError(staleMs, connection.problem);
+      if (newest === undefined) {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+        continue;
+      }
+      const { value } = newest;
+      newest = undefined;
+      yield value;
+    }
+  } finally {
+    freshness.stop();
+    ignoreSignal();
+    connection.end(number, false);
+  }
+}
+
+/**
+ * Copies and checks an input before it is sent. The node would respond to invalid input by closing the connection, and
+ * would do so again at every retry.
+ */
+export function parseInput(
+  name: string,
+  given: unknown,
+): { readonly input: unknown; readonly bytes: number } {
+  const input = copyPlain(given, `the input of ${name}`);
+  return { input, bytes: checkInputSize(name, input) };
+}
+
+/** Sends a request that has one answer. */
+function ask(
+  connection: ClientConnection,
+  number: number,
+  subject: string,
+  { timeoutMs, signal }: CallSettings,
+  { bytes, message, isCall }: Pick<OpenRequest, 'bytes' | 'message' | 'isCall'>,
+): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const settle = (isAnswered: boolean) => {
+      clearTimeout(timer);
+      ignoreSignal();
+      connection.end(number, isAnswered);
+    };
+    const giveUp = (errorOf: (effect: Effect) => SynodError) => {
+      settle(false);
+      reject(errorOf(isCall && request.sent > 0 ? 'unknown' : 'none'));
+    };
+    const abort = () =>
+      giveUp(
+        (effect) =>
+          new SynodError({ code: 'ABORTED', message: `${subject} was aborted by its caller`, effect }),
+      );
+    const timeOut = () => {
+      const text = `${subject} was not answered within ${timeoutMs} ms: ${connection.problem}`;
+      giveUp((effect) => new CallTimeoutError(text, effect));
+    };
+    const timer = setTimeout(timeOut, timeoutMs);
+    const request: OpenRequest = {
+      bytes,
+      message,
+      isCall,
+      received: (value) => {
+        settle(true);
+        resolve(value);
+      },
+      failed: (error) => {
+        settle(true);
+        reject(error);
+      },
+      sent: 0,
+    };
+    const ignoreSignal = onAbort(signal, abort);
+    if (signal?.aborted === true) return abort();
+    connection.request(number, request);
+  });
+}
+
+/**
+ * Finds out whether a watch may be out of date. It counts pings instead of time, so that the slow timers of a background
+ * tab do not end a watch whose node answers.
+ */
+class Freshness {
+  readonly #connection: ClientConnection;
+  readonly #timer: ReturnType<typeof setInterval> | undefined;
+  #confirmations = 0;
+  /** Number of periods since the last confirmation. */
+  #periods = 0;
+
+  /** @param checked - Called after each period. */
+  constructor(connection: ClientConnection, staleMs: number, checked: () => void) {
+    this.#connection = connection;
+    this.reset();
+    if (!Number.isFinite(staleMs)) return;
+    this.#timer = setInterval(() => {
+      if (this.#confirmations !== connection.confirmations) this.reset();
+      this.#periods++;
+      if (connection.isClosed) this.stop();
+      connection.ping();
+      checked();
+    }, staleMs / pingsPerStaleMs);
+  }
+
+  get isStale(): boolean {
+    return this.#periods >= pingsPerStaleMs && this.#confirmations === this.#connection.confirmations;
+  }
+
+  /** Notes that the watch is up to date now. */
+  reset(): void {
+    this.#confirmations = this.#connection.confirmations;
+    this.#periods = 0;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+}

@@ -1,0 +1,262 @@
+/** The connection of one client, as its node sees it: answers its calls and reads, and serves its watches. */
+import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import { isSynodError, SynodError } from '@synod/core';
+import { describeThrown, describeValue, parseInteger } from '@synod/core/internal';
+import type { WebSocket } from 'ws';
+import type { ClientShares } from '../machine/client-shares.js';
+import { pageOf } from '../machine/event-log.js';
+import { checkDecodedSize } from '../machine/input-size.js';
+import type { Machine } from '../machine/machine.js';
+import { validateInput } from '../machine/validate-input.js';
+import type { OpenCalls } from '../node/open-calls.js';
+import type { Reads } from '../node/reads.js';
+import { parseKey, parsePosition, parseTimeout } from '../options.js';
+import { encode } from '../state/codec.js';
+import { checkExtensions } from './check-extensions.js';
+import {
+  type CallMessage,
+  type ClientMessage,
+  callTimeoutMsMax,
+  decodeMessage,
+  encodeMessage,
+  type ReadMessage,
+  type ServerMessage,
+  type WatchMessage,
+} from './client-messages.js';
+
+/** The parts of a node that serve clients. */
+export interface ServedNode {
+  readonly machine: Machine<unknown, unknown>;
+  readonly calls: OpenCalls;
+  readonly reads: Reads;
+}
+
+/** A view of the machine. */
+export type View = (state: never, input: unknown) => unknown;
+
+/** What all clients of a node share. */
+export interface Offer {
+  readonly node: ServedNode;
+  readonly commands: ReadonlyMap<string, unknown>;
+  readonly views: ReadonlyMap<string, View>;
+  /** Memory for the inputs of open requests. */
+  readonly inputs: ClientShares<ServedClient>;
+}
+
+/** Maximum number of open calls, reads and subscriptions of one client. */
+const openMax = 1000;
+/** Memory that an unsent message needs besides its content, in bytes. */
+const messageBytes = 1024;
+/** Error codes that a node returns while it shuts down. The client retries the call on another connection. */
+const closingCodes: readonly string[] = ['CLOSED', 'OUTCOME_UNKNOWN'];
+/** The read that answers a ping. Pings that arrive at about the same time share one message to the leader. */
+const pingRead = { staleMs: 100, timeoutMs: 2000 };
+
+/** One connected client. */
+export class ServedClient {
+  readonly #socket: WebSocket;
+  readonly #offer: Offer;
+  /** Open calls and subscriptions by number. */
+  readonly #open = new Map<number, AbortController>();
+  readonly #countUnsent: (bytes: number) => void;
+  /** Calls are submitted in the order of their arrival, even if their validation is asynchronous. */
+  readonly #calls = new Turns();
+  /** Views are read one after the other, so that other clients get their turns. */
+  readonly #reads = new Turns();
+  readonly #pace = { readyMs: 0 };
+  /** The token of the first call. A connection cannot get further shares of memory by changing it. */
+  #token: string | undefined;
+  #isAnsweringPing = false;
+  #isAlive = true;
+  #isClosed = false;
+  /** Size of the responses that have not been written to the network yet, in bytes. */
+  unsentBytes = 0;
+
+  constructor(socket: WebSocket, offer: Offer, countUnsent: (bytes: number) => void) {
+    this.#countUnsent = countUnsent;
+    this.#socket = socket;
+    this.#offer = offer;
+    socket.on('message', (data) => this.#receive(data as Buffer));
+    socket.on('ping', (data) => void this.#write(data.length, (done) => socket.pong(data, false, done)));
+    socket.on('pong', () => {
+      this.#isAlive = true;
+    });
+    // The socket closes itself after an error.
+    socket.on('error', () => undefined);
+    socket.on('close', () => this.close());
+  }
+
+  /** Closes the connection if the last ping was not answered. */
+  ping(): void {
+    if (!this.#isAlive) return this.#socket.terminate();
+    this.#isAlive = false;
+    this.#socket.ping();
+  }
+
+  close(): void {
+    this.#count(-this.unsentBytes);
+    this.#isClosed = true;
+    this.#socket.terminate();
+    for (const abort of this.#open.values()) abort.abort();
+  }
+
+  #receive(data: Buffer): void {
+    if (this.#socket.readyState !== this.#socket.OPEN) return;
+    let message: ClientMessage;
+    try {
+      checkExtensions(data);
+      message = decodeMessage<ClientMessage>(data);
+    } catch {
+      return this.#socket.close(1007, 'malformed message');
+    }
+    const [number, type] = message;
+    if (type === 'end') return this.#open.get(number)?.abort();
+    if (type === 'ping') return void this.#answerPing(number);
+    if (this.#open.has(number) || !['call', 'read', 'watch'].includes(type))
+      return this.#socket.close(1007, 'malformed message');
+    const abort = new AbortController();
+    this.#open.set(number, abort);
+    this.#answer(message, abort.signal)
+      .catch((error: unknown) => this.#fail(number, error))
+      .catch(() => undefined)
+      .finally(() => this.#open.delete(number));
+  }
+
+  async #answerPing(number: number): Promise<void> {
+    if (this.#isAnsweringPing) return;
+    this.#isAnsweringPing = true;
+    const isCurrent = await this.#offer.node.reads.read(() => true, pingRead).catch(() => false);
+    this.#isAnsweringPing = false;
+    await this.#send([number, 'value', isCurrent]);
+  }
+
+  async #answer(message: CallMessage | ReadMessage | WatchMessage, signal: AbortSignal): Promise<void> {
+    const { commands, views, inputs } = this.#offer;
+    const [, type, name, input] = message;
+    if (type === 'call' && !commands.has(name)) throw notOffered('command', name, commands);
+    if (type !== 'call' && !views.has(name)) throw notOffered('view', name, views);
+    const bytes = checkDecodedSize(name, input);
+    if (this.#open.size > openMax || !inputs.fits(this, bytes)) throw overloaded;
+    inputs.add(this, bytes);
+    try {
+      if (type === 'call') await this.#call(message, signal);
+      else if (type === 'read') await this.#read(message, signal);
+      else await this.#watch(message, signal);
+    } finally {
+      inputs.add(this, -bytes);
+    }
+  }
+
+  async #call(message: CallMessage, signal: AbortSignal): Promise<void> {
+    const [number, , name, given, givenKey, givenTimeoutMs, token = crypto.randomUUID(), lowest = 1] =
+      message;
+    const { machine, calls } = this.#offer.node;
+    const key = givenKey === undefined ? undefined : parseKey(givenKey);
+    const timeoutMs = parseTimeout(givenTimeoutMs, callTimeoutMsMax);
+    this.#token ??= parseKey(token);
+    const client = {
+      token: this.#token,
+      number: parseInteger(number, 'the number of the call', 1),
+      lowest: parseInteger(lowest, 'the number of the oldest call', 1, number),
+    };
+    // Validation is awaited here and not by the node, where it would hold up the calls of other clients.
+    const valid = validInput(machine.schemas, name, given, signal);
+    valid.catch(() => undefined);
+    const { result } = await this.#calls.take(async () => ({
+      result: calls.call({ name, input: await valid, key, client }, timeoutMs, signal),
+    }));
+    await this.#send([number, 'value', await result]);
+  }
+
+  async #read([number, , name, given, staleMs, timeoutMs]: ReadMessage, signal: AbortSignal): Promise<void> {
+    const { reads, machine } = this.#offer.node;
+    const input = await validInput(machine.viewSchemas, name, given, signal);
+    const view = this.#offer.views.get(name);
+    // Wait until the state is fresh enough. Any later state is too.
+    await reads.read(() => undefined, { staleMs, timeoutMs, signal });
+    await this.#reads.take(async () => {
+      const options = { staleMs: Number.POSITIVE_INFINITY, signal };
+      await this.#send([number, 'value', await reads.read((state) => view?.(state, input), options)]);
+      await setImmediate();
+    });
+  }
+
+  async #watch([number, , name, given, from]: WatchMessage, signal: AbortSignal): Promise<void> {
+    const { reads, machine } = this.#offer.node;
+    const input = await validInput(machine.viewSchemas, name, given, signal);
+    const view = this.#offer.views.get(name);
+    if (from !== undefined) parsePosition(from);
+    const select = (state: never) =>
+      from === undefined ? view?.(state, input) : pageOf(view?.(state, input), from);
+    const id = Buffer.from(encode([name, input, from])).toString('latin1');
+    // The next value is read only after this one was written to the network, so a slow client skips values.
+    for await (const value of reads.watchView(id, select, this.#pace, signal)) {
+      await this.#send([number, 'value', value]);
+      if (from !== undefined && Array.isArray(value) && value.length > 0) return;
+    }
+  }
+
+  async #fail(number: number, error: unknown): Promise<void> {
+    if (isSynodError(error) && closingCodes.includes(error.code)) return this.#socket.close(1012);
+    const { code, message, effect, retryable } = isSynodError(error)
+      ? error
+      : new SynodError({ code: 'FAILED', message: describeThrown(error) });
+    await this.#send([number, 'error', code, message, effect === 'unknown', retryable]);
+  }
+
+  async #send(message: ServerMessage): Promise<void> {
+    if (this.#isClosed) return;
+    const bytes = encodeMessage(message);
+    await this.#write(bytes.length, (done) => this.#socket.send(bytes, done));
+  }
+
+  /** Resolves when a frame has been written to the network, or the connection is lost. */
+  async #write(length: number, write: (done: () => void) => void): Promise<void> {
+    this.#count(length + messageBytes);
+    await new Promise<void>(write);
+    this.#count(-length - messageBytes);
+  }
+
+  #count(bytes: number): void {
+    if (this.#isClosed) return;
+    this.unsentBytes += bytes;
+    this.#countUnsent(bytes);
+  }
+}
+
+/** Runs asynchronous tasks one after the other. */
+class Turns {
+  #last: Promise<unknown> = Promise.resolve();
+
+  take<Value>(task: () => Promise<Value>): Promise<Value> {
+    const done = this.#last.then(task);
+    const ignore = () => undefined;
+    this.#last = done.then(ignore, ignore);
+    return done;
+  }
+}
+
+/** Validates an input. If the request is aborted, an asynchronous schema is not awaited any longer. */
+async function validInput(
+  schemas: Readonly<Record<string, unknown>>,
+  name: string,
+  given: unknown,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const valid = validateInput({ schemas }, name, given);
+  if (!(valid instanceof Promise)) return valid;
+  return await Promise.race([valid, once(signal, 'abort').then(() => signal.throwIfAborted())]);
+}
+
+const overloaded = new SynodError({
+  code: 'OVERLOADED',
+  message: `this client has ${openMax} open requests, or their inputs exceed its share of the node's memory: wait until some are answered`,
+  retryable: true,
+});
+
+function notOffered(what: string, name: string, offered: ReadonlyMap<string, unknown>): SynodError {
+  const names = [...offered.keys()].join(', ') || 'none';
+  const message = `the ${what} ${describeValue(name)} is not offered to clients: clients may use ${names}`;
+  return new SynodError({ code: 'NOT_OFFERED', message });
+}
