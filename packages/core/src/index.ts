@@ -40,6 +40,7 @@ export type {
   SnapshotWriter,
   StorageSpace,
 } from './contracts/durable.js';
+export { DurableState } from './contracts/durable-state.js';
 export type { FileHandle, FileSystem } from './contracts/file-system.js';
 export type { StateMachine, StateMachineRestore } from './contracts/state-machine.js';
 export type {

@@ -21,8 +21,9 @@
  * older file, for one of its own records (for the same reason, RocksDB's recyclable log has the log number in each
  * record). Later versions of the format will keep this 16-byte header.
  */
+
 import { type ByteWriter, InvalidArgumentError } from '@synod/core';
-import { isBytes, parseBytes, parseInteger } from '@synod/core/internal';
+import { isBytes, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */
@@ -269,7 +270,11 @@ export function payloadOf(bytes: Uint8Array, start: number): Uint8Array {
  * @throws InvalidArgumentError when one is out of range.
  */
 export function checkExpectation(expectation: FrameExpectation): void {
-  const { frameBytesMax, salt } = expectation;
+  const { frameBytesMax, salt } = parseObject(expectation, 'expectation');
+  // The loop keeps the call, which allocates, off the path of every frame.
+  for (const name in expectation)
+    if (name !== 'frameBytesMax' && name !== 'salt')
+      parseKnown(expectation, 'expectation', ['frameBytesMax', 'salt']);
   parseInteger(frameBytesMax, 'frameBytesMax', frameOverheadBytes, frameOverheadBytes + wordMax);
   if (salt !== undefined) parseInteger(salt, 'salt', 0, wordMax);
 }

@@ -6,7 +6,7 @@
  * @packageDocumentation
  */
 
-export type { LeaseBound } from '@synod/core/engine-parts';
+export type { Founders, LeaseBound, StartOptions } from '@synod/core/engine-parts';
 export { ballotOf, formatBallot, isBallot, nextBallot, ordinalOf, roundMax, roundOf } from './ballot.js';
 export { multiPaxosMessageCodec } from './multi-paxos/codec.js';
 export {
@@ -58,6 +58,7 @@ export type {
   SynodOptions,
   SynodOutcome,
   SynodSave,
+  SynodStart,
   SynodStatus,
 } from './synod/synod-node.js';
 export { SynodNode } from './synod/synod-node.js';

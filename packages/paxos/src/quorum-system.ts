@@ -6,8 +6,9 @@
  *
  * Every rule is reduced to one of three shapes, whose votes can be counted without building a set.
  */
+
 import { InvalidArgumentError, majority, type NodeId, SynodError, type VoteResult } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseArray, parseChoice, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import { disjointByWeight, type QuorumShape, reached, voteResult } from './quorum-shape.js';
 
 /** A rule that defines the quorums of a group. */
@@ -41,6 +42,15 @@ export type QuorumRule =
       readonly phase1: readonly (readonly NodeId[])[];
       readonly phase2: readonly (readonly NodeId[])[];
     };
+
+const ruleTypes = ['majority', 'sizes', 'weighted', 'grid', 'listed'] as const;
+const ruleFields = {
+  majority: [],
+  sizes: ['phase1', 'phase2'],
+  weighted: ['weights', 'phase1', 'phase2'],
+  grid: ['rows'],
+  listed: ['phase1', 'phase2'],
+};
 
 /** Maximum sum of the weights of a group. */
 export const weightMax = 100_000;
@@ -93,7 +103,8 @@ export class QuorumSystem {
    * @throws {@link DisjointQuorumsError} when two quorums of different phases are disjoint.
    */
   constructor(voters: readonly NodeId[], rule: QuorumRule = { type: 'majority' }) {
-    if (voters.length === 0) throw new InvalidArgumentError('there are no voters: at least one is required');
+    if (parseArray(voters, 'voters').length === 0)
+      throw new InvalidArgumentError('there are no voters: at least one is required');
     this.voters = voters;
     this.#positions = positionsOf(voters, 'the voters');
     const shapes = shapesOf(rule, voters, this.#positions);
@@ -173,6 +184,8 @@ function positionsOf(ids: readonly NodeId[], where: string): Positions {
 }
 
 function shapesOf(rule: QuorumRule, voters: readonly NodeId[], positions: Positions): Shapes {
+  const type = parseChoice(parseObject(rule, 'quorums').type, 'quorums.type', ruleTypes);
+  parseKnown(rule, 'quorums', ['type', ...ruleFields[type]]);
   switch (rule.type) {
     case 'majority': {
       const needed = majority(voters.length);

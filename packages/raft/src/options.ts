@@ -1,18 +1,12 @@
 /** Engine options: the options shared by all engines, plus Raft's message limits. */
-import type { EngineStart } from '@synod/core';
 import {
   resolveLogAndLeadership,
   resolveTiming,
   type SharedLimits,
   type SharedSettings,
+  type StartOptions,
 } from '@synod/core/engine-parts';
-import {
-  entryDataBytesMax,
-  parseChoice,
-  parseInteger,
-  parseNodeId,
-  resolveSizes,
-} from '@synod/core/internal';
+import { entryDataBytesMax, parseChoice, parseInteger, resolveSizes } from '@synod/core/internal';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
 export interface RaftLimits extends SharedLimits {
@@ -28,8 +22,15 @@ export interface RaftLimits extends SharedLimits {
   readonly appendsInFlightMax?: number;
 }
 
-/** Options of `createRaftEngine`: the node, its recovered state, and its limits. */
-export interface RaftOptions extends EngineStart, RaftLimits {}
+/** Options of `createRaftEngine`. Only `id` and `members` are required. */
+export type RaftOptions = StartOptions & RaftLimits;
+
+/** Names of the options that only this engine has. */
+export const ownOptionNames: readonly (keyof RaftLimits)[] = [
+  'preVote',
+  'appendBytesMax',
+  'appendsInFlightMax',
+];
 
 /** Validated limits with all defaults applied. */
 export type RaftSettings = SharedSettings &
@@ -44,8 +45,6 @@ const mebibyte = 1024 * 1024;
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: RaftOptions): RaftSettings {
-  parseNodeId(options.id, 'id');
-  parseInteger(options.group, 'group', 0, 0xffffffff);
   const { electionSpreadTicks } = options;
   const { electionTicks, heartbeatTicks } = resolveTiming(options);
   const { batchBytesMax, ...sizes } = resolveSizes(

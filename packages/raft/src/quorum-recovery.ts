@@ -2,6 +2,7 @@
  * Recovery of a group that has permanently lost so many voters that it cannot elect a leader. Recovery breaks the rule
  * that a majority makes every decision, so it is a tool for operators; an engine never uses it by itself.
  */
+
 import {
   type DurableWrite,
   type EngineStart,
@@ -15,7 +16,7 @@ import {
   nextMembership,
 } from '@synod/core';
 import { encodeMembership } from '@synod/core/engine-parts';
-import { parseNodeId } from '@synod/core/internal';
+import { parseArray, parseKnown, parseNodeId, parseObject } from '@synod/core/internal';
 import { createState, type RaftState, takeSave } from './state.js';
 
 /** Input of {@link recoverQuorum}: the node, the content of its storage, and the surviving nodes. */
@@ -71,12 +72,15 @@ export interface QuorumRecovery {
  * ```
  */
 export function recoverQuorum(options: QuorumRecoveryOptions): QuorumRecovery {
-  const { id, recovered, survivors } = options;
-  if (recovered.hardState === undefined)
+  const names = ['id', 'group', 'membership', 'recovered', 'survivors'];
+  const { survivors, ...start } = parseKnown(options, 'options', names);
+  const { id, recovered } = start;
+  parseArray(survivors, 'survivors');
+  if (parseObject(recovered, 'recovered').hardState === undefined)
     throw new InvalidArgumentError(
       `the storage of ${id} contains no data of the group: use the storage of another survivor`,
     );
-  const state = createState({ ...options, seed: 0 });
+  const state = createState({ ...start, seed: 0 });
   const before = state.membership;
   checkSurvivors(id, before, survivors);
   const after = nextMembership(before, votersAmong(before, survivors));

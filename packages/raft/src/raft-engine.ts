@@ -3,6 +3,7 @@
  * function that handles it; these functions are in the other files, grouped by subject. The rules about terms (Raft
  * §5.1) are applied first.
  */
+
 import {
   type ConsensusEngine,
   type Effects,
@@ -20,6 +21,8 @@ import {
 } from '@synod/core';
 import {
   type CheckpointFormat,
+  checkInput,
+  checkReceivedBytes,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -88,14 +91,12 @@ import {
  *
  * @param options - The node, its recovered state, and its limits.
  * @returns The engine, as a follower.
- * @throws InvalidArgumentError when an option is out of range; DecodeError or InvariantViolation when the recovered
+ * @throws InvalidArgumentError when an option is unknown or out of range; DecodeError or InvariantViolation when the recovered
  *   state is inconsistent.
  *
  * @example A cluster with one node, without a runtime.
  * ```ts
- * const engine = createRaftEngine({
- *   id: 'n1', group: 0, seed: 1, membership: createMembership(['n1']), recovered: { discarded: logStart, entries: [] },
- * });
+ * const engine = createRaftEngine({ id: 'n1', members: ['n1'] });
  * engine.step({ type: 'campaign' });
  * engine.step({ type: 'propose', commands: [{ proposal: 1, data: encodeUtf8('hello') }] });
  * const save = engine.takeEffects()?.save;
@@ -152,6 +153,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
 
   step(input: EngineInput<RaftMessage>): void {
     const state = this.#state;
+    checkInput(input);
     switch (input.type) {
       case 'tick':
         return tick(state, input.missed ?? 0);
@@ -289,6 +291,8 @@ function snapshotSaved(state: RaftState, meta: SnapshotMeta): void {
 }
 
 function receive(state: RaftState, message: RaftMessage): void {
+  if (message.type === 'appendEntries')
+    for (const { data } of message.entries) checkReceivedBytes(data, 'raftMessageCodec');
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (!isAccepted(state, message)) return ignore(state, message, 'its sender is not a member of the group');

@@ -2,6 +2,7 @@
  * The complete state of one Raft node, and the changes that every role makes to it: adopting a term, changing role,
  * reporting events. The rest of this package consists of functions that operate on this state.
  */
+
 import {
   checkMembership,
   type DurableWrite,
@@ -26,13 +27,14 @@ import {
   ReadBarriers,
   refuseRead,
   resetElectionClock,
+  resolveStart,
   type Transfer,
 } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/internal';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
 import { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';
-import { type RaftOptions, type RaftSettings, resolveOptions } from './options.js';
+import { ownOptionNames, type RaftOptions, type RaftSettings, resolveOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
 
 /**
@@ -118,8 +120,8 @@ export interface RaftState {
 
 /** Creates the state of a node from its options and its recovered storage. */
 export function createState(options: RaftOptions): RaftState {
+  const { id, group, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
   const settings = resolveOptions(options);
-  const { recovered } = options;
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const snapshot = recovered.snapshot;
   const log = new RaftLog(recovered.discarded, recovered.entries);
@@ -139,7 +141,7 @@ export function createState(options: RaftOptions): RaftState {
   invariant(commitIndex <= log.lastIndex, `recovered commit index ${commitIndex} must be within the log`);
   const memberships = new Memberships({
     index: covered,
-    membership: snapshot?.membership ?? checkMembership(options.membership),
+    membership: snapshot?.membership ?? checkMembership(founders),
   });
   for (let index = covered + 1; index <= log.lastIndex; index++) {
     const entry = log.entryAt(index);
@@ -147,17 +149,17 @@ export function createState(options: RaftOptions): RaftState {
   }
   const { membership } = memberships.latest;
   const state: RaftState = {
-    id: options.id,
-    group: options.group,
+    id,
+    group,
     settings,
-    random: new Random(options.seed),
+    random: new Random(seed),
     startNumber: hardState.startNumber + 1,
     dataLoss: undefined,
     startNumberDurable: false,
     memberships,
     membership,
     quorum: new MajorityQuorum(membership),
-    peers: peersIn(membership, options.id),
+    peers: peersIn(membership, id),
     role: 'follower',
     term: Math.max(hardState.term, log.lastTerm),
     votedFor: hardState.term >= log.lastTerm ? hardState.votedFor : undefined,

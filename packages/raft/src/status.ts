@@ -1,4 +1,5 @@
 /** Status of the engine for operators, and its fingerprint for the explorer and trace hashes. */
+
 import {
   type EngineStatus,
   type Fingerprint,
@@ -9,8 +10,8 @@ import {
   type NodeId,
   type PeerProgress,
 } from '@synod/core';
-import { leaseStatus } from '@synod/core/engine-parts';
-import { type RaftState, wasRemoved } from './state.js';
+import { explainPassive, leaseStatus } from '@synod/core/engine-parts';
+import type { RaftState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */
 export function statusOf(state: RaftState): EngineStatus {
@@ -72,10 +73,7 @@ function explain(state: RaftState): string {
     }
     case 'follower':
     case 'learner':
-      if (state.leader !== undefined) return `follows ${state.leader}`;
-      if (wasRemoved(state))
-        return `was removed: it is not in the membership that was committed at index ${state.notMemberAt}`;
-      return `knows no leader; may campaign in ${state.electionTimeout - state.electionElapsed} ticks`;
+      return explainPassive(state);
   }
 }
 

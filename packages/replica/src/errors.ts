@@ -24,7 +24,10 @@ export class NotLeaderError extends SynodError {
    */
   constructor(reason: string, leader: NodeId | undefined) {
     const code = leader === undefined ? 'NO_LEADER' : 'NOT_LEADER';
-    const advice = leader === undefined ? 'try again soon' : `send the request to the leader, ${leader}`;
+    const advice =
+      leader === undefined
+        ? 'try again soon, or try another member'
+        : `send the request to the leader, ${leader}`;
     super({ code, message: `${reason}: ${advice}`, retryable: true });
     this.leader = leader;
   }

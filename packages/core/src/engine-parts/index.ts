@@ -7,6 +7,7 @@
 
 export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
 export { type CheckpointFormat, readCheckpoint, writeCheckpoint } from './checkpoint.js';
+export { checkInput, checkMessage, checkReceivedBytes } from './inputs.js';
 export {
   isBoundByLease,
   Lease,
@@ -39,6 +40,7 @@ export { Outbox } from './outbox.js';
 export { type FollowerReader, ReadBarriers, type ReadBatch, type Reader } from './read-barriers.js';
 export {
   type EngineView,
+  explainPassive,
   type LeaderView,
   leaderHint,
   readByLeader,
@@ -48,6 +50,7 @@ export {
   refuseRead,
   tickForwardedReads,
 } from './requests.js';
+export { type Founders, resolveFounders, resolveStart, type StartOptions } from './start.js';
 export {
   abortTransfer,
   endTransfer,

@@ -1,4 +1,5 @@
 /** Options that all engines have: timing and limits, with their ranges, defaults and reasons. */
+import { parseKnown } from '../checks/arguments.js';
 import type { EngineTiming } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import { parseInteger } from '../ids.js';
@@ -149,7 +150,14 @@ export function resolveLogAndLeadership(
     lease:
       lease === undefined
         ? undefined
-        : { driftTicks: parseInteger(lease.driftTicks, 'lease.driftTicks', 2, electionTicks - 1) },
+        : {
+            driftTicks: parseInteger(
+              parseKnown(lease, 'lease', ['driftTicks']).driftTicks,
+              'lease.driftTicks',
+              2,
+              electionTicks - 1,
+            ),
+          },
   };
 }
 

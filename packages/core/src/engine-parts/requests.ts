@@ -4,7 +4,10 @@
  */
 import type { ReadContext, Refusal } from '../engine/engine.js';
 import type { Role } from '../engine/events.js';
+import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
+import type { Memberships } from './memberships.js';
+import type { ElectionTimer } from './options.js';
 import type { Outbox } from './outbox.js';
 import type { ReadBarriers } from './read-barriers.js';
 
@@ -14,6 +17,9 @@ export interface LeaderView {
   readonly role: Role;
   /** The known leader; `undefined` if there is none. */
   readonly leader: NodeId | undefined;
+  readonly memberships: Memberships;
+  /** Index of a committed membership without this node, as a peer reported it; 0 or absent if none did. */
+  readonly notMemberAt?: LogIndex;
 }
 
 /** The part of an engine's state that is needed to answer or refuse requests. */
@@ -36,7 +42,33 @@ export function leaderHint({ id, leader }: LeaderView): { readonly leader?: Node
 /** Returns the refusal of a request that only a leader can handle. */
 export function reasonNotLeader(state: LeaderView): Pick<Refusal, 'code' | 'reason'> {
   const hint = state.leader === undefined ? 'no leader is known' : `${state.leader} leads`;
-  return { code: leaderCode(state), reason: `this node is a ${state.role}: ${hint}` };
+  const standing = explainAbsence(state) ?? `is a ${state.role}`;
+  return { code: leaderCode(state), reason: `this node ${standing}: ${hint}` };
+}
+
+/** Says what a follower or learner is doing, for its status. */
+export function explainPassive(state: LeaderView & ElectionTimer): string {
+  const absence = explainAbsence(state);
+  if (state.leader !== undefined)
+    return `follows ${state.leader}${absence === undefined ? '' : `, but ${absence}`}`;
+  if (absence !== undefined) return absence;
+  if (state.role === 'learner') return 'knows no leader, and does not campaign because it is not a voter';
+  return `knows no leader; may campaign in ${state.electionTimeout - state.electionElapsed} ticks`;
+}
+
+/** Says why this node is not a member. Returns `undefined` for a member, and while its removal may still be undone. */
+function explainAbsence({ id, role, memberships, notMemberAt = 0 }: LeaderView): string | undefined {
+  const removedAt = (index: LogIndex) =>
+    `was removed from the group (it is not in the membership of index ${index})`;
+  const isIn = ({ members, outgoingVoters }: Membership) =>
+    members.some((member) => member.id === id) || outgoingVoters.includes(id);
+  const { latest, known } = memberships;
+  if (notMemberAt > 0 && notMemberAt >= latest.index) return removedAt(notMemberAt);
+  if (role !== 'learner' || isIn(latest.membership)) return undefined;
+  const wasMember = known.some(({ membership }) => isIn(membership));
+  return wasMember
+    ? removedAt(latest.index)
+    : 'is not a member of the group (it was removed, or is not added yet)';
 }
 
 /** Refuses a read, with the known leader as a hint. */
@@ -55,6 +87,7 @@ export function refuseExcessRead(state: EngineView, context: ReadContext, pendin
 export function readByLeader(state: EngineView, context: ReadContext): void {
   if (state.role === 'leader') state.reads.waiting.push({ type: 'local', context });
   else if (state.leader !== undefined) state.reads.unforwarded.push(context);
+  else if (explainAbsence(state) !== undefined) refuseRead(state, context, reasonNotLeader(state).reason);
   else refuseRead(state, context, 'no leader is known that could confirm that the read is up to date');
 }
 

@@ -8,6 +8,7 @@
  * index or a Paxos slot.
  */
 
+import { parseFunctions, parseKnown } from '../checks/arguments.js';
 import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import type { Fingerprint, FingerprintView } from '../encoding/fingerprint.js';
@@ -263,6 +264,8 @@ export interface ConsensusEngine<Message extends EngineMessage> {
    * Processes one input. The engine has no other source of input. Never blocks, and never throws because of a peer's
    * message.
    *
+   * @throws {@link InvalidArgumentError} when the input is malformed, for example a message whose bytes went through
+   * JSON. The state is unchanged.
    * @throws {@link InvariantViolation} when the caller broke the contract or the engine has a bug: the node must stop.
    */
   step(input: EngineInput<Message>): void;
@@ -360,6 +363,8 @@ export function wrapEngine<Message extends EngineMessage>(
   engine: ConsensusEngine<Message>,
   overrides: Partial<Pick<ConsensusEngine<Message>, 'step' | 'takeEffects'>>,
 ): ConsensusEngine<Message> {
+  parseFunctions(engine, 'engine', ['step', 'takeEffects', 'status', 'clone', 'fingerprint']);
+  parseKnown(overrides, 'overrides', ['step', 'takeEffects']);
   return {
     kind: engine.kind,
     id: engine.id,

@@ -54,7 +54,7 @@ export const membersMax = 1023;
  * ```
  */
 export function createMembership(voters: readonly NodeId[]): Membership {
-  const members = voters.map(
+  const members = parseArray(voters, 'voters').map(
     (id, position): Member => ({ id: parseNodeId(id, 'voter'), ordinal: position + 1, role: 'voter' }),
   );
   return checkMembership({ members, outgoingVoters: [] });

@@ -7,7 +7,6 @@ import { describeValue } from '../checks/describe-value.js';
 import type { Defer } from '../contracts/clock.js';
 import type {
   DurableWrite,
-  GroupIdentity,
   GroupStorage,
   IncarnationRegister,
   NodeIdentity,
@@ -17,17 +16,10 @@ import type {
   SnapshotReader,
   SnapshotWriter,
 } from '../contracts/durable.js';
-import { type Entry, entryBytes } from '../engine/entry.js';
+import { DurableState } from '../contracts/durable-state.js';
+import { entryBytes } from '../engine/entry.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
-import {
-  type GroupId,
-  type Incarnation,
-  isIncarnation,
-  type LogIndex,
-  type LogPosition,
-  logStart,
-  type NodeId,
-} from '../ids.js';
+import { type GroupId, type Incarnation, isIncarnation, type NodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
 
 /** Size of a write in addition to its entries and hard state. */
@@ -61,11 +53,7 @@ interface Disk {
 }
 
 interface GroupDisk {
-  hardState: Uint8Array | undefined;
-  identity: GroupIdentity | undefined;
-  discarded: LogPosition;
-  /** Ascending by index, possibly with gaps. */
-  entries: Entry[];
+  readonly state: DurableState;
   snapshot: { readonly meta: SnapshotMeta; readonly bytes: Uint8Array } | undefined;
 }
 
@@ -125,13 +113,7 @@ export class MemoryNodeStorage implements NodeStorage {
     if (storage === undefined) {
       let disk = this.#disk.groups.get(group);
       if (disk === undefined) {
-        disk = {
-          hardState: undefined,
-          identity: undefined,
-          discarded: logStart,
-          entries: [],
-          snapshot: undefined,
-        };
+        disk = { state: new DurableState(), snapshot: undefined };
         this.#disk.groups.set(group, disk);
       }
       storage = new MemoryGroupStorage(group, disk, this.#syncer, this.writeBytesMax);
@@ -296,15 +278,7 @@ class MemoryGroupStorage implements GroupStorage {
   }
 
   recover(): RecoveredState {
-    const { hardState, discarded, entries, snapshot, identity } = this.#disk;
-    return {
-      ...(hardState === undefined ? {} : { hardState: hardState.slice() }),
-      discarded,
-      // Proposal numbers are only valid until the process restarts.
-      entries: entries.map(({ index, term, kind, data }) => ({ index, term, kind, data })),
-      ...(snapshot === undefined ? {} : { snapshot: snapshot.meta }),
-      ...(identity === undefined ? {} : { identity }),
-    };
+    return this.#disk.state.recover();
   }
 
   save(write: DurableWrite): Promise<void> {
@@ -315,7 +289,7 @@ class MemoryGroupStorage implements GroupStorage {
       );
     }
     return this.#syncer.submit(() => {
-      applyWrite(this.#disk, write);
+      this.#disk.state.apply(write);
       this.#syncer.saves++;
       this.#syncer.entries += write.entries.length;
     });
@@ -347,36 +321,6 @@ function writeBytes({ entries, hardState }: DurableWrite): number {
 }
 
 /** Applies the fields of a write in the order that {@link DurableWrite} specifies. */
-function applyWrite(disk: GroupDisk, write: DurableWrite): void {
-  if (write.discardThrough !== undefined && write.discardThrough.index > disk.discarded.index) {
-    disk.discarded = write.discardThrough;
-    disk.entries = disk.entries.slice(positionOf(disk.entries, write.discardThrough.index + 1));
-  }
-  if (write.truncateFrom !== undefined) disk.entries.length = positionOf(disk.entries, write.truncateFrom);
-  for (const entry of write.entries) {
-    const position = positionOf(disk.entries, entry.index);
-    if (disk.entries[position]?.index === entry.index) disk.entries[position] = entry;
-    else if (position === disk.entries.length) disk.entries.push(entry);
-    else disk.entries.splice(position, 0, entry);
-  }
-  if (write.hardState !== undefined) disk.hardState = new Uint8Array(write.hardState);
-  if (write.identity !== undefined) disk.identity = write.identity;
-}
-
-/** Returns the array position of the first entry with at least this index. */
-function positionOf(entries: readonly Entry[], index: LogIndex): number {
-  const last = entries.at(-1);
-  if (last === undefined || last.index < index) return entries.length;
-  let low = 0;
-  let high = entries.length - 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((entries[middle]?.index ?? 0) < index) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 class MemorySnapshotWriter implements SnapshotWriter {
   readonly #meta: SnapshotMeta;
   readonly #disk: GroupDisk;
@@ -410,6 +354,7 @@ class MemorySnapshotWriter implements SnapshotWriter {
     this.#chunks = [];
     return this.#syncer.submit(() => {
       this.#disk.snapshot = { meta: this.#meta, bytes };
+      this.#disk.state.snapshot = this.#meta;
     });
   }
 

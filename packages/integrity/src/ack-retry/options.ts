@@ -1,6 +1,6 @@
 /** Options of senders and receivers, with their ranges and validation. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseInteger, parseNumber, parseObject } from '@synod/core/internal';
+import { describeValue, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
 import type { RetryBudgetOptions, TimeoutBounds } from './retransmission.js';
 import type { SegmentLimits } from './segment-codec.js';
 
@@ -150,12 +150,19 @@ export interface ReceiverSettings extends Required<DeliveryLimits>, SegmentLimit
   readonly selective: boolean;
 }
 
+const sharedNames = ['epoch', 'restored', 'blockBytesMax', 'windowBlocks', 'windowBytes', 'rangesMax'];
+const senderNames = [
+  ...['seed', 'firstSequence', 'inFlightBlocks', 'reorderBlocks', 'reorderBlocksMax', 'retryBudget'],
+  ...['initialTimeoutMs', 'timeoutMinMs', 'timeoutMaxMs', 'clockGranularityMs', 'jitter', 'deadAfterMs'],
+];
+const receiverNames = ['acknowledgeEvery', 'acknowledgeDelayMs', 'ordered', 'selective'];
+
 const numberMax = 2 ** 52;
 const windowBlocksMax = 2 ** 20;
 
 /** Checks the options of a sender and fills in the defaults. */
 export function parseSenderOptions(options: SenderOptions): SenderSettings {
-  parseObject(options, 'options');
+  parseKnown(options, 'options', [...sharedNames, ...senderNames]);
   const limits = parseLimits(options);
   const epoch = parseEpoch(options.epoch, options.restored?.epoch);
   const { windowBlocks } = limits;
@@ -197,14 +204,14 @@ export function parseSenderOptions(options: SenderOptions): SenderSettings {
 
 /** Checks the options of a receiver and fills in the defaults. */
 export function parseReceiverOptions(options: ReceiverOptions): ReceiverSettings {
-  parseObject(options, 'options');
+  parseKnown(options, 'options', [...sharedNames, ...receiverNames]);
   return {
     ...parseLimits(options),
     epoch: parseEpoch(options.epoch, options.restored?.epoch),
     acknowledgeEvery: parseInteger(options.acknowledgeEvery ?? 8, 'acknowledgeEvery', 1, windowBlocksMax),
     acknowledgeDelayMs: parseInteger(options.acknowledgeDelayMs ?? 25, 'acknowledgeDelayMs', 0, 10_000),
-    ordered: options.ordered ?? true,
-    selective: options.selective ?? true,
+    ordered: parseChoice(options.ordered ?? true, 'ordered', [true, false]),
+    selective: parseChoice(options.selective ?? true, 'selective', [true, false]),
   };
 }
 
@@ -239,6 +246,7 @@ function parseEpoch(given: number, restored: number | undefined): number {
 }
 
 function parseBudget(options: RetryBudgetOptions, windowBlocks: number): Required<RetryBudgetOptions> {
+  parseKnown(options, 'retryBudget', ['perBlock', 'perSecond', 'burst']);
   return {
     perBlock: parseNumber(options.perBlock ?? 1, 'retryBudget.perBlock', 0, 100),
     perSecond: parseNumber(options.perSecond ?? 10, 'retryBudget.perSecond', 0.001, 1_000_000),

@@ -2,6 +2,7 @@
  * The engine, with one method for input (`step`) and one for output (`takeEffects`). It dispatches each input to the
  * function that handles it; these functions are in the other files, grouped by subject.
  */
+
 import {
   type ConsensusEngine,
   type DurableWrite,
@@ -18,6 +19,8 @@ import {
 } from '@synod/core';
 import {
   type CheckpointFormat,
+  checkInput,
+  checkReceivedBytes,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -82,14 +85,12 @@ import { advanceTransfer, stepDownAndTransfer, tickTransfer, transferLeadership 
  *
  * @param options - The node, its recovered state, and its limits.
  * @returns The engine, as a follower.
- * @throws InvalidArgumentError when an option is out of range; DecodeError or InvariantViolation when the recovered
+ * @throws InvalidArgumentError when an option is unknown or out of range; DecodeError or InvariantViolation when the recovered
  *   state is inconsistent.
  *
  * @example A cluster with one node, without a runtime.
  * ```ts
- * const engine = createMultiPaxosEngine({
- *   id: 'n1', group: 0, seed: 1, membership: createMembership(['n1']), recovered: { discarded: logStart, entries: [] },
- * });
+ * const engine = createMultiPaxosEngine({ id: 'n1', members: ['n1'] });
  * engine.step({ type: 'campaign' });
  * engine.step({ type: 'propose', commands: [{ proposal: 1, data: encodeUtf8('hello') }] });
  * const save = engine.takeEffects()?.save;
@@ -146,6 +147,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
 
   step(input: EngineInput<MultiPaxosMessage>): void {
     const state = this.#state;
+    checkInput(input);
     switch (input.type) {
       case 'tick':
         return tick(state, input.missed ?? 0);
@@ -311,6 +313,7 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
 }
 
 function receive(state: PaxosState, message: MultiPaxosMessage): void {
+  checkValues(message);
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (message.ballot !== 0 && (!isBallot(message.ballot) || roundOf(message.ballot) > roundMax / 2))
@@ -354,6 +357,14 @@ function receive(state: PaxosState, message: MultiPaxosMessage): void {
     default:
       return unreachable(message);
   }
+}
+
+function checkValues(message: MultiPaxosMessage): void {
+  const codec = 'multiPaxosMessageCodec';
+  if (message.type === 'accept' || message.type === 'learned')
+    for (const { data } of message.entries) checkReceivedBytes(data, codec);
+  else if (message.type === 'promise')
+    for (const { entry } of message.votes) checkReceivedBytes(entry.data, codec);
 }
 
 /** Handles votes and heartbeat answers. They count only if this node is the leader and they carry its ballot. */

@@ -1,12 +1,12 @@
 /** Engine options: the options shared by all engines, plus the limits and quorums of Multi-Paxos. */
-import type { EngineStart } from '@synod/core';
 import {
   resolveLogAndLeadership,
   resolveTiming,
   type SharedLimits,
   type SharedSettings,
+  type StartOptions,
 } from '@synod/core/engine-parts';
-import { entryDataBytesMax, parseInteger, parseNodeId, resolveSizes } from '@synod/core/internal';
+import { entryDataBytesMax, parseInteger, resolveSizes } from '@synod/core/internal';
 import type { QuorumRule } from '../quorum-system.js';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
@@ -24,8 +24,16 @@ export interface MultiPaxosLimits extends SharedLimits {
   readonly quorums?: QuorumRule;
 }
 
-/** Options of `createMultiPaxosEngine`: the node, its recovered state, and its limits. */
-export interface MultiPaxosOptions extends EngineStart, MultiPaxosLimits {}
+/** Options of `createMultiPaxosEngine`. Only `id` and `members` are required. */
+export type MultiPaxosOptions = StartOptions & MultiPaxosLimits;
+
+/** Names of the options that only this engine has. */
+export const ownOptionNames: readonly (keyof MultiPaxosLimits)[] = [
+  'acceptBytesMax',
+  'acceptsInFlightMax',
+  'windowSlotsMax',
+  'quorums',
+];
 
 /** Validated limits with all defaults applied. */
 export type MultiPaxosSettings = SharedSettings &
@@ -46,8 +54,6 @@ const mebibyte = 1024 * 1024;
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: MultiPaxosOptions): MultiPaxosSettings {
-  parseNodeId(options.id, 'id');
-  parseInteger(options.group, 'group', 0, 0xffffffff);
   const { electionSpreadTicks } = options;
   const { electionTicks, heartbeatTicks } = resolveTiming(options);
   const { batchBytesMax, ...sizes } = resolveSizes(

@@ -1,9 +1,16 @@
 /** Creates the state of a node from its options and recovered storage. Also clones states. */
+
 import { checkMembership, Random } from '@synod/core';
-import { Memberships, Outbox, ReadBarriers, resetElectionClock } from '@synod/core/engine-parts';
+import {
+  Memberships,
+  Outbox,
+  ReadBarriers,
+  resetElectionClock,
+  resolveStart,
+} from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/internal';
 import { blankHardState, decodeHardState } from './hard-state.js';
-import { type MultiPaxosOptions, resolveOptions } from './options.js';
+import { type MultiPaxosOptions, ownOptionNames, resolveOptions } from './options.js';
 import { QuorumReads } from './quorum-rounds.js';
 import { blankProposer, membershipInEffect, passiveRole } from './roles.js';
 import { SlotRanges } from './slot-ranges.js';
@@ -12,8 +19,8 @@ import type { PaxosState } from './state.js';
 
 /** Creates the state of a node from its options and its recovered storage. */
 export function createState(options: MultiPaxosOptions): PaxosState {
+  const { id, group, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
   const settings = resolveOptions(options);
-  const { recovered } = options;
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const { snapshot } = recovered;
   const slots = new Slots(recovered.discarded, recovered.entries, hardState.votesAgain);
@@ -25,18 +32,18 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const commitIndex = Math.max(covered, hardState.decided);
   const memberships = new Memberships({
     index: covered,
-    membership: snapshot?.membership ?? checkMembership(options.membership),
+    membership: snapshot?.membership ?? checkMembership(founders),
   });
   const state: PaxosState = {
-    id: options.id,
-    group: options.group,
+    id,
+    group,
     settings,
-    random: new Random(options.seed),
+    random: new Random(seed),
     startNumber: hardState.startNumber + 1,
     dataLoss: undefined,
     startNumberDurable: false,
     memberships,
-    ...membershipInEffect({ memberships, settings, id: options.id }),
+    ...membershipInEffect({ memberships, settings, id }),
     role: 'follower',
     promised: hardState.promised,
     highestSeen: recovered.entries.reduce(

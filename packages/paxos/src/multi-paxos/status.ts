@@ -1,4 +1,5 @@
 /** Status of the engine for operators, and its fingerprint for the explorer and trace hashes. */
+
 import {
   type EngineStatus,
   type Fingerprint,
@@ -8,7 +9,7 @@ import {
   type NodeId,
   type PeerProgress,
 } from '@synod/core';
-import { leaseStatus } from '@synod/core/engine-parts';
+import { explainPassive, leaseStatus } from '@synod/core/engine-parts';
 import { pendingReads } from './reads.js';
 import type { PaxosState } from './state.js';
 
@@ -73,8 +74,7 @@ function explain(state: PaxosState): string {
     }
     case 'follower':
     case 'learner':
-      if (state.leader !== undefined) return `follows ${state.leader}`;
-      return `knows no leader; may campaign in ${state.electionTimeout - state.electionElapsed} ticks`;
+      return explainPassive(state);
   }
 }
 

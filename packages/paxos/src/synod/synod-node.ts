@@ -7,18 +7,27 @@
  */
 
 import {
+  checkMembership,
   type Fingerprint,
   FingerprintBuilder,
   type FingerprintView,
   InvalidArgumentError,
   type Member,
-  type Membership,
   type NodeId,
   Random,
   type Term,
   votersOf,
 } from '@synod/core';
-import { invariant, parseInteger, parseNodeId, unreachable } from '@synod/core/internal';
+import { checkMessage, checkReceivedBytes, type Founders, resolveFounders } from '@synod/core/engine-parts';
+import {
+  invariant,
+  parseBytes,
+  parseInteger,
+  parseKnown,
+  parseNodeId,
+  parseObject,
+  unreachable,
+} from '@synod/core/internal';
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';
@@ -112,17 +121,18 @@ export interface SynodLimits {
 }
 
 /** Options of a Synod node: its id, members, recovered state and limits. */
-export interface SynodOptions extends SynodLimits {
+export type SynodOptions = Founders & SynodStart & SynodLimits;
+
+/** Which node a Synod node is, and what it starts from. Voters are acceptors; every member may propose and learn. */
+export interface SynodStart {
   /** Id of this node. It must be a member. */
   readonly id: NodeId;
-  /** The members, the same on every node. Voters are acceptors; every member may propose and learn. */
-  readonly membership: Membership;
   /** The quorum rule, the same on every node. Default: majorities in both phases. */
   readonly quorums?: QuorumRule;
   /** The last durable record of this node. Omit it only for a node that has never saved one. */
   readonly recovered?: Uint8Array;
-  /** Random seed for this node's backoff. It must differ between nodes. */
-  readonly seed: number | string;
+  /** Random seed for this node's backoff. It must differ between nodes. Default: the id. */
+  readonly seed?: number | string;
 }
 
 /** Validated limits with all defaults applied. */
@@ -133,7 +143,11 @@ type SynodSettings = Required<SynodLimits>;
  *
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
-function resolveOptions(options: Omit<SynodOptions, 'recovered'>): SynodSettings {
+function resolveOptions(options: SynodOptions): SynodSettings {
+  parseKnown(options, 'options', [
+    ...['id', 'members', 'membership', 'quorums', 'recovered', 'seed'],
+    ...['resendTicks', 'backOffTicks', 'backOffTicksMax', 'valueBytesMax'],
+  ]);
   parseNodeId(options.id, 'id');
   const backOffTicks = parseInteger(options.backOffTicks ?? 2, 'backOffTicks', 1, 100_000);
   return {
@@ -166,7 +180,7 @@ interface Parts {
  *
  * @example A Synod with one node, without a runtime.
  * ```ts
- * const node = new SynodNode({ id: 'a', membership: createMembership(['a']), seed: 1 });
+ * const node = new SynodNode({ id: 'a', members: ['a'] });
  * node.step({ type: 'propose', value: Uint8Array.of(7) });
  * for (let effects = node.takeEffects(); effects !== undefined; effects = node.takeEffects()) {
  *   // ... make effects.save durable here, and only then:
@@ -201,20 +215,24 @@ export class SynodNode {
    * @throws DecodeError when the recovered bytes are not a Synod record.
    */
   constructor(options: SynodOptions) {
+    this.#settings = resolveOptions(options);
     this.id = options.id;
     this.#options = options;
-    this.#settings = resolveOptions(options);
-    this.#quorums = new QuorumSystem(votersOf(options.membership), options.quorums);
-    this.#ordinals = new Map(options.membership.members.map(({ id, ordinal }) => [id, ordinal]));
+    const membership = checkMembership(resolveFounders(options));
+    this.#quorums = new QuorumSystem(votersOf(membership), options.quorums);
+    this.#ordinals = new Map(membership.members.map(({ id, ordinal }) => [id, ordinal]));
     if (!this.#ordinals.has(options.id)) {
       throw new InvalidArgumentError(
         `node ${options.id} is not a member: add it to the membership, as a learner if it must not vote`,
       );
     }
-    const record = options.recovered === undefined ? undefined : decodeSynodRecord(options.recovered);
+    const record =
+      options.recovered === undefined
+        ? undefined
+        : decodeSynodRecord(parseBytes(options.recovered, 'recovered'));
     this.#parts = {
       acceptor: new Acceptor(record?.promised, record?.vote),
-      proposer: new Proposer(this.#settings, new Random(options.seed)),
+      proposer: new Proposer(this.#settings, new Random(options.seed ?? options.id)),
       learner: new Learner(),
     };
     this.#decided = record?.decided;
@@ -224,13 +242,15 @@ export class SynodNode {
   /**
    * Handles one input. The state changes only through this method. Messages from peers never make it throw.
    *
-   * @throws InvalidArgumentError when a proposed value is longer than `valueBytesMax`. The state is unchanged.
+   * @throws InvalidArgumentError when a value is not a `Uint8Array`, or a proposed value is longer than
+   * `valueBytesMax`. The state is unchanged.
    * @throws InvariantViolation when the caller violated the contract: the node must stop.
    */
   step(input: SynodInput): void {
+    parseObject(input, 'input');
     switch (input.type) {
       case 'propose':
-        return this.#propose(input.value);
+        return this.#propose(parseBytes(input.value, 'value'));
       case 'learn':
         return this.#learn();
       case 'receive':
@@ -365,6 +385,9 @@ export class SynodNode {
   }
 
   #receive(message: SynodMessage): void {
+    checkMessage(message);
+    const carrier = message.type === 'promise' ? message.vote : message;
+    if (carrier !== undefined && 'value' in carrier) checkReceivedBytes(carrier.value, 'synodMessageCodec');
     invariant(
       message.to === this.id,
       `a message passed to ${this.id} must be addressed to it, not to ${message.to}`,

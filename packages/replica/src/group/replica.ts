@@ -376,6 +376,7 @@ export interface Replica<Result> {
   /**
    * Stops the replica: refuses calls that were not passed to the engine, waits for the saves in flight, and ends all
    * other calls with {@link OutcomeUnknownError} or {@link ClosedError}. The host and its other groups continue.
+   * Afterwards `openGroup` can open the group again, so the host keeps its log in memory.
    */
   close(): Promise<void>;
 }

@@ -2,6 +2,7 @@
  * One node of a cluster: runs its ticks, admits its peers, tracks its own admission, and contains the replicas of its
  * groups.
  */
+
 import {
   ByteReader,
   type Clock,
@@ -70,6 +71,7 @@ import {
   type StateMessage,
 } from './host-payload.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
+import { ReopenableStorage } from './reopenable-storage.js';
 
 /**
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
@@ -147,6 +149,7 @@ class Host implements ReplicaHost, TransportHandler {
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
   #reportedVoters: Voters = { ids: [], index: 0 };
   #state: HostStatus['state'] = 'running';
+  readonly #groupStorages = new Map<GroupId, ReopenableStorage>();
   #failure: SynodError | undefined;
   #isAdmitting = false;
   #closing: Promise<void> | undefined;
@@ -236,7 +239,8 @@ class Host implements ReplicaHost, TransportHandler {
     const settings = resolveLimits(options.limits ?? {}, externalLimits);
     const limits = engineLimits(settings, externalLimits);
     const stateMachine = new CheckedStateMachine(options.stateMachine);
-    const storage = this.#storage.group(group);
+    const storage = this.#groupStorages.get(group) ?? new ReopenableStorage(this.#storage.group(group));
+    this.#groupStorages.set(group, storage);
     const recovered = storage.recover();
     checkEngine(recovered.identity, options.codec.kind);
     const longestRecovered = checkRecoveredEntries(limits, recovered, membership);

@@ -1,0 +1,77 @@
+/** What a sequence of durable writes amounts to: the reference for how a storage applies them. */
+import { parseObject } from '../checks/arguments.js';
+import type { Entry } from '../engine/entry.js';
+import { type LogIndex, type LogPosition, logStart } from '../ids.js';
+import type { DurableWrite, GroupIdentity, RecoveredState, SnapshotMeta } from './durable.js';
+
+/**
+ * The durable state of one group, in memory. A storage that appends each write to a file can recover by applying the
+ * writes to this class in order.
+ *
+ * @example
+ * ```ts
+ * const state = new DurableState();
+ * for (const write of writesOnDisk) state.apply(write);
+ * const engine = createRaftEngine({ id, members, recovered: state.recover() });
+ * ```
+ */
+export class DurableState {
+  /** The newest complete snapshot. Set it when one has been stored. */
+  snapshot: SnapshotMeta | undefined;
+  #discarded: LogPosition;
+  #entries: Entry[];
+  #hardState: Uint8Array | undefined;
+  #identity: GroupIdentity | undefined;
+
+  /** @param from - The state to continue from. Default: that of an empty storage. */
+  constructor(from: RecoveredState = { discarded: logStart, entries: [] }) {
+    this.snapshot = parseObject(from, 'from').snapshot;
+    this.#discarded = from.discarded;
+    this.#entries = [...from.entries];
+    this.#hardState = from.hardState;
+    this.#identity = from.identity;
+  }
+
+  /** Applies a write. Its entries are kept, not copied. */
+  apply({ discardThrough, truncateFrom, entries, hardState, identity }: DurableWrite): void {
+    if (discardThrough !== undefined && discardThrough.index > this.#discarded.index) {
+      this.#discarded = discardThrough;
+      this.#entries = this.#entries.slice(this.#positionOf(discardThrough.index + 1));
+    }
+    if (truncateFrom !== undefined) this.#entries.length = this.#positionOf(truncateFrom);
+    for (const entry of entries) {
+      const position = this.#positionOf(entry.index);
+      if (position === this.#entries.length) this.#entries.push(entry);
+      else if (this.#entries[position]?.index === entry.index) this.#entries[position] = entry;
+      else this.#entries.splice(position, 0, entry);
+    }
+    if (hardState !== undefined) this.#hardState = new Uint8Array(hardState);
+    if (identity !== undefined) this.#identity = identity;
+  }
+
+  /** Returns the state from which an engine restarts. Later writes do not change the result. */
+  recover(): RecoveredState {
+    return {
+      ...(this.#hardState && { hardState: this.#hardState.slice() }),
+      discarded: this.#discarded,
+      // Proposal numbers are valid only in the engine that got them.
+      entries: this.#entries.map(({ index, term, kind, data }) => ({ index, term, kind, data })),
+      ...(this.snapshot && { snapshot: this.snapshot }),
+      ...(this.#identity && { identity: this.#identity }),
+    };
+  }
+
+  /** Returns the array position of the first entry with at least this index. */
+  #positionOf(index: LogIndex): number {
+    const entries = this.#entries;
+    if ((entries.at(-1)?.index ?? 0) < index) return entries.length;
+    let low = 0;
+    let high = entries.length - 1;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((entries[middle]?.index ?? 0) < index) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

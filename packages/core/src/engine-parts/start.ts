@@ -1,0 +1,87 @@
+/** The options that say which node an engine is and what it starts from, with their checks and defaults. */
+import { isBytes, parseArray, parseKnown, parseObject } from '../checks/arguments.js';
+import { describeValue } from '../checks/describe-value.js';
+import type { RecoveredState } from '../contracts/durable.js';
+import type { EngineStart } from '../engine/engine.js';
+import { createMembership, type Membership } from '../engine/membership.js';
+import { InvalidArgumentError } from '../errors.js';
+import { logStart, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+
+/** The founding members of a group, as a list of ids or in full. */
+export type Founders =
+  | {
+      /** Ids of the founding voters. Every node must give the same ids, in any order. */
+      readonly members: readonly NodeId[];
+      /** Not allowed together with `members`. */
+      readonly membership?: undefined;
+    }
+  | {
+      /** The founding members with their roles, ordinals and addresses, the same on every node. */
+      readonly membership: Membership;
+      /** Not allowed together with `membership`. */
+      readonly members?: undefined;
+    };
+
+/**
+ * {@link EngineStart} with defaults: `group` is 0, `seed` is the id, and `recovered` is an empty storage. A node that
+ * has run before must pass `recovered`, or it forgets its votes and the group can lose committed commands.
+ */
+export type StartOptions = Pick<EngineStart, 'id'> & Partial<Omit<EngineStart, 'membership'>> & Founders;
+
+const sharedNames = [
+  ...['id', 'members', 'membership', 'group', 'recovered', 'seed', 'limits'],
+  ...['electionTicks', 'electionSpreadTicks', 'heartbeatTicks', 'saveTicksMax', 'priority', 'lease'],
+  ...['entryBytesMax', 'saveBytesMax', 'bytesInFlightMax', 'uncommittedBytesMax', 'pendingReadsMax'],
+  ...['retainedEntries', 'retainedBytes', 'promotionLagEntriesMax'],
+];
+
+/**
+ * Checks the names of an engine's options, and applies the defaults of {@link StartOptions}.
+ *
+ * @param ownNames - The options that only this engine has.
+ * @throws InvalidArgumentError when an option is unknown or invalid.
+ */
+export function resolveStart(options: StartOptions, ownNames: readonly string[]): EngineStart {
+  const {
+    id,
+    group = 0,
+    seed = id,
+    recovered,
+  } = parseKnown(options, 'options', [...sharedNames, ...ownNames]);
+  return {
+    id: parseNodeId(id, 'id'),
+    group: parseInteger(group, 'group', 0, 0xffffffff),
+    seed,
+    membership: resolveFounders(options),
+    recovered: recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered),
+  };
+}
+
+/**
+ * Returns the founding membership. The ids are sorted, because Paxos ballots contain a member's position: nodes that
+ * numbered the members differently could issue the same ballot.
+ *
+ * @throws InvalidArgumentError unless exactly one of `members` and `membership` is given.
+ */
+export function resolveFounders({ members, membership }: Founders): Membership {
+  if (members === undefined && membership !== undefined) return membership;
+  if (membership !== undefined)
+    throw new InvalidArgumentError('members and membership are both given: omit one');
+  return createMembership([...parseArray(members, 'members')].sort());
+}
+
+function checkRecovered(recovered: RecoveredState): RecoveredState {
+  const { discarded, entries, hardState } = parseObject(recovered, 'recovered');
+  parseObject(discarded, 'recovered.discarded');
+  if (hardState !== undefined) checkStored(hardState, 'recovered.hardState');
+  for (const entry of parseArray(entries, 'recovered.entries'))
+    checkStored(entry?.data, 'the data of a recovered entry');
+  return recovered;
+}
+
+function checkStored(value: unknown, subject: string): void {
+  if (isBytes(value)) return;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(value)}: it must be a Uint8Array. JSON does not preserve bytes, so store them in a binary format or as base64`,
+  );
+}
