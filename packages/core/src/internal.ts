@@ -17,6 +17,7 @@ export {
   parseKnown,
   parseNumber,
   parseObject,
+  parseString,
 } from './checks/arguments.js';
 export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './checks/callback-guard.js';
 export { CheckedStateMachine } from './checks/checked-state-machine.js';

@@ -1,5 +1,7 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
+
 import { isSynodError } from '@synod/core';
+import { parseString } from '@synod/core/internal';
 import { RpcError, rpcErrorOf, status } from './wire/rpc.js';
 
 const errors = {
@@ -87,6 +89,7 @@ const equivalents: Readonly<Record<string, EtcdErrorName>> = {
 
 /** Returns an error with etcd's status code and text. */
 export function etcdError(name: EtcdErrorName): RpcError {
+  parseString(name, 'name');
   const [code, text] = errors[name];
   return new RpcError(code, `etcdserver: ${text}`);
 }

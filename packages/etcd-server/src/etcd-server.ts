@@ -1,7 +1,9 @@
 /** Composes etcd's services on one replica, and runs their periodic work. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError, type NodeId } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { HostEvent, Replica } from '@synod/replica';
 import { etcdError } from './errors.js';
@@ -65,7 +67,22 @@ export class EtcdServer {
    * @param options - The replica and the settings.
    * @throws InvalidArgumentError when a setting is unknown or out of range.
    */
-  constructor({ replica, machine, transport, members, settings: given, onProposal }: EtcdServerOptions) {
+  constructor(options: EtcdServerOptions) {
+    const {
+      replica,
+      machine,
+      transport,
+      members,
+      settings: given,
+      onProposal,
+    } = parseKnown(options, 'options', [
+      'replica',
+      'machine',
+      'transport',
+      'members',
+      'settings',
+      'onProposal',
+    ]);
     const settings = resolveSettings(given);
     const kv = new ReplicatedKv(replica, machine, transport, 5000 + 2 * settings.electionTimeoutMs);
     kv.onProposal = onProposal;

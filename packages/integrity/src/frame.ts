@@ -153,6 +153,7 @@ export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0)
  * ```
  */
 export function beginFrame(writer: ByteWriter): number {
+  parseObject(writer, 'writer');
   const start = writer.length;
   writer.u8(magic);
   writer.u8(version);
@@ -175,6 +176,7 @@ export function beginFrame(writer: ByteWriter): number {
  * is out of range.
  */
 export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
+  parseObject(writer, 'writer');
   const bytes = writer.view();
   const frameBytes = bytes.length - start;
   if (bytes[start] !== magic || frameBytes < frameOverheadBytes) {
@@ -203,8 +205,8 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
  * range.
  */
 export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameExpectation): OpenedFrame {
-  if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   checkExpectation(expectation);
+  if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   parseInteger(offset, 'offset', 0);
   const needed = neededBytes(bytes, offset, bytes.length, expectation);
   if (typeof needed === 'string') return damaged[needed];

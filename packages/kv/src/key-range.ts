@@ -1,6 +1,7 @@
 /** Keys and key ranges, with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
+
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
-import { isBytes } from '@synod/core/internal';
+import { isBytes, parseBytes, parseObject } from '@synod/core/internal';
 import type { KeyRange } from './commands/transaction.js';
 import type { ByteSource } from './key-value.js';
 
@@ -17,6 +18,7 @@ const pieceBytes = 4096;
 
 /** Converts a key to a string with one character per byte. Such strings have the same order as their keys. */
 export function textOf(key: Uint8Array): KeyText {
+  parseBytes(key, 'key');
   if (key.length <= pieceBytes) return textOfPiece(key);
   let text = '';
   for (let start = 0; start < key.length; start += pieceBytes) {
@@ -77,6 +79,7 @@ export function isOneKey(range: KeyRange<Uint8Array>): boolean {
 
 /** Returns the interval of a range. A single key becomes the interval up to its direct successor. */
 export function intervalOf(range: KeyRange<Uint8Array>): KeyInterval {
+  parseObject(range, 'range');
   const first = textOf(range.key);
   if (range.rangeEnd === undefined || range.rangeEnd.length === 0) return { first, end: successorOf(first) };
   const end = textOf(range.rangeEnd);

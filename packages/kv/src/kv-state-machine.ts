@@ -12,7 +12,7 @@ import {
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
-import { CallbackGuard, invariant, parseInteger } from '@synod/core/internal';
+import { CallbackGuard, invariant, parseInteger, parseKnown } from '@synod/core/internal';
 import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readCommand } from './commands/command-reader.js';
@@ -137,6 +137,17 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when a limit is out of range.
    */
   constructor(options: KvOptions = {}) {
+    parseKnown(options, 'options', [
+      'blocks',
+      'onListenerError',
+      'keyBytesMax',
+      'valueBytesMax',
+      'requestBytesMax',
+      'operationsMax',
+      'scannedKeysMax',
+      'sessionsMax',
+      'sessionResultBytesMax',
+    ]);
     this.#limits = resolveLimits(options);
     this.#options = options;
     this.#store = this.#emptyStore();

@@ -4,8 +4,9 @@
  *
  * @packageDocumentation
  */
+
 import { rmSync } from 'node:fs';
-import { CallbackGuard, invariant } from '@synod/core/internal';
+import { CallbackGuard, invariant, parseKnown } from '@synod/core/internal';
 import { open, type RootDatabase } from 'lmdb';
 import { type Block, type BlockStore, memoryBlocks } from './versions/segment.js';
 
@@ -46,7 +47,8 @@ export class LmdbBlocks implements BlockStore {
    * @param options - The file and a listener.
    * @throws Error of the file system or of LMDB when the file cannot be created.
    */
-  constructor({ file, onWriteError }: LmdbOptions) {
+  constructor(options: LmdbOptions) {
+    const { file, onWriteError } = parseKnown(options, 'options', ['file', 'onWriteError']);
     this.#file = file;
     this.#guard = new CallbackGuard(({ error }) => onWriteError?.(error));
     this.#removeFiles();

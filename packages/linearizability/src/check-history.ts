@@ -1,6 +1,14 @@
 /** Entry point: checks a history against a model. */
+
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, invariant, parseArray, parseFunctions, parseObject } from '@synod/core/internal';
+import {
+  describeValue,
+  invariant,
+  parseArray,
+  parseFunctions,
+  parseKnown,
+  parseObject,
+} from '@synod/core/internal';
 import type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
 import { checkInterval, type Operation } from './history.js';
 import type { Model } from './model.js';
@@ -87,6 +95,7 @@ export function checkHistory<State, Input, Output>(
   operations: readonly Operation<Input, Output>[],
   options: CheckOptions = {},
 ): CheckResult<Input, Output> {
+  parseKnown(options, 'options', ['stepsMax', 'memoryBytesMax', 'timeLimit']);
   parseFunctions(model, 'model', ['init', 'step']);
   parseObject(options, 'options');
   for (const [position, operation] of parseArray(operations, 'operations').entries())

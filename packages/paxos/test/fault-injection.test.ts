@@ -10,7 +10,7 @@ type Kinds = Pick<FaultInjection<MultiPaxosMessage>, 'operator' | 'leases'> & {
   readonly smallPhase2?: boolean;
 };
 
-function run(seed: number, kinds: Kinds = {}): FaultInjectionResult {
+function run(seed: number, { smallPhase2: isSmall, ...kinds }: Kinds = {}): FaultInjectionResult {
   try {
     return injectFaults(seed, {
       ...kinds,
@@ -22,7 +22,7 @@ function run(seed: number, kinds: Kinds = {}): FaultInjectionResult {
           retainedEntries: random.integer(0, 20),
           acceptsInFlightMax: random.integer(1, 8),
           ...(kinds.leases === true ? { lease: { driftTicks: 3 } } : {}),
-          ...(kinds.smallPhase2 === true ? { quorums: smallPhase2(ids.length) } : {}),
+          ...(isSmall === true ? { quorums: smallPhase2(ids.length) } : {}),
           windowSlotsMax: random.chance(0.5) ? 3 : 1000,
           acceptBytesMax: random.chance(0.5) ? 1 : 1000,
         }),

@@ -1,4 +1,5 @@
 /** The hard state of a Raft node (figure 2: currentTerm and votedFor), saved as one record. */
+
 import {
   ByteReader,
   ByteWriter,
@@ -8,6 +9,7 @@ import {
   type NodeId,
   type Term,
 } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 
 /** The durable record that is stored beside the log. */
 export interface HardState {
@@ -34,7 +36,8 @@ const writer = new ByteWriter(128);
  * @param state - The hard state. It is not validated.
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
-export function encodeHardState({ term, votedFor, commitIndex, startNumber }: HardState): Uint8Array {
+export function encodeHardState(state: HardState): Uint8Array {
+  const { term, votedFor, commitIndex, startNumber } = parseObject(state, 'state');
   return writeHardState(term, votedFor, commitIndex, startNumber);
 }
 

@@ -3,6 +3,7 @@
  * replica accepts can be stored, sent and applied. When a group is opened, each limit is derived from the others or
  * checked against them, because an entry cannot be refused any more once the engine has accepted it.
  */
+
 import {
   ByteWriter,
   type EngineLimits,
@@ -12,7 +13,7 @@ import {
   votersOf,
   writeMembership,
 } from '@synod/core';
-import { entryBytes, entryDataBytesMax, parseInteger } from '@synod/core/internal';
+import { entryBytes, entryDataBytesMax, parseInteger, parseKnown } from '@synod/core/internal';
 
 /** Limits of one replica. All have defaults. */
 export interface ReplicaLimits {
@@ -127,7 +128,7 @@ export function resolveLimits(
         'lower snapshotChunkBytes, or raise that limit',
     );
   }
-  return {
+  const settings = {
     commandBytesMax,
     pendingProposalsMax: resolve('pendingProposalsMax', 16_384, 1),
     pendingBytesMax: resolve('pendingBytesMax', Math.max(64 * mebibyte, entryBytes(commandBytesMax)), 1),
@@ -143,6 +144,8 @@ export function resolveLimits(
     snapshotWindowChunks: resolve('snapshotWindowChunks', 4, 1, 256),
     snapshotRetryTicks: resolve('snapshotRetryTicks', 20, 1),
   };
+  parseKnown(limits, 'limits', Object.keys(settings));
+  return settings;
 }
 
 function resolveCommandBytes(

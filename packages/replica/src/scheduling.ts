@@ -2,8 +2,9 @@
  * Time and deferred work: the clock and event loop of the JavaScript platform, which only this file of the package uses
  * directly, and the timer and the queue of deferred work that all groups of a host share.
  */
+
 import type { Clock, Defer } from '@synod/core';
-import { timerDelayMs } from '@synod/core/internal';
+import { parseFunction, timerDelayMs } from '@synod/core/internal';
 
 /** Monotonic clock and timers of the JavaScript platform. */
 export const systemClock: Clock = {
@@ -21,6 +22,7 @@ export const systemClock: Clock = {
  * @param callback - The function.
  */
 export const systemDefer: Defer = (callback) => {
+  parseFunction(callback, 'callback');
   if (typeof setImmediate === 'function') setImmediate(callback);
   else setTimeout(callback, 0);
 };

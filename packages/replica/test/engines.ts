@@ -8,6 +8,7 @@ import { type Count, Counter } from './counter.js';
 /** Options that both engines have. */
 export interface EngineLimits {
   readonly electionTicks?: number;
+  readonly retainedEntries?: number;
   readonly lease?: { readonly driftTicks: number };
 }
 
@@ -18,6 +19,7 @@ export interface EngineUnderTest {
     host: ReplicaHost,
     limits?: EngineLimits,
     counter?: Counter,
+    group?: { readonly snapshotEveryEntries?: number },
   ): { readonly replica: Replica<Count>; readonly counter: Counter };
 }
 
@@ -26,9 +28,9 @@ function engineUnderTest<Message extends EngineMessage>(
   codec: MessageCodec<Message>,
 ): EngineUnderTest {
   return {
-    open(host, limits = {}, counter = new Counter()) {
+    open(host, limits = {}, counter = new Counter(), group = {}) {
       const createEngine = (start: EngineStart) => create({ ...start, ...limits });
-      return { counter, replica: host.openGroup({ createEngine, codec, stateMachine: counter }) };
+      return { counter, replica: host.openGroup({ createEngine, codec, stateMachine: counter, ...group }) };
     },
   };
 }

@@ -1,4 +1,5 @@
 /** Runs one simulation of the real runtime: faults under load, then recovery, then the final checks. */
+
 import {
   type EngineMessage,
   FingerprintBuilder,
@@ -10,6 +11,7 @@ import {
   type StateMachine,
   votersOf,
 } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import type { SimulatedDrive } from '@synod/testing';
 import { injectFault } from './inject-fault.js';
 import { RuntimeCluster } from './runtime-cluster.js';
@@ -64,6 +66,9 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   subject: RuntimeSubject<Message, State, Result>,
   options: RuntimeRunOptions = {},
 ): Promise<RuntimeReport> {
+  parseKnown(options, 'options', ['log']);
+  parseObject(script, 'script');
+  parseObject(subject, 'subject');
   const world = new World(promiseSettler(), options.log);
   const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'), script.nodes);
   const run = new RuntimeRun(script, cluster);

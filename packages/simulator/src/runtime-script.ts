@@ -1,5 +1,7 @@
 /** The script of a simulated run of the runtime: drawn from a seed, printed as JSON, replayed and reduced. */
+
 import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
+import { parseKnown, parseString } from '@synod/core/internal';
 import { pick } from '@synod/testing/simulation';
 
 /** Kinds of faults, and of changes by operators. */
@@ -114,6 +116,7 @@ export interface RuntimeScriptOptions {
  * @param options - Duration and kinds of faults.
  */
 export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = {}): RuntimeScript {
+  parseKnown(options, 'options', ['durationMs', 'nodes', 'faults']);
   const random = new Random(seed).fork('script');
   const durationMs = options.durationMs ?? random.integer(5, 31) * 1000;
   const allowed = options.faults ?? runtimeFaultKinds;
@@ -166,6 +169,7 @@ export function describeRuntimeScript(script: RuntimeScript, nodes: readonly Nod
  * @throws InvalidArgumentError when it is not a script.
  */
 export function parseRuntimeScript(text: string): RuntimeScript {
+  parseString(text, 'text');
   const parsed: unknown = JSON.parse(text);
   if (isScript(parsed)) return parsed;
   throw new InvalidArgumentError(

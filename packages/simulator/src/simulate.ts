@@ -8,7 +8,7 @@ import type {
   Random,
   StateMachine,
 } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import {
   type BatchTotals,
   type ClockGuarantee,
@@ -86,6 +86,16 @@ export async function simulate<
   Input,
   Output,
 >(options: SimulationOptions<Message, Machine, Input, Output>): Promise<SimulationReport> {
+  parseKnown(options, 'options', [
+    'engine',
+    'workload',
+    'storage',
+    'seeds',
+    'seconds',
+    'faults',
+    'shrinks',
+    'script',
+  ]);
   const subject = subjectOf(options);
   const run = (script: RuntimeScript) => runRuntime(script, subject);
   const tally = new Tally();
@@ -133,7 +143,8 @@ function* scriptsOf({
 }
 
 /** Describes a run: the violated rule with its time, and the script with one line for each fault. */
-export function explainRuntime({ script, finding, answered, nodes }: RuntimeReport): string {
+export function explainRuntime(run: RuntimeReport): string {
+  const { script, finding, answered, nodes } = parseObject(run, 'run');
   if (finding === undefined) return `seed ${script.seed}: no violation`;
   return [
     `seed ${script.seed} violates a rule after ${(finding.atMs / 1000).toFixed(3)} s of virtual time and ${answered} requests:`,
@@ -164,8 +175,11 @@ const shortRunMs = 3000;
 export async function shrinkRuntime(
   failing: RuntimeReport,
   run: (script: RuntimeScript) => Promise<RuntimeReport>,
-  { runsMax = 100, faults }: ShrinkRuntimeOptions = {},
+  options: ShrinkRuntimeOptions = {},
 ): Promise<RuntimeReport> {
+  const { runsMax = 100, faults } = parseKnown(options, 'options', ['runsMax', 'faults']);
+  parseObject(failing, 'failing');
+  parseFunction(run, 'run');
   let smallest = failing;
   let runs = 0;
   const attempt = async (script: RuntimeScript): Promise<boolean> => {

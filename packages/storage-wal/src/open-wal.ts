@@ -3,7 +3,9 @@
  * storage gets its first segment before its identity file. So if the identity exists but no segment does, the log was
  * lost.
  */
+
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { isOutOfSpace, StorageCorruptError } from './errors.js';
 import { readWhole, replaceFile, rootDirectory, temporarySuffix } from './files/file-operations.js';
 import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './files/identity-file.js';
@@ -15,7 +17,7 @@ import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } fr
 import { prepareSegment, publishSegment, SegmentChain } from './log/segment-chain.js';
 import { snapshotsDirectory } from './snapshots/snapshot-format.js';
 import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snapshots/snapshot-reader.js';
-import { type WalLimits, type WalOptions, walLimits } from './wal-options.js';
+import { type WalLimits, type WalOptions, walLimits, walSettingNames } from './wal-options.js';
 import { NodeWal, type WalStorage } from './wal-storage.js';
 
 /**
@@ -41,6 +43,7 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  * ```
  */
 export async function openWal(options: WalOptions): Promise<WalStorage> {
+  parseKnown(options, 'options', ['fileSystem', 'incarnation', ...walSettingNames]);
   const limits = walLimits(options);
   try {
     return await open(options, limits);

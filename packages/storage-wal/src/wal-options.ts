@@ -166,3 +166,16 @@ export function walLimits(options: WalOptions): WalLimits {
     },
   };
 }
+
+/** Names of the fields of {@link WalSettings}. */
+export const walSettingNames = [
+  'segmentBytesMax',
+  'batchBytesMax',
+  'recordBytesMax',
+  'segmentsBeforeMove',
+  'preallocateBytes',
+  'reserveBytes',
+  'sectorBytes',
+  'snapshotChunkBytes',
+  'onEvent',
+];

@@ -4,6 +4,7 @@
  *
  * @packageDocumentation
  */
+
 import {
   type Context,
   context,
@@ -26,6 +27,7 @@ import {
   type NodeId,
   wrapEngine,
 } from '@synod/core';
+import { parseFunction, parseObject, parseString } from '@synod/core/internal';
 import { IndexTimes } from './index-times.js';
 
 /** Calls between nodes, as `@synod/transport-ws` provides them. */
@@ -87,6 +89,8 @@ export class WriteTracer<Message extends EngineMessage> {
    * @param transport - Carries trace contexts to the peers.
    */
   constructor(engine: ConsensusEngine<Message>, transport: TraceTransport) {
+    parseObject(engine, 'engine');
+    parseObject(transport, 'transport');
     this.#transport = transport;
     this.#method = `trace.entry.${engine.group}`;
     this.engine = wrapEngine(engine, {
@@ -220,6 +224,9 @@ export function inSpan<Value>(
   run: (span: Span) => Value | Promise<Value>,
   parent: Context = context.active(),
 ): Promise<Value> {
+  parseString(name, 'name');
+  parseObject(options, 'options');
+  parseFunction(run, 'run');
   const startTime = wallTimeOf(performance.now());
   return trace.getTracer('synod').startActiveSpan(name, { startTime, ...options }, parent, async (span) => {
     try {

@@ -1,4 +1,5 @@
 /** Describes entries, events, refusals and status in one line of text each. */
+
 import {
   ByteReader,
   type DurableWrite,
@@ -12,11 +13,13 @@ import {
   type PeerProgress,
   readMembership,
 } from '@synod/core';
+import { parseArray, parseObject } from '@synod/core/internal';
 
 const shownCharactersMax = 24;
 
 /** Formats a log position: `3@2` is index 3 of term 2. */
-export function formatPosition({ index, term }: LogPosition): string {
+export function formatPosition(position: LogPosition): string {
+  const { index, term } = parseObject(position, 'position');
   return `${index}@${term}`;
 }
 
@@ -32,6 +35,7 @@ export function formatEntry(entry: Entry): string {
 
 /** Formats a list of entries; `nothing` when it is empty. */
 export function formatEntries(entries: readonly Entry[]): string {
+  parseArray(entries, 'entries');
   return entries.length === 0 ? 'nothing' : entries.map(formatEntry).join(', ');
 }
 

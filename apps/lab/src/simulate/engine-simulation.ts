@@ -32,7 +32,7 @@ const impossibleSituations: Readonly<Record<EngineName, readonly string[]>> = {
 
 /** Returns the simulation of the engine alone. */
 export function engineSimulation(options: RunOptions): Simulation {
-  const { engine, record } = options;
+  const { engine, record, ticks, nodes } = options;
   const faults = faultKinds.filter((kind) => options.faults?.includes(kind) ?? true);
   const runnable = (script: Script): RunnableScript => ({
     faults: script.steps.length,
@@ -46,7 +46,7 @@ export function engineSimulation(options: RunOptions): Simulation {
   });
   return {
     situations: expectedSituations.filter((name) => !impossibleSituations[engine].includes(name)),
-    draw: (seed) => runnable(drawScript(seed, { ...options, faults })),
+    draw: (seed) => runnable(drawScript(seed, { ticks, nodes, faults })),
     parse: (json) => runnable(parseScript(json)),
   };
 }

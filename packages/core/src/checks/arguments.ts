@@ -73,6 +73,18 @@ export function parseArray<Value>(value: Value, subject: string): Value {
 }
 
 /**
+ * Checks that a value is a string.
+ *
+ * @param subject - Name of the value, for the message.
+ * @returns The same value.
+ * @throws {@link InvalidArgumentError} when it is anything else.
+ */
+export function parseString(value: unknown, subject: string): string {
+  if (typeof value === 'string') return value;
+  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be a string`);
+}
+
+/**
  * Checks that a value is a function.
  *
  * @param subject - Name of the value, for the message.

@@ -62,6 +62,7 @@ export function createMembership(voters: readonly NodeId[]): Membership {
 
 /** Returns the ids of the voters, in the order of the members. */
 export function votersOf(membership: Membership): readonly NodeId[] {
+  parseObject(membership, 'membership');
   return membership.members.filter((member) => member.role === 'voter').map((member) => member.id);
 }
 
@@ -93,6 +94,8 @@ export function nextOrdinal(membership: Membership): number {
  * ```
  */
 export function nextMembership(present: Membership, members: readonly Member[]): Membership {
+  parseObject(present, 'present');
+  parseArray(members, 'members');
   const next = {
     members: [...members].sort((left, right) => left.ordinal - right.ordinal),
     outgoingVoters: [],
@@ -191,6 +194,8 @@ function checkIds(ids: readonly NodeId[], what: string): void {
  * @param writer - Receives the bytes.
  */
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
+  parseObject(writer, 'writer');
+  parseObject(membership, 'membership');
   const { members, ordinalMax } = membership;
   const isExtended = ordinalMax !== undefined || members.some(({ address }) => address !== undefined);
   // A membership is never empty, so a member count of 0 can mark the extended format, which has addresses and
@@ -217,6 +222,7 @@ export function writeMembership(writer: ByteWriter, membership: Membership): voi
  * @throws {@link DecodeError} when the bytes are not a valid membership.
  */
 export function readMembership(reader: ByteReader): Membership {
+  parseObject(reader, 'reader');
   const members: Member[] = [];
   let count = reader.count(membersMax, 'members');
   const isExtended = count === 0;

@@ -2,7 +2,7 @@
  * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before they
  * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
  */
-import { parseFunction } from '../checks/arguments.js';
+import { parseFunction, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
 import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
@@ -65,6 +65,7 @@ export class MemoryNetwork {
 
   /** @throws InvalidArgumentError for the first option that is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
+    parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax']);
     const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
     this.#guard = new CallbackGuard(() => {
       this.#stats.callbackFailures++;

@@ -3,6 +3,7 @@
  * pending at the same time share one sync, and a crash loses everything that was not synced.
  */
 
+import { parseKnown } from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
 import type { Defer } from '../contracts/clock.js';
 import type {
@@ -84,6 +85,7 @@ export class MemoryNodeStorage implements NodeStorage {
    * @throws InvalidArgumentError when the incarnation is not 32 lower-case hexadecimal digits.
    */
   constructor(incarnation: Incarnation, options: MemoryNodeStorageOptions = {}) {
+    parseKnown(options, 'options', ['defer', 'writeBytesMax']);
     if (!isIncarnation(incarnation)) {
       throw new InvalidArgumentError(
         `incarnation ${describeValue(incarnation)} is not 32 lower-case hexadecimal digits`,

@@ -1,4 +1,5 @@
 /** Records every step of an engine without changing its behaviour. */
+import { parseKnown } from '../checks/arguments.js';
 import { ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,
@@ -92,6 +93,18 @@ export class EngineRecorder<Message extends EngineMessage> {
    * @throws InvalidArgumentError when the engine does not support checkpoints or an option is invalid.
    */
   constructor(engine: ConsensusEngine<Message>, options: RecorderOptions<Message>) {
+    parseKnown(options, 'options', [
+      'codec',
+      'cluster',
+      'run',
+      'nowUs',
+      'write',
+      'stateHash',
+      'checkEveryUs',
+      'logBytesMax',
+      'logEntriesMax',
+      'onError',
+    ]);
     const required = {
       'engine.checkpoint': engine?.checkpoint,
       'codec.encode': options?.codec?.encode,

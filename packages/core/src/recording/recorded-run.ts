@@ -2,7 +2,7 @@
  * Reads the files of a recording, groups their blocks into runs, and compares the recorded state machine hashes of the
  * replicas of one group.
  */
-import { parseBytes } from '../checks/arguments.js';
+import { parseArray, parseBytes, parseObject } from '../checks/arguments.js';
 import type { EngineMessage, MessageCodec } from '../engine/engine.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
 import type { EngineKind, LogIndex, NodeId } from '../ids.js';
@@ -77,6 +77,7 @@ export function readRecording(
  * @returns The groups. The one with the latest run comes last.
  */
 export function groupByCluster(runs: readonly RecordedRun[]): RecordedRun[][] {
+  parseArray(runs, 'runs');
   const groups = new Map<string, { readonly runs: RecordedRun[]; latestUs: number }>();
   for (const run of runs) {
     const key = `${run.engine} ${run.cluster}`;
@@ -154,6 +155,8 @@ export function findDivergence<Message extends EngineMessage>(
   runs: readonly RecordedRun[],
   codec: MessageCodec<Message>,
 ): Divergence | undefined {
+  parseArray(runs, 'runs');
+  parseObject(codec, 'codec');
   const byIndex = new Map<LogIndex, ReplicaHash[]>();
   for (const recorded of runs) {
     for (const record of recorded.records(codec)) {

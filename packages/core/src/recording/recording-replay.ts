@@ -1,5 +1,6 @@
 /** Replays a recorded run, and compares the engine's effects and fingerprints with the recorded ones. */
 
+import { parseKnown } from '../checks/arguments.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
@@ -74,6 +75,7 @@ export function* replayRecords<Message extends EngineMessage>(
   run: RecordedRun,
   options: ReplayOptions<Message>,
 ): Generator<void, ReplayedRun> {
+  parseKnown(options, 'options', ['codec', 'restore', 'onRecord']);
   if ([run?.records, options?.restore, options?.codec?.decode].some((each) => typeof each !== 'function'))
     throw new InvalidArgumentError(
       'replayRun needs a run from readRecording and the options codec and restore',

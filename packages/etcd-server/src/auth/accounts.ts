@@ -1,4 +1,5 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
+import { parseBytes } from '@synod/core/internal';
 import { intervalOf, type KeyInterval, type KeyRange } from '@synod/kv';
 import type { Permission } from '../wire/messages.js';
 
@@ -40,7 +41,8 @@ const names = { enabled: 'auth/enabled', secret: 'auth/secret', user: 'auth/user
  * Returns whether a command of the store may enable authentication. False positives are possible, but false negatives
  * are not.
  */
-export function mayEnableAuth({ buffer, byteOffset, length }: Uint8Array): boolean {
+export function mayEnableAuth(command: Uint8Array): boolean {
+  const { buffer, byteOffset, length } = parseBytes(command, 'command');
   return Buffer.from(buffer, byteOffset, length).includes(names.enabled);
 }
 

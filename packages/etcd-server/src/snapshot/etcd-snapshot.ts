@@ -1,7 +1,9 @@
 /** The snapshot format of `etcdctl snapshot save`: a bbolt file followed by its SHA-256. */
+
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, SynodError } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import { type KeyValue, type KvContents, KvStateMachine, keyText, widestKvLimits } from '@synod/kv';
 import { Accounts, accountChanges, grantOf, type MetadataChange, permissionOf } from '../auth/accounts.js';
 import { decode, encode } from '../wire/protobuf.js';
@@ -42,6 +44,7 @@ export async function createEtcdSnapshot(
   machine: KvStateMachine,
   signal?: AbortSignal,
 ): Promise<EtcdSnapshot> {
+  parseObject(machine, 'machine');
   const { bytes, chunks } = await bboltFile(bucketsOf(machine), signal);
   return { bytes, chunks: withChecksum(chunks) };
 }

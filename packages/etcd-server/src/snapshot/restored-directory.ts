@@ -4,9 +4,11 @@
  * the log may contain writes that the database lacks, and the members' databases may differ from each other.
  * A directory in which etcd has run is therefore refused.
  */
+
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { DecodeError } from '@synod/core';
+import { parseString } from '@synod/core/internal';
 import type { KvStateMachine } from '@synod/kv';
 import { decode } from '../wire/protobuf.js';
 import type { ByteFile } from './bbolt.js';
@@ -49,6 +51,7 @@ const wordBytes = 8;
 export async function readRestoredEtcdDirectory(
   directory: string,
 ): Promise<RestoredEtcdDirectory | undefined> {
+  parseString(directory, 'directory');
   const member = path.join(directory, 'member');
   if ((await namesIn(member)).length === 0) return undefined;
   const segments = (await namesIn(path.join(member, 'wal'))).filter((name) => name.endsWith('.wal'));

@@ -1,4 +1,5 @@
 /** Copies data from and to a running etcd. */
+
 import * as fs from 'node:fs/promises';
 import * as http2 from 'node:http2';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import * as path from 'node:path';
 import { unescape as decodePercent } from 'node:querystring';
 import type { SecureContextOptions } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import type { KeyValue, KvStateMachine } from '@synod/kv';
 import { ByteQueue } from '../wire/byte-queue.js';
 import type { Messages } from '../wire/messages.js';
@@ -25,6 +27,7 @@ const batchMax = { keys: 128, bytes: 1024 * 1024 };
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
 export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachine> {
+  parseObject(endpoint, 'endpoint');
   const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-import-'));
   try {
     const file = path.join(directory, 'snapshot.db');
@@ -50,6 +53,8 @@ async function* download(etcd: EtcdConnection): AsyncGenerator<Uint8Array> {
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
 export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Promise<void> {
+  parseObject(machine, 'machine');
+  parseObject(endpoint, 'endpoint');
   return withEtcd(endpoint, async (etcd) => {
     const { count } = await etcd.call('Range', { ...allKeys, countOnly: true });
     if (count > 0)

@@ -1,8 +1,10 @@
 /** The protocols of etcd's client port: gRPC with health and reflection, and the JSON gateway. */
+
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
+import { parseKnown } from '@synod/core/internal';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';
@@ -46,6 +48,18 @@ export class ClientProtocols {
 
   /** @param options - Handlers and limits. */
   constructor(options: ClientProtocolsOptions) {
+    parseKnown(options, 'options', [
+      'services',
+      'isServing',
+      'messageBytesMax',
+      'requestsBytesMax',
+      'responsesBytesMax',
+      'onCall',
+      'streamsMax',
+      'streamsBytesMax',
+      'authorize',
+      'onActivity',
+    ]);
     this.#host = {
       messageBytesMax: options.messageBytesMax ?? 2 * mebibyte,
       requests: new BufferBudget(options.requestsBytesMax ?? 128 * mebibyte),

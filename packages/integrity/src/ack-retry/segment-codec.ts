@@ -16,7 +16,9 @@
  * Integers are little-endian. Type numbers are never reused, and both ends ignore segments of unknown types, so a later
  * release can add types.
  */
+
 import { ByteReader, type ByteWriter, DecodeError, isSynodError } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import {
   beginFrame,
   endFrame,
@@ -79,6 +81,8 @@ export interface SegmentSink<Accepted> {
  * ```
  */
 export function encodeSegment(segment: Segment, writer: ByteWriter): void {
+  parseObject(segment, 'segment');
+  parseObject(writer, 'writer');
   const start = beginFrame(writer);
   writer.u8(typeNumbers[segment.type]);
   writer.varint(segment.epoch);

@@ -4,7 +4,7 @@
  */
 
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseBytes, parseInteger, parseObject } from '@synod/core/internal';
 import type { CompareResult, CompareTarget, SortTarget } from './transaction.js';
 
 /** First byte of every command. */
@@ -115,6 +115,8 @@ const shared = new ByteWriter(1024);
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeTagged(command: Uint8Array, tag: CommandTag): Uint8Array {
+  parseBytes(command, 'command');
+  parseObject(tag, 'tag');
   const { origin, request, ifMetadataVersion, quotaBytes } = tag;
   shared.clear();
   shared.u8(commandFormat);

@@ -4,8 +4,9 @@
  * their length. The lengths of a transaction's three lists come first, then the lists. Unused flag bits must be 0; the
  * decoder checks this.
  */
+
 import { ByteWriter, InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseBytes, parseInteger, parseObject } from '@synod/core/internal';
 import { checkKey, checkSource } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
 import { type KvLimits, resolveLimits } from '../limits.js';
@@ -101,6 +102,7 @@ export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: Sessio
  * ```
  */
 export function encodeTransaction(transaction: Transaction, sequence?: SessionSequence): Uint8Array {
+  parseObject(transaction, 'transaction');
   shared.clear();
   shared.u8(commandFormat);
   if (sequence === undefined) {
@@ -124,6 +126,7 @@ export function encodeTransaction(transaction: Transaction, sequence?: SessionSe
  * @throws InvalidArgumentError unless exactly one of `expectedModRevision` and `expectedValue` is given.
  */
 export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Uint8Array {
+  parseObject(request, 'request');
   const { key, value, lease = 0n } = request;
   return encodeTransaction(
     {
@@ -170,6 +173,7 @@ export function encodeCloseSession(session: number): Uint8Array {
  * state.
  */
 export function decodeCommand(command: Uint8Array, limits: Partial<KvLimits> = {}): Command {
+  parseBytes(command, 'command');
   return readCommand(splitTag(command).body, resolveLimits(limits));
 }
 

@@ -1,6 +1,7 @@
 /** Commands for compaction, leases, alarms and metadata, and their encoding. Their result is `done` or `refused`. */
+
 import { type ByteReader, ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseArray, parseInteger, parseObject } from '@synod/core/internal';
 import { readLease, readUint64, writeLease, writeUint64 } from '../key-value.js';
 import { alarmTypes, commandFormat, commandKinds } from './command-format.js';
 
@@ -70,6 +71,7 @@ export function encodeSetHistoryLimit(bytes: number): Uint8Array {
  * @throws InvalidArgumentError when one of them is out of range.
  */
 export function encodeGrantLease(lease: Lease): Uint8Array {
+  parseObject(lease, 'lease');
   if (lease.id === 0n)
     throw new InvalidArgumentError('the lease id is 0, which means no lease: use another id');
   const writer = begin('grantLease');
@@ -103,7 +105,7 @@ export function encodeRevokeLease(id: bigint, ifIndex?: number): Uint8Array {
  * @throws InvalidArgumentError when the member is out of range or the type is unknown.
  */
 export function encodeSetAlarm(alarm: Alarm, active: boolean): Uint8Array {
-  const { member, type } = alarm;
+  const { member, type } = parseObject(alarm, 'alarm');
   if (typeof member !== 'bigint' || BigInt.asUintN(64, member) !== member) {
     throw new InvalidArgumentError(`member is ${String(member)}: it must be a bigint from 0 to 2^64 - 1`);
   }
@@ -124,6 +126,7 @@ export function encodeSetAlarm(alarm: Alarm, active: boolean): Uint8Array {
  * @throws InvalidArgumentError when a name or value is not a string.
  */
 export function encodeSetMetadata(entries: readonly MetadataEntry[]): Uint8Array {
+  parseArray(entries, 'entries');
   const writer = begin('setMetadata');
   writer.varint(entries.length);
   for (const [name, value] of entries) {

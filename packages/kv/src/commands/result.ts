@@ -4,6 +4,7 @@
  */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import type { KeyValue } from '../key-value.js';
 import type { RefusalCode } from './refusal.js';
 
@@ -160,6 +161,7 @@ export class ResponsesOmittedError extends SynodError {
  * not stored.
  */
 export function readPut(result: KvResult): PutResponse {
+  parseObject(result, 'result');
   const response = onlyResponse(readTransaction(result));
   if (response.type === 'put') return response;
   throw mismatch('put', response.type);
@@ -173,6 +175,7 @@ export function readPut(result: KvResult): PutResponse {
  * not stored.
  */
 export function readDeleteRange(result: KvResult): DeleteRangeResponse {
+  parseObject(result, 'result');
   const response = onlyResponse(readTransaction(result));
   if (response.type === 'deleteRange') return response;
   throw mismatch('deleteRange', response.type);
@@ -186,6 +189,7 @@ export function readDeleteRange(result: KvResult): DeleteRangeResponse {
  * not stored.
  */
 export function readCompareAndSet(result: KvResult): CompareAndSetOutcome {
+  parseObject(result, 'result');
   const transaction = readTransaction(result);
   const { succeeded, revision } = transaction;
   if (succeeded) return { succeeded, revision, current: undefined };
@@ -202,6 +206,7 @@ export function readCompareAndSet(result: KvResult): CompareAndSetOutcome {
  * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readTransaction(result: KvResult): TransactionResult {
+  parseObject(result, 'result');
   if (result.type === 'transaction') return result;
   throw result.type === 'refused'
     ? new CommandRefusedError(result.code, result.reason)
@@ -216,6 +221,7 @@ export function readTransaction(result: KvResult): TransactionResult {
  * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readSession(result: KvResult): number {
+  parseObject(result, 'result');
   if (result.type === 'session') return result.id;
   throw result.type === 'refused'
     ? new CommandRefusedError(result.code, result.reason)

@@ -1,4 +1,5 @@
 /** Model of a key-value store with text values and the operations get, put, append, delete and compare-and-set. */
+import { parseKnown } from '@synod/core/internal';
 import type { Behaviour, Model, Step } from '../model.js';
 
 /** Reads or deletes a key. */
@@ -54,6 +55,7 @@ type Value = string | null;
  * @returns The model, for {@link checkHistory}.
  */
 export function keyValue(options: KeyValueOptions = {}): Model<string | null, KeyValueInput, KeyValueOutput> {
+  parseKnown(options, 'options', ['absent']);
   const absent = options.absent ?? null;
   return {
     init: () => absent,

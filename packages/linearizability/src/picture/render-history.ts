@@ -1,5 +1,7 @@
 /** Draws the result of a check: a self-contained HTML page with a timeline that marks where linearization fails. */
+
 import { InvalidArgumentError } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import type { CheckResult, PartitionReport } from '../check-result.js';
 import type { Model } from '../model.js';
 import { type Scene, sceneOf } from './scene.js';
@@ -61,6 +63,9 @@ export function renderHistory<State, Input, Output>(
   result: CheckResult<Input, Output>,
   options: PictureOptions<Input, Output> = {},
 ): string {
+  parseKnown(options, 'options', ['partition', 'operationsMax']);
+  parseObject(model, 'model');
+  parseObject(result, 'result');
   const { operationsMax = defaultOperationsMax } = options;
   if (!(operationsMax >= 1)) {
     throw new InvalidArgumentError(`operationsMax is ${operationsMax}: it must be 1 or more`);

@@ -4,7 +4,9 @@
  * and most votes are in that ballot. A value is voted for in another ballot only when a later proposer adopts it. Such
  * votes are stored here as ranges of slots until their slots are decided.
  */
+
 import { ByteReader, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import type { SlotRange } from './slot-ranges.js';
 
 /** Votes in one ballot for values that were first proposed in earlier ballots. */
@@ -45,6 +47,7 @@ const writer = new ByteWriter(128);
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
 export function encodeHardState(state: HardState): Uint8Array {
+  parseObject(state, 'state');
   writer.clear();
   writer.u8(formatVersion);
   writer.varint(state.promised);

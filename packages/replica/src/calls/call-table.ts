@@ -3,7 +3,7 @@
  * counted in ticks and grouped by tick, so a call needs neither a timer nor a closure.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, onAbort, parseObject } from '@synod/core/internal';
+import { describeValue, onAbort, parseKnown } from '@synod/core/internal';
 import type { CallOptions } from '../group/replica.js';
 
 /** A pending call. */
@@ -63,10 +63,10 @@ export class CallTable<Call extends PendingCall> {
    * Adds a call. If its options are invalid or its signal is already aborted, rejects it instead.
    *
    * @returns Number of the call, or `undefined` when it was rejected.
-   * @throws InvalidArgumentError when the options are not an object.
+   * @throws InvalidArgumentError when the options are not an object, or one is unknown.
    */
   add(call: Call, options: CallOptions): number | undefined {
-    const { signal, timeoutMs = this.#timeoutMs } = parseObject(options, 'options');
+    const { signal, timeoutMs = this.#timeoutMs } = parseKnown(options, 'options', callOptionNames);
     const problem = optionsProblem(signal, timeoutMs);
     if (problem !== undefined) {
       call.reject(new InvalidArgumentError(problem));
@@ -154,6 +154,17 @@ export class CallTable<Call extends PendingCall> {
     this.#listening.delete(id);
   }
 }
+
+/** The options of all kinds of calls. */
+const callOptionNames = [
+  'timeoutMs',
+  'signal',
+  'mode',
+  'maxStalenessMs',
+  'freesSpace',
+  'admitLagging',
+  'ifMembershipIndex',
+];
 
 function optionsProblem(signal: unknown, timeoutMs: unknown): string | undefined {
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))

@@ -32,6 +32,7 @@ import {
   parseFunction,
   parseFunctions,
   parseInteger,
+  parseKnown,
   parseNodeId,
   parseObject,
 } from '@synod/core/internal';
@@ -617,7 +618,18 @@ function bytesPerSecond({ snapshotBytesPerSecond }: HostOptions): number {
  * @throws InvalidArgumentError naming the first option of a wrong type.
  */
 function checkHostOptions(options: HostOptions): HostOptions {
-  const { storage, transport, clock, defer, onEvent } = parseObject(options, 'options of the host');
+  const { storage, transport, clock, defer, onEvent } = parseKnown(options, 'the options of the host', [
+    'id',
+    'membershipIds',
+    'storage',
+    'transport',
+    'clock',
+    'defer',
+    'tickMs',
+    'snapshotBytesPerSecond',
+    'seed',
+    'onEvent',
+  ]);
   parseFunctions(storage, 'storage', ['group', 'close']);
   parseFunctions(transport, 'transport', ['start', 'send', 'close']);
   if (clock !== undefined) parseFunctions(clock, 'clock', ['now', 'after']);
@@ -634,7 +646,10 @@ function checkHostOptions(options: HostOptions): HostOptions {
 function checkGroupOptions<Message extends EngineMessage, Result>(
   options: GroupOptions<Message, Result>,
 ): void {
-  const { createEngine, codec, limits } = parseObject(options, 'options of the group');
+  const { createEngine, codec, limits } = parseKnown(options, 'the options of the group', [
+    ...['group', 'createEngine', 'codec', 'stateMachine', 'limits'],
+    ...['snapshotEveryEntries', 'snapshotEveryBytes', 'skipCommands'],
+  ]);
   parseFunction(createEngine, 'createEngine');
   parseFunctions(codec, 'codec', ['encode', 'decode']);
   if (limits !== undefined) parseObject(limits, 'limits');

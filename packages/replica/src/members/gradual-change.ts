@@ -3,6 +3,7 @@
  * first and become voters once they have caught up (dissertation §4.2.1). No state is stored for this procedure. After
  * a failure, the procedure can be called again, on the same or the next leader, and continues from the current members.
  */
+
 import {
   type Clock,
   checkMembership,
@@ -13,7 +14,7 @@ import {
   type NodeId,
   nextMembership,
 } from '@synod/core';
-import { onAbort, parseInteger } from '@synod/core/internal';
+import { onAbort, parseInteger, parseKnown } from '@synod/core/internal';
 import { AbortedError, type ChangeStep, GradualChangeError, TimedOutError } from '../errors.js';
 import type { CallOptions, ChangeOptions, Replica } from '../group/replica.js';
 import { systemClock } from '../scheduling.js';
@@ -62,6 +63,7 @@ export async function changeMembershipWhenCaughtUp(
   target: Membership,
   options: GradualChangeOptions = {},
 ): Promise<LogIndex> {
+  parseKnown(options, 'options', ['timeoutMs', 'retryMs', 'clock', 'signal', 'ifMembershipIndex']);
   const change = new GradualChange(replica, checkMembership(target), options);
   try {
     return await change.make();

@@ -3,6 +3,7 @@
  * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
  * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts`).
  */
+
 import {
   type Clock,
   type IncarnationRegister,
@@ -14,6 +15,7 @@ import {
   type PeerHello,
   votersOf,
 } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { GradualChangeError, NotReadyError } from '../errors.js';
 import type { Replica } from '../group/replica.js';
 import type { ReplicaHost } from '../host/host.js';
@@ -60,6 +62,8 @@ export async function changeMembers(
   plan: MemberPlan,
   options: MemberChangeOptions,
 ): Promise<string | undefined> {
+  parseKnown(options, 'options', ['host', 'incarnations', 'record', 'membershipIndex', 'timeoutMs', 'clock']);
+  parseObject(plan, 'plan');
   return await new MemberChange(replica, options).make(plan);
 }
 

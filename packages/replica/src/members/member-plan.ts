@@ -1,4 +1,5 @@
 /** Computes the membership that results from a change request. Pure functions of the current members. */
+
 import {
   InvalidArgumentError,
   type Member,
@@ -7,7 +8,7 @@ import {
   nextMembership,
   SynodError,
 } from '@synod/core';
-import { nextOrdinal } from '@synod/core/internal';
+import { nextOrdinal, parseObject, parseString } from '@synod/core/internal';
 
 /** A request to add a member, to change a member's role or address, or to replace one member with another. */
 export interface MemberUpdate {
@@ -45,6 +46,8 @@ export interface MemberPlan {
  * `NODE_NOT_FOUND` when the replaced node is not a member.
  */
 export function planMember(current: Membership, update: MemberUpdate): MemberPlan {
+  parseObject(current, 'current');
+  parseObject(update, 'update');
   const { id, replaces } = update;
   const known = current.members.find((member) => member.id === id);
   const replaced = current.members.find((member) => member.id === replaces);
@@ -75,6 +78,8 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
  * is not a member.
  */
 export function planRemoval(current: Membership, id: NodeId): MemberPlan {
+  parseObject(current, 'current');
+  parseString(id, 'id');
   if (!current.members.some((member) => member.id === id)) throw notMember(id, current);
   const staying = current.members.filter((member) => member.id !== id);
   return { last: withVoter(current, staying) };

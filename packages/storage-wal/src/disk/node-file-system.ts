@@ -1,7 +1,9 @@
 /** Implements {@link FileSystem} for a directory of the real disk, with `node:fs`. */
+
 import { mkdir, type FileHandle as NodeFile, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
+import { parseString } from '@synod/core/internal';
 import { hasCode, lacksDescriptors } from '../errors.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
@@ -142,6 +144,7 @@ class DiskFile implements FileHandle {
  * @throws The platform's error when the path is not a directory or cannot be created.
  */
 export async function createDirectory(directory: string): Promise<void> {
+  parseString(directory, 'directory');
   try {
     await mkdir(directory);
   } catch (error) {

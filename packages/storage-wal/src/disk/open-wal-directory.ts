@@ -1,12 +1,15 @@
 /** Storage in a directory of the real disk, locked against other processes, with a random incarnation. */
+
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FileSystem, InvalidArgumentError } from '@synod/core';
+import { parseKnown, parseString } from '@synod/core/internal';
 import { isOutOfSpace } from '../errors.js';
 import { reservePath } from '../files/reserve.js';
 import { openWal } from '../open-wal.js';
 import type { WalSettings } from '../wal-options.js';
+import { walSettingNames } from '../wal-options.js';
 import type { WalStorage } from '../wal-storage.js';
 import { lockDirectory } from './directory-lock.js';
 import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
@@ -28,6 +31,8 @@ import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system
  * ```
  */
 export async function openWalDirectory(directory: string, settings: WalSettings = {}): Promise<WalStorage> {
+  parseKnown(settings, 'settings', walSettingNames);
+  parseString(directory, 'directory');
   await createDirectory(directory);
   const unlock = await lockDirectory(directory).catch(async (error: unknown) => {
     if (!isOutOfSpace(error)) throw error;

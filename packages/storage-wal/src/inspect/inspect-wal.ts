@@ -2,6 +2,7 @@
  * Inspects a closed storage. The inspection runs the same checks as opening the storage, but continues after the first
  * damage, and also reads the chunks of all snapshots. Changes nothing.
  */
+
 import {
   type FileSystem,
   type GroupId,
@@ -9,6 +10,7 @@ import {
   InvalidArgumentError,
   isSynodError,
 } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import { type Corruption, StorageCorruptError } from '../errors.js';
 import { listIfExists, readWhole, rootDirectory, temporarySuffix } from '../files/file-operations.js';
 import { decodeIdentity, type Identity, identityPath } from '../files/identity-file.js';
@@ -61,6 +63,7 @@ export async function inspectWal(
   fileSystem: FileSystem,
   visit: SectionVisitor = () => undefined,
 ): Promise<WalInspection> {
+  parseObject(fileSystem, 'fileSystem');
   return await new Inspector(fileSystem, visit).inspect();
 }
 

@@ -2,7 +2,9 @@
  * Reads the content of a storage without opening it. Does not repair or change anything. Also works for a retired
  * storage.
  */
+
 import type { FileSystem, GroupId, RecoveredState, SnapshotMeta, SnapshotReader } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import { StorageCorruptError } from '../errors.js';
 import { listIfExists, rootDirectory } from '../files/file-operations.js';
 import { identityPath } from '../files/identity-file.js';
@@ -49,6 +51,7 @@ export interface WalContents {
  * ```
  */
 export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
+  parseObject(fileSystem, 'fileSystem');
   const names = await fileSystem.list(rootDirectory);
   const identity = await readIdentity(fileSystem, names);
   if (identity === undefined) {

@@ -3,7 +3,9 @@
  * delete such data are planned only on request, and the plan then also retires the storage, so that no node can start
  * on it: a node that has lost a vote must not vote again (Paxos Made Live §5.1).
  */
+
 import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { directoryOf, listIfExists, replaceFile, rootDirectory } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
 import { retire } from '../files/retired-mark.js';
@@ -78,6 +80,8 @@ export async function planWalRepair(
   fileSystem: FileSystem,
   options: RepairOptions = {},
 ): Promise<RepairPlan> {
+  parseKnown(options, 'options', ['discardAcknowledged']);
+  parseObject(fileSystem, 'fileSystem');
   const sections: SectionSummary[] = [];
   const inspection = await inspectWal(fileSystem, (section) => sections.push(summaryOf(section)));
   return new Planner(inspection, sections, options.discardAcknowledged === true).plan();
@@ -314,6 +318,8 @@ export interface RepairReport {
  * @throws InvalidArgumentError when the options do not permit a necessary step; nothing is changed then.
  */
 export async function repairWal(fileSystem: FileSystem, options: RepairOptions = {}): Promise<RepairReport> {
+  parseKnown(options, 'options', ['discardAcknowledged']);
+  parseObject(fileSystem, 'fileSystem');
   const plan = await planWalRepair(fileSystem, options);
   const [first] = plan.unrepaired;
   if (first !== undefined) {

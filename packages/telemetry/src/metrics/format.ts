@@ -1,4 +1,5 @@
 /** Values of metrics, including histograms, and their format for Prometheus (text format, version 0.0.4). */
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { type MetricDefinition, type MetricName, metricDefinitions } from './definitions.js';
 
 /** The value of one series. `true` is 1, `false` is 0, and `undefined` leaves the series out. */
@@ -26,10 +27,9 @@ export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
  * Returns the body of a response to Prometheus. Metrics without a value are left out; samples with equal labels are
  * summed.
  */
-export async function formatMetrics(
-  values: MetricValues,
-  { etcdNames = false }: FormatOptions = {},
-): Promise<string> {
+export async function formatMetrics(values: MetricValues, options: FormatOptions = {}): Promise<string> {
+  const { etcdNames = false } = parseKnown(options, 'options', ['etcdNames']);
+  parseObject(values, 'values');
   const families = Object.entries(metricDefinitions).flatMap(([name, definition]) => {
     const value: MetricValues[MetricName] = Reflect.get(values, name);
     const samples: Sample[] =

@@ -1,5 +1,7 @@
 /** Metrics of a replica, derived from its status and its events. There is one event per batch, not per entry. */
+
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
+import { parseFunctions } from '@synod/core/internal';
 import type { HostEvent, Replica } from '@synod/replica';
 import { IndexTimes } from '../index-times.js';
 import { Histogram, type MetricValues } from './format.js';
@@ -22,7 +24,7 @@ export class ReplicaMeter {
 
   /** @param replica - The replica. Its events are counted from now on. */
   constructor(replica: Replica<unknown>) {
-    this.#replica = replica;
+    this.#replica = parseFunctions(replica, 'replica', ['onEvent']);
     replica.onEvent((event) => {
       this.#count(event);
       if (this.#isTiming) this.#time(event);

@@ -2,6 +2,7 @@
  * Conformance suite for consensus engines of any protocol, as cases for any test runner. It uses an engine only through
  * its contract.
  */
+
 import {
   ByteReader,
   ByteWriter,
@@ -10,6 +11,7 @@ import {
   isSynodError,
   Random,
 } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 import { assert } from '../stepped/contract-check.js';
 import {
   assertCommands,
@@ -42,6 +44,7 @@ import { fixedMembershipCases, leadershipCases, logCases, membershipCases } from
 export function engineCases<Message extends EngineMessage>(
   engine: EngineUnderTest<Message>,
 ): readonly ConformanceCase[] {
+  parseObject(engine, 'engine');
   const cases = {
     ...effectCases,
     ...leadershipCases,

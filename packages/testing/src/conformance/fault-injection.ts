@@ -4,6 +4,7 @@
  * step the safety properties must hold (Raft figure 3; Paxos Made Simple §2.1), and every read must see what was
  * applied before the read was requested. Each run can be reproduced from its seed.
  */
+
 import {
   type EngineMessage,
   encodeUtf8,
@@ -14,6 +15,7 @@ import {
   type ReadMode,
   type Term,
 } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { assert } from '../stepped/contract-check.js';
 import type { SteppedCluster } from '../stepped/stepped-cluster.js';
 
@@ -70,6 +72,7 @@ export function injectFaults<Message extends EngineMessage>(
   seed: number,
   options: FaultInjection<Message>,
 ): FaultInjectionResult {
+  parseKnown(options, 'options', ['create', 'steps', 'majorityCrashes', 'operator', 'leases', 'readMode']);
   return new FaultRun(seed, options).run();
 }
 

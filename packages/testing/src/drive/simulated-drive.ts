@@ -4,7 +4,9 @@
  * process has ended or the power was lost, that file system's operations have no effect, and the next process sees the
  * remaining data.
  */
+
 import { type FileSystem, InvalidArgumentError, Random } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { DriveContents, driveError } from './drive-contents.js';
 import type { DriveFile } from './drive-file.js';
 import {
@@ -62,6 +64,7 @@ export class SimulatedDrive {
    * @throws InvalidArgumentError when `blockBytes` is not a positive integer.
    */
   constructor(options: DriveOptions = {}) {
+    parseKnown(options, 'options', ['random', 'blockBytes', 'pace']);
     const { random = new Random(0), blockBytes = 512, pace = atOnce } = options;
     if (!Number.isSafeInteger(blockBytes) || blockBytes < 1)
       throw new InvalidArgumentError(`blockBytes is ${blockBytes}: it must be an integer, 1 or greater`);

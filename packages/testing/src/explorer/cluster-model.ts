@@ -6,8 +6,9 @@
  * stored once and identified by a number, a cluster state is a short list of numbers, and the result of an input to a
  * node is computed only once.
  */
+
 import { createMembership, type EngineInput, type EngineMessage, InvalidArgumentError } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant, parseKnown, parseObject } from '@synod/core/internal';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { ClusterParts, type KnownNode } from './cluster-parts.js';
 import { checkCluster } from './cluster-rules.js';
@@ -130,6 +131,18 @@ export function clusterModel<Message extends EngineMessage>(
   engine: ExploredEngine<Message>,
   budget: ClusterBudget = {},
 ): ClusterModel {
+  parseKnown(budget, 'budget', [
+    'nodes',
+    'commands',
+    'campaigns',
+    'crashes',
+    'duplicates',
+    'heartbeats',
+    'drops',
+    'network',
+    'saves',
+  ]);
+  parseObject(engine, 'engine');
   return new Cluster(engine, withDefaults(budget));
 }
 

@@ -2,8 +2,9 @@
  * Breadth-first search through all states of a model. Counterexamples therefore have the minimum number of actions.
  * States are stored as hashes; the actions that lead to a state are found again by repeating the transitions.
  */
+
 import { InvalidArgumentError } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant, parseKnown, parseObject } from '@synod/core/internal';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { StateHash } from './state-hash.js';
 
@@ -133,6 +134,8 @@ export function explore<State, Action>(
   model: Model<State, Action>,
   options: ExploreOptions = {},
 ): Exploration<Action> {
+  parseKnown(options, 'options', ['statesMax', 'depthMax', 'onProgress']);
+  parseObject(model, 'model');
   const { statesMax = 50_000_000 } = options;
   if (!(statesMax >= 1)) throw new InvalidArgumentError(`statesMax is ${statesMax}: it must be at least 1`);
   const search = new Search(model, options, statesMax);

@@ -1,4 +1,5 @@
 /** Runs a scenario with a real engine: the directives for the whole cluster, those for one node, and the claims. */
+
 import {
   type EngineMessage,
   encodeUtf8,
@@ -8,6 +9,7 @@ import {
   type RecoveredState,
   votersOf,
 } from '@synod/core';
+import { parseObject, parseString } from '@synod/core/internal';
 import {
   describeProgress,
   describeStatus,
@@ -43,6 +45,8 @@ export function runScenario<Message extends EngineMessage>(
   text: string,
   engine: ScenarioEngine<Message>,
 ): string {
+  parseString(text, 'text');
+  parseObject(engine, 'engine');
   const run = new ScenarioRun(engine);
   return writeScenario(parseScenario(text), (directive) => {
     try {

@@ -2,6 +2,7 @@
  * Format of scenario files: comment lines explain the scenario, directives begin at the start of a line, and indented
  * lines contain the results of the directive above them. Only the indented lines are ever rewritten.
  */
+import { parseString } from '@synod/core/internal';
 
 /** A scenario is invalid, or one of its claims is false. */
 export class ScenarioError extends Error {
@@ -44,6 +45,7 @@ const word = /"[^"]*"|\S+/g;
  * @throws {@link ScenarioError} when the opening comment lacks its title or its `Paper:` line.
  */
 export function parseScenario(text: string): Scenario {
+  parseString(text, 'text');
   const lines: ScriptLine[] = [];
   for (const [offset, line] of text.trimEnd().split('\n').entries()) {
     if (indented.test(line)) continue;

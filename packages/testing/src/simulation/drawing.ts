@@ -1,6 +1,7 @@
 /** Random choices beyond integers: one of several items, exponentially distributed times, and membership changes. */
+
 import type { NodeId, Random } from '@synod/core';
-import { naturalLogarithm } from '@synod/core/internal';
+import { naturalLogarithm, parseArray, parseObject } from '@synod/core/internal';
 import type { MembershipPlan } from './scripts/script.js';
 
 /**
@@ -10,6 +11,8 @@ import type { MembershipPlan } from './scripts/script.js';
  * @param items - At least one item.
  */
 export function pick<Item>(random: Random, items: readonly Item[]): Item {
+  parseObject(random, 'random');
+  parseArray(items, 'items');
   const item = items[random.integer(0, items.length)];
   if (item === undefined) throw new RangeError('pick() needs at least one item');
   return item;
@@ -17,6 +20,7 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
 
 /** Draws an exponentially distributed time with the given mean. */
 export function exponential(random: Random, mean: number): number {
+  parseObject(random, 'random');
   return -naturalLogarithm(1 - random.float()) * mean;
 }
 

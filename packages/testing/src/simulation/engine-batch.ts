@@ -4,7 +4,7 @@
  */
 
 import { type EngineMessage, InvalidArgumentError, type StateMachine } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import { Coverage } from './coverage.js';
 import { type RunReport, runScript } from './run-script.js';
 import { drawScript, type ScriptOptions } from './scripts/draw-script.js';
@@ -69,12 +69,14 @@ export function simulateEngine<
   Input,
   Output,
 >(options: EngineSimulationOptions<Message, Machine, Input, Output>): EngineSimulationReport {
+  const names = ['seeds', 'shrinks', 'engine', 'workload', 'ticks', 'faults', 'nodes', 'requestsMax'];
+  const { seeds, shrinks, engine, workload, ...scriptOptions } = parseKnown(options, 'options', names);
   const tally = new Tally();
-  for (const seed of seedsIn(options.seeds)) {
-    const report = runScript(drawScript(seed, options), options);
+  for (const seed of seedsIn(seeds)) {
+    const report = runScript(drawScript(seed, scriptOptions), { engine, workload });
     tally.add(report);
     if (report.finding === undefined) continue;
-    const failure = options.shrinks === false ? report : shrink(report, options).smallest;
+    const failure = shrinks === false ? report : shrink(report, { engine, workload }).smallest;
     return { ...tally.totals(), failure, explanation: explain(failure) };
   }
   return { ...tally.totals(), failure: undefined, explanation: '' };
@@ -134,6 +136,7 @@ export class Tally {
  * @returns The violated rule with its time, and the script with one line for each fault.
  */
 export function explain(run: RunReport): string {
+  parseObject(run, 'run');
   const { finding, script } = run;
   if (finding === undefined) return `seed ${script.seed}: no violation`;
   const atSeconds = (finding.atUs / 1_000_000).toFixed(3);

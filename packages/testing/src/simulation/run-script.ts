@@ -5,6 +5,7 @@
  */
 
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { check, type InvariantName, SimulationViolation } from './checks/violation.js';
 import { Faults } from './cluster/faults.js';
@@ -75,6 +76,9 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
   subject: Subject<Message, Machine, Input, Output>,
   options: RunOptions<Message> = {},
 ): RunReport {
+  parseKnown(options, 'options', ['onInput']);
+  parseObject(script, 'script');
+  parseObject(subject, 'subject');
   const cluster = new SimulatedCluster(script, subject, options.onInput);
   const faults = new Faults(cluster);
   cluster.onEvent = (node, isLeader, event) => faults.onEngineEvent(node, isLeader, event);
@@ -240,6 +244,9 @@ export function recordScript<
   Input,
   Output,
 >(script: Script, subject: Subject<Message, Machine, Input, Output>, recording: RecordingOptions): RunReport {
+  parseObject(script, 'script');
+  parseObject(subject, 'subject');
+  parseObject(recording, 'recording');
   const { engine } = subject;
   const recorders = new Map<NodeId, EngineRecorder<Message>>();
   const startsOf = new Map<NodeId, number>();

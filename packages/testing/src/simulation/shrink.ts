@@ -3,7 +3,9 @@
  * input", 2002): removes faults, then requests, clients, time and irregular behaviour. A smaller script is accepted
  * only if it violates the same invariant.
  */
+
 import type { EngineMessage, StateMachine } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { type RunReport, runScript } from './run-script.js';
 import type { Conditions, Script, ScriptStep } from './scripts/script.js';
 import type { Subject } from './subject.js';
@@ -38,6 +40,9 @@ export function shrink<Message extends EngineMessage, Machine extends StateMachi
   subject: Subject<Message, Machine, Input, Output>,
   options: ShrinkOptions = {},
 ): ShrinkReport {
+  parseKnown(options, 'options', ['runsMax', 'eventsMax']);
+  parseObject(failing, 'failing');
+  parseObject(subject, 'subject');
   const { runsMax = 400, eventsMax = 20_000_000 } = options;
   let smallest = failing;
   let runs = 0;

@@ -2,6 +2,7 @@
  * A cluster of engines in one thread, whose caller decides when messages arrive, time passes and nodes fail. The
  * conformance suite, the scenarios and the playground all run on it.
  */
+
 import {
   ByteReader,
   ByteWriter,
@@ -17,7 +18,7 @@ import {
   type MessageCodec,
   type NodeId,
 } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant, parseKnown, parseString } from '@synod/core/internal';
 import { ContractChecker } from './contract-check.js';
 import { DiskModel } from './disk-model.js';
 import { type NodeActivity, type NodeEnvironment, SteppedNode } from './stepped-node.js';
@@ -84,6 +85,17 @@ export class SteppedCluster<Message extends EngineMessage> {
   #cut: Link[] = [];
 
   constructor(options: SteppedClusterOptions<Message>) {
+    parseKnown(options, 'options', [
+      'create',
+      'codec',
+      'ids',
+      'learners',
+      'spare',
+      'seed',
+      'disks',
+      'checks',
+      'observe',
+    ]);
     const { create, ids = ['n1', 'n2', 'n3'], learners = [], spare = [], seed = 1, disks = {} } = options;
     const members = createMembership([...ids, ...learners]).members.map(
       (member): Member => (learners.includes(member.id) ? { ...member, role: 'learner' } : member),
@@ -273,6 +285,7 @@ export function covers(links: readonly Link[], message: EngineMessage): boolean 
 
 /** Parses a member list such as `n1 n2 (n4)`: learners are in parentheses, and the number in an id is the ordinal. */
 export function membersOf(list: string): Membership {
+  parseString(list, 'list');
   const members = list.split(' ').map((item) => {
     const learner = item.startsWith('(');
     const id = learner ? item.slice(1, -1) : item;

@@ -2,6 +2,7 @@
  * Runs checks on a state machine that would be too expensive in production. They detect lazy snapshots that change,
  * shared command bytes that are modified, and results that change after they were returned.
  */
+
 import {
   compareBytes,
   FingerprintBuilder,
@@ -10,6 +11,7 @@ import {
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 
 /** Parameters of an {@link InspectedMachine}. */
 export interface InspectionParts<Output> {
@@ -39,6 +41,7 @@ export class InspectedMachine<Output> implements StateMachine<Output> {
   #index: LogIndex = 0;
 
   constructor(parts: InspectionParts<Output>) {
+    parseObject(parts, 'parts');
     const { machine } = parts;
     this.#parts = parts;
     this.readsCommandsInPlace = machine.readsCommandsInPlace === true;

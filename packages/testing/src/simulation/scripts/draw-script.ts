@@ -3,7 +3,9 @@
  * selects the kinds of faults and their frequency, because some bugs show only when other faults are absent. Each kind
  * of fault has its own random stream, so that adding a new kind does not change the faults of the other kinds.
  */
+
 import { type Random, Random as SeededRandom } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import { drawPlan, exponential, type NodesOfScript, pick } from '../drawing.js';
 import {
   drawLeaseFaults,
@@ -30,11 +32,11 @@ export interface ScriptOptions {
    * Duration of the fault injection phase in ticks. Default: drawn from 150 to 2000, because many short runs find more
    * bugs than a few long ones.
    */
-  readonly ticks?: number;
+  readonly ticks?: number | undefined;
   /** Kinds of faults that may occur. Default: all. */
   readonly faults?: readonly FaultKind[];
   /** Number of nodes. Default: 3 or 5, drawn from the seed. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** Maximum number of client requests during the fault injection phase. Default: unlimited. */
   readonly requestsMax?: number;
 }
@@ -79,6 +81,7 @@ const busyConditions = {
  * @param options - Length, faults and size of the run.
  */
 export function drawScript(seed: number, options: ScriptOptions = {}): Script {
+  parseKnown(options, 'options', ['ticks', 'faults', 'nodes', 'requestsMax']);
   // The labels of the forks are part of the seed: renaming one changes every run.
   const root = new SeededRandom(seed);
   const shape = root.fork('shape');

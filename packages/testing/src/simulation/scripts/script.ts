@@ -2,7 +2,9 @@
  * Scripts describe a run as data: the cluster, its fault-free behaviour, and every fault with its time. A script and
  * an engine determine a run completely, so a script can be stored, reduced and run again.
  */
+
 import { DecodeError, type NodeId } from '@synod/core';
+import { parseObject } from '@synod/core/internal';
 
 /**
  * The node that a fault affects: a node id, `leader` for the current leader, or `it` for the node on which the fault's
@@ -347,6 +349,7 @@ function isTriggeredFault(triggered: object): boolean {
 
 /** Describes a script as lines of text. */
 export function describeScript(script: Script): readonly string[] {
+  parseObject(script, 'script');
   const { conditions, spares = 0 } = script;
   const lines = [
     `seed ${script.seed}: ${script.nodes} nodes${spares === 0 ? '' : ` and ${spares} spare`}, ${conditions.clients} clients, at most ${script.requestsMax} requests, ` +
