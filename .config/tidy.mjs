@@ -22,15 +22,9 @@ const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
   'packages/core/src/memory/': ['Promise'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
-  'packages/balancer/src/fetch/': [
-    'async',
-    'await',
-    'Promise',
-    'setTimeout',
-    'performance',
-    'crypto',
-    'globalThis',
-  ],
+  'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
+  // Draws the seed for callers that pass none.
+  'packages/balancer/src/default-random.ts': ['Math.random'],
   // Detects the native checksum function without importing it.
   'packages/integrity/src/crc32c-native.ts': ['globalThis', 'node:'],
   // A separate entry point that keeps blocks in a file.

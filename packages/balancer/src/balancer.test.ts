@@ -167,6 +167,7 @@ it('an endpoint that fails fast receives no more requests than one with a latenc
   const balancer = new Balancer({
     endpoints: [{ id: 'hole' }, { id: 'good' }],
     strategy: new LeastRequest({ random: new Random(1), failureMs: 1000 }),
+    health: undefined,
   });
   const ends: { readonly atMs: number; readonly pick: Pick }[] = [];
   let fails = 0;

@@ -3,8 +3,9 @@
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunctions } from '@synod/core/internal';
-import { type Endpoint, type EndpointStatus, noSlot } from './endpoint.js';
+import { describeValue, parseFunctions, parseKnown, parseObject } from '@synod/core/internal';
+import { type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
+import { EndpointHealth } from './health/endpoint-health.js';
 import type { Health } from './health/health.js';
 import { LenientClock } from './lenient-clock.js';
 import { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
@@ -19,10 +20,10 @@ export interface BalancerOptions<E extends Endpoint = Endpoint> {
   /** Strategy that chooses the endpoint. Must not be shared with another balancer. */
   readonly strategy: Strategy;
   /**
-   * Decides on the health of the endpoints. Must not be shared with another balancer. Default: all endpoints are
-   * healthy.
+   * Decides on the health of the endpoints. Must not be shared with another balancer. Default: an
+   * `EndpointHealth` with its defaults. With `undefined`, all endpoints always count as healthy.
    */
-  readonly health?: Health;
+  readonly health?: Health | undefined;
 }
 
 const none = {
@@ -39,7 +40,7 @@ const none = {
  * ```ts
  * const balancer = new Balancer({
  *   endpoints: [{ id: 'n1', weight: 3 }, { id: 'n2' }],
- *   strategy: new PowerOfChoices({ random: new Random(7) }),
+ *   strategy: new PowerOfChoices(),
  * });
  * const pick = balancer.pick({ nowMs: performance.now() });
  * if (pick.type === 'picked') {
@@ -57,10 +58,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
 
   /**
    * @param options - Endpoints, strategy and health.
-   * @throws InvalidArgumentError when `strategy` or `health` lacks a required method, or when {@link update} refuses
-   * the endpoints.
+   * @throws InvalidArgumentError when an option is unknown, `strategy` or `health` lacks a required method, or
+   * {@link update} refuses the endpoints.
    */
-  constructor({ endpoints = [], strategy, health }: BalancerOptions<E>) {
+  constructor(options: BalancerOptions<E>) {
+    const { endpoints = [], strategy } = parseKnown(options, 'options', ['endpoints', 'strategy', 'health']);
+    const health = 'health' in options ? options.health : new EndpointHealth();
     parseFunctions(strategy, 'strategy', ['update', 'choose']);
     if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
     this.#strategy = strategy;
@@ -88,7 +91,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   /**
-   * Chooses the endpoint for the next request.
+   * Chooses the endpoint for the next request. To retry a request, pick again with the endpoints that it has tried in
+   * `excluded`: with the default health policy, it then reaches every endpoint that is not drained, healthy ones first.
    *
    * @param context - Time, and what the strategy may need to know about the request, such as its key.
    * @param reused - A finished pick to reuse, which avoids an allocation. Default: a new one.
@@ -97,7 +101,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * Exceptions of a custom strategy or health policy are passed on. In each case nothing counts as in flight.
    */
   pick(context: PickContext, reused?: Pick<E>): Pick<E> | NoEndpoint {
-    checkContext(context);
+    checkContext(parseObject(context, 'context'));
     const nowMs = this.#clock.at(context.nowMs);
     this.#health?.advance(nowMs);
     const slot = this.#choose(context, nowMs);
@@ -120,7 +124,11 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * flight. Exceptions of a custom strategy or health policy are passed on after the pick has ended.
    */
   done(pick: Pick<E>, outcome: Outcome): boolean {
-    const { result } = outcome;
+    if (!(pick instanceof Pick))
+      throw new InvalidArgumentError(
+        `pick is ${describeValue(pick)}: it must be a result of pick() with the type "picked"`,
+      );
+    const { result } = parseObject(outcome, 'outcome');
     if (result !== 'success' && result !== 'failure' && result !== 'cancelled') {
       throw new InvalidArgumentError(
         `the result of a pick is ${describeValue(result)}: it must be "success", "failure" or "cancelled"`,
@@ -145,9 +153,20 @@ export class Balancer<E extends Endpoint = Endpoint> {
     return this.#table.status();
   }
 
-  /** Asks the strategy and validates its choice: an invalid slot would otherwise look like an empty set. */
-  #choose(context: PickContext, nowMs: number): number {
+  /** Chooses among the healthy endpoints, for a retry first among those without a recent failure; then among the rest. */
+  #choose(context: PickContext, nowMs: number): Slot {
     const { excluded } = context;
+    let slot = noSlot;
+    if (excluded !== undefined && excluded.length > 0) {
+      const suspects = this.#health?.suspects?.() ?? [];
+      if (suspects.length > 0) slot = this.#askStrategy(context, [...excluded, ...suspects], nowMs);
+    }
+    if (slot === noSlot) slot = this.#askStrategy(context, excluded, nowMs);
+    return slot === noSlot ? this.#lastResort(new Set(excluded)) : slot;
+  }
+
+  /** Asks the strategy and validates its choice: an invalid slot would otherwise look like an empty set. */
+  #askStrategy(context: PickContext, excluded: readonly string[] | undefined, nowMs: number): Slot {
     try {
       if (excluded !== undefined) this.#table.exclude(excluded);
       const slot = this.#strategy.choose(context, nowMs);
@@ -158,6 +177,15 @@ export class Balancer<E extends Endpoint = Endpoint> {
     } finally {
       if (excluded !== undefined) this.#table.readmit();
     }
+  }
+
+  #lastResort(excluded: ReadonlySet<string>): Slot {
+    const table = this.#table;
+    const candidates = table.slots.filter(
+      (slot) => table.shareOf(slot) === 0 && table.weight(slot) > 0 && !excluded.has(table.idOf(slot)),
+    );
+    const slot = this.#health?.lastResort?.(candidates) ?? noSlot;
+    return candidates.includes(slot) ? slot : noSlot;
   }
 
   #begin(slot: number, nowMs: number): void {

@@ -1,19 +1,19 @@
 /**
  * Client-side load balancing: chooses the endpoint of each request from a set that can change, with weights and health.
- * Also has a phi-accrual failure detector. This entry point uses no clock, socket or timer: the same seed and the same
- * calls give the same picks. `@synod/balancer/fetch` and `@synod/balancer/undici` apply it to HTTP requests.
+ * Also has a phi-accrual failure detector. This entry point uses no clock, socket or timer: with the option
+ * `random: new Random(seed)`, the same calls give the same picks. `@synod/balancer/fetch` and `@synod/balancer/undici`
+ * apply it to HTTP requests.
  *
  * @example
  * ```ts
  * import { Balancer, LeastRequest } from '@synod/balancer';
- * import { Random } from '@synod/core';
  *
  * const balancer = new Balancer({
  *   endpoints: [
  *     { id: 'n1', url: 'http://127.0.0.1:7001' },
  *     { id: 'n2', url: 'http://127.0.0.1:7002' },
  *   ],
- *   strategy: new LeastRequest({ random: new Random(7) }),
+ *   strategy: new LeastRequest(),
  * });
  * const pick = balancer.pick({ nowMs: performance.now() });
  * if (pick.type === 'picked') {
@@ -26,6 +26,7 @@
  * @packageDocumentation
  */
 
+export { Random } from '@synod/core';
 export { Balancer, type BalancerOptions } from './balancer.js';
 export {
   type Endpoint,

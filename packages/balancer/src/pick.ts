@@ -23,7 +23,8 @@ export interface Outcome {
    * - `success`: the endpoint answered.
    * - `failure`: a server error, a timeout or a broken connection. It never improves the latency estimate of the
    *   endpoint.
-   * - `cancelled`: the caller gave up the request, which says nothing about the endpoint.
+   * - `cancelled`: the caller no longer needs the answer, which says nothing about the endpoint. A request that ran out
+   *   of time is a `failure`.
    */
   readonly result: 'success' | 'failure' | 'cancelled';
   /** Current time in milliseconds, on the clock of {@link PickContext.nowMs}. */
@@ -44,7 +45,7 @@ export interface NoEndpoint {
    *
    * - `empty`: the set has no endpoints.
    * - `drained`: all endpoints have the weight 0.
-   * - `unavailable`: the health policy excludes all endpoints that are not drained.
+   * - `unavailable`: no endpoint is healthy, and the health policy has no last resort for this request.
    * - `excluded`: the request excludes all remaining endpoints.
    */
   readonly reason: 'empty' | 'drained' | 'unavailable' | 'excluded';

@@ -4,6 +4,7 @@ import {
   describeValue,
   parseFunctions,
   parseInteger,
+  parseKnown,
   parseNumber,
   timerDelayMsMax,
 } from '@synod/core/internal';
@@ -42,7 +43,9 @@ export class RetryBudget {
   #refused = 0;
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
-  constructor({ retriesPerRequest = 0.2, freePerSecond = 10, windowMs = 10_000 }: RetryBudgetOptions = {}) {
+  constructor(options: RetryBudgetOptions = {}) {
+    parseKnown(options, 'options', ['retriesPerRequest', 'freePerSecond', 'windowMs']);
+    const { retriesPerRequest = 0.2, freePerSecond = 10, windowMs = 10_000 } = options;
     checkTime('windowMs', windowMs);
     this.#retriesPerRequest = parseNumber(retriesPerRequest, 'retriesPerRequest', 0);
     this.#free = (parseNumber(freePerSecond, 'freePerSecond', 0) * windowMs) / 1_000;
@@ -157,13 +160,9 @@ export class Hedging {
   #waitMs: number | undefined;
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
-  constructor({
-    budget,
-    quantile = 0.95,
-    samples = 512,
-    samplesLeast = 32,
-    waitLeastMs = 1,
-  }: HedgingOptions) {
+  constructor(options: HedgingOptions) {
+    parseKnown(options, 'options', ['budget', 'quantile', 'samples', 'samplesLeast', 'waitLeastMs']);
+    const { budget, quantile = 0.95, samples = 512, samplesLeast = 32, waitLeastMs = 1 } = options;
     if (!isNumber(quantile, Number.MIN_VALUE, 1 - Number.EPSILON / 2))
       throw new InvalidArgumentError(
         `quantile is ${describeValue(quantile)}: it must be a number above 0 and below 1`,

@@ -1,6 +1,6 @@
 /** Argument checks that several classes of this package need, beyond those of `@synod/core`. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunctions, timerDelayMsMax } from '@synod/core/internal';
+import { describeValue, timerDelayMsMax } from '@synod/core/internal';
 
 /** Returns whether a value is a finite number within a range, both ends included. */
 export function isNumber(value: unknown, least: number, most = Number.MAX_VALUE): value is number {
@@ -19,9 +19,4 @@ export function checkDelay(name: string, value: unknown): void {
     throw new InvalidArgumentError(
       `${name} is ${describeValue(value)}: it must be a number above 0 and up to ${timerDelayMsMax}`,
     );
-}
-
-/** @throws InvalidArgumentError unless the value is a random source. */
-export function checkRandom(value: object): void {
-  parseFunctions(value, 'random', ['float', 'integer', 'uint32']);
 }

@@ -7,6 +7,9 @@ import type { FetchCase } from './fetch-cases.js';
 const summaryOf = (error: unknown) =>
   error instanceof Error ? [error.name, error.message] : [typeof error, error];
 
+/** Returns the number of failures of the server that a case causes: only a timeout before the response is one. */
+export const failuresOf = (name: string): number => Number(name === 'by a timeout signal');
+
 /** Signals that abort before, during and after a request. */
 export const abortCases: Readonly<Record<string, FetchCase>> = {
   'before the call': async (get, url) => await get(url, { signal: AbortSignal.abort() }),

@@ -93,6 +93,85 @@ describe('a retried request', () => {
   });
 });
 
+it('a Request with a body follows a 307, with its length', async () => {
+  const { client } = await clientOf(1);
+  for (const server of servers)
+    server.handler = ({ url, headers }, response, text) =>
+      void response
+        .writeHead(url === '/old' ? 307 : 200, { location: '/new' })
+        .end(`${headers['content-length']} ${text}`);
+  const response = await client(new Request('http://service/old', { method: 'PUT', body: 'abc' }));
+  expect(await response.text()).toBe('3 abc');
+});
+
+it('a request that was never sent is retried even if the budget is exhausted', async () => {
+  const { client } = await clientOf(5, {
+    budget: new RetryBudget({ retriesPerRequest: 0, freePerSecond: 0 }),
+  });
+  for (const server of servers.slice(0, 4)) await server.stop();
+  for (let request = 0; request < 2; request++) expect(await (await client('/')).text()).toBe('e');
+});
+
+it('the default strategy respects priorities', async () => {
+  const fetch = async (url: unknown) => new Response(String(url));
+  const client = balancedFetch([{ url: 'http://far', priority: 1 }, 'http://near'], { fetch });
+  for (let request = 0; request < 20; request++)
+    expect(await (await client('/')).text()).toBe('http://near/');
+});
+
+describe('requests that are given up', () => {
+  /** Sends 40 requests, and aborts each that hangs after a virtual second. Returns the states of the servers. */
+  async function statesAfter(hangs: (url: string) => boolean, reason?: unknown) {
+    let nowMs = 0;
+    let stop = new AbortController();
+    const fetch = async (url: unknown) => {
+      nowMs += hangs(String(url)) ? 1000 : 5;
+      if (!hangs(String(url))) return new Response();
+      stop.abort(reason);
+      throw stop.signal.reason;
+    };
+    const health = new EndpointHealth();
+    const client = balancedFetch(['http://a', 'http://b'], {
+      strategy: new RoundRobin(),
+      health,
+      fetch,
+      nowMs: () => nowMs,
+    });
+    for (let request = 0; request < 40; request++) {
+      stop = new AbortController();
+      await client('/', { signal: stop.signal }).catch(() => {});
+    }
+    return health.status().map(({ state }) => state);
+  }
+
+  it.each([
+    ['a timeout', new DOMException('late', 'TimeoutError')],
+    ['a plain abort', undefined],
+  ])('by %s eject a server that hangs while the other answers', async (_, reason) => {
+    expect(await statesAfter((url) => url === 'http://a/', reason)).toEqual(['ejected', 'fit']);
+  });
+
+  it('by a plain abort eject nothing if all servers are equally slow', async () => {
+    expect(await statesAfter(() => true)).toEqual(['fit', 'fit']);
+  });
+
+  it('for a faster hedged attempt eject a server that hangs', async () => {
+    const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 1 });
+    hedging.answered(1);
+    let nowMs = 0;
+    const fetch = async (url: unknown) => {
+      if (url !== 'http://a/') return new Response();
+      nowMs += 10;
+      return await new Promise<Response>(() => {});
+    };
+    const health = new EndpointHealth();
+    const options = { strategy: new RoundRobin(), health, hedging, fetch, nowMs: () => nowMs };
+    const client = balancedFetch(['http://a', 'http://b'], options);
+    for (let request = 0; request < 20; request++) await client('/');
+    expect(health.status().map(({ state }) => state)).toEqual(['ejected', 'fit']);
+  });
+});
+
 describe('a request is not retried', () => {
   it('if the server redirected it to an unreachable server', async () => {
     const { client, failures } = await clientOf(2);
@@ -279,6 +358,7 @@ it.each([
   [{ attemptTimeoutMs: Number.NaN }, 'attemptTimeoutMs is NaN'],
   [{ attemptTimeoutMs: 2 ** 31 }, 'attemptTimeoutMs is 2147483648'],
   [{ attemptTimeoutMs: '100' }, 'attemptTimeoutMs is "100"'],
+  [{ retryMax: 2 }, 'did you mean retriesMax'],
   [{ retriesMax: '2' }, 'retriesMax is "2"'],
   [{ nowMs: 5 }, 'nowMs is 5: it must be a function'],
   [{ strategy: 'RoundRobin' }, 'strategy is "RoundRobin": it must be an object'],
@@ -294,6 +374,7 @@ it.each([
 it.each([
   ['http://a', 'servers is "http://a": it must be an array'],
   [[5], 'server address is 5'],
+  [[{ url: 'http://a', wieght: 2 }], 'did you mean weight'],
   [[null], 'server address is null'],
   [[{ url: 'http://a', weight: '2' }], 'weight of endpoint "http://a" is "2"'],
   [['http://user:secret@a'], 'the address of server a contains credentials'],

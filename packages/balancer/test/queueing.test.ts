@@ -105,7 +105,8 @@ function simulate(scenario: Scenario, create: Create, requests: number) {
   const endpoints = speeds.map((weight, server) => ({ id: String(server), weight }));
   const balancers = Array.from(
     { length: clients },
-    (_, client) => new Balancer({ endpoints, strategy: create(new Random(`client ${client}`)) }),
+    (_, client) =>
+      new Balancer({ endpoints, strategy: create(new Random(`client ${client}`)), health: undefined }),
   );
   const capacity = speeds.slice(blackHole ? 1 : 0).reduce((sum, speed) => sum + speed, 0) * workers;
   const idleAtMs = speeds.map(() => repeat(workers, 0));

@@ -6,7 +6,7 @@ import { Agent, type Dispatcher, fetch, pipeline, request, stream } from 'undici
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth } from '../src/index.js';
-import { abortCases } from './abort-cases.js';
+import { abortCases, failuresOf } from './abort-cases.js';
 import { EchoServer } from './echo-server.js';
 import {
   bodies,
@@ -62,9 +62,9 @@ describe.each([
 describe.each([
   ['invalid arguments', invalidCases],
   ['aborted requests', abortCases],
-])('fetch of undici: %s do not count as failures of the server', (_, cases) => {
-  it.each(Object.entries(cases))('%s', async (_name, run) =>
-    expect((await withFetch(run)()).failures).toBe(0),
+])('fetch of undici: %s do not count as failures of the server, except a timeout', (_, cases) => {
+  it.each(Object.entries(cases))('%s', async (name, run) =>
+    expect((await withFetch(run)()).failures).toBe(failuresOf(name)),
   );
 });
 

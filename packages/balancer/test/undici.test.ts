@@ -2,7 +2,7 @@ import { Random } from '@synod/core';
 import { Agent, fetch, interceptors, request } from 'undici';
 import { afterEach, expect, it } from 'vitest';
 import { balance } from '../src/fetch/undici.js';
-import { EndpointHealth, RoundRobin } from '../src/index.js';
+import { EndpointHealth, RingHash, RoundRobin } from '../src/index.js';
 import { startServers, status, type TestServer } from './servers.js';
 
 let servers: readonly TestServer[] = [];
@@ -56,7 +56,30 @@ it("fetch of undici is balanced, and each of undici's retries uses another serve
   }
 });
 
-it('failing servers are ejected, but aborted requests do not count as failures', async () => {
+it('a retry goes to a server that the request has not tried, also with hashing and concurrent requests', async () => {
+  servers = await startServers(3);
+  // Undici retries this status, although it does not count as a failure of the server.
+  for (const server of servers.slice(0, 2)) server.handler = status(500);
+  const balanced = balance(
+    servers.map(({ url }) => url),
+    { strategy: new RingHash(), keyOf: ({ path }) => path },
+  );
+  const composed = new Agent().compose(balanced, interceptors.retry({ maxRetries: 2, minTimeout: 1 }));
+  dispatcher = composed;
+  const ask = async (key: number) =>
+    await (await request(`${service}/${key}`, { dispatcher: composed })).body.text();
+  expect(await Promise.all(Array.from({ length: 20 }, (_, key) => ask(key)))).toEqual(Array(20).fill('c'));
+  for (const { requests } of servers) expect(new Set(requests).size).toBe(requests.length);
+});
+
+it('retries start again with the first server when all have been tried', async () => {
+  const { dispatcher: balancedDispatcher } = await balancing(1, true);
+  for (const server of servers)
+    server.handler = (_, response) => void response.writeHead(server.requests.length < 3 ? 503 : 200).end();
+  expect((await request(service, { dispatcher: balancedDispatcher })).statusCode).toBe(200);
+});
+
+it('failing servers are ejected, and a timeout counts as a failure', async () => {
   const { health, dispatcher: balancedDispatcher } = await balancing(2);
   await servers[0]?.stop();
   let refused = 0;
@@ -73,7 +96,7 @@ it('failing servers are ejected, but aborted requests do not count as failures',
   await expect(
     request(service, { dispatcher: balancedDispatcher, signal: AbortSignal.timeout(50) }),
   ).rejects.toThrow();
-  expect(health.status()[1]).toMatchObject({ failuresInARow: 0 });
+  expect(health.status()[1]).toMatchObject({ failuresInARow: 1 });
 });
 
 it('without servers, a request is rejected with NO_SERVER', async () => {

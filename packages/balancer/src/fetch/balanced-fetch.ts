@@ -6,8 +6,14 @@ import type { Pick } from '../pick.js';
 import { RetryBudget } from '../retries.js';
 import { type Attempt, type AttemptResult, discard, startAttempt } from './attempt.js';
 import { type OutgoingRequest, readOutgoing } from './outgoing-request.js';
-import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
-import { type BalancedFetchOptions, checkFetchOptions, resolveBalancing } from './settings.js';
+import { NoServerError, type Server, type ServerEndpoint } from './server.js';
+import {
+  type BalancedFetchOptions,
+  checkFetchOptions,
+  fetchNames,
+  resolveBalancing,
+  updateServers,
+} from './settings.js';
 
 /** Has the signature of `fetch`, but chooses the server itself: only the path and the query of a URL are used. */
 export interface BalancedFetch {
@@ -45,10 +51,10 @@ export function balancedFetch(
   servers: readonly (string | URL | Server)[],
   options: BalancedFetchOptions = {},
 ): BalancedFetch {
+  const balancing = resolveBalancing(servers, options, fetchNames);
   checkFetchOptions(options);
-  const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 2 } = options;
+  const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
   parseInteger(retriesMax, 'retriesMax', 0, 1_000);
-  const balancing = resolveBalancing(servers, options);
   const { balancer, nowMs, keyOf } = balancing;
   const settings = {
     ...balancing,
@@ -108,14 +114,17 @@ export function balancedFetch(
         hedging?.answered(last.latencyMs);
         return last.response;
       }
-      const mayRetry = attempts < retriesMax && isRetryable(outgoing, last);
-      if (!mayRetry || !budget.tryRetry(nowMs())) return unwrap(last);
+      if (attempts >= retriesMax || !isRetryable(outgoing, last)) return unwrap(last);
+      if (!hasUntried(balancer, tried)) return unwrap(last);
+      // The budget limits the load on the servers, to which a request that was never sent has not added.
+      const isFree = last.type === 'error' && last.wasNeverSent;
+      if (!isFree && !budget.tryRetry(nowMs())) return unwrap(last);
     }
   };
 
   return Object.assign(send, {
     balancer,
-    update: (set: readonly (string | URL | Server)[]) => balancer.update(endpointsOf(set), nowMs()),
+    update: (set: readonly (string | URL | Server)[]) => updateServers(balancing, set),
   });
 }
 
@@ -130,6 +139,10 @@ function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, la
   if (signal?.aborted === true || !isReplayable) return false;
   if (last.type === 'response') return isIdempotent;
   return last.isServerFault && (isIdempotent || last.wasNeverSent);
+}
+
+function hasUntried(balancer: Balancer<ServerEndpoint>, tried: readonly string[]): boolean {
+  return balancer.status().some(({ endpoint, weight }) => weight > 0 && !tried.includes(endpoint.id));
 }
 
 function unwrap(result: AttemptResult): Response {

@@ -7,30 +7,33 @@ import type { Outcome, Pick } from '../pick.js';
 import type { ServerEndpoint } from './server.js';
 import type { Balancing } from './settings.js';
 
-/** How a request to a server ended, as {@link Outcome.result} defines it. */
-export type ExchangeEnd = Outcome['result'];
+/** How a request to a server ended: as {@link Outcome.result} defines it, or because the caller's time limit passed. */
+export type ExchangeEnd = Outcome['result'] | 'timeout';
 
 /** A request to one server. It counts as in flight until {@link Exchange.ended}. */
 export class Exchange {
   readonly #pick: Pick<ServerEndpoint>;
   readonly #balancing: Balancing;
+  readonly #signal: AbortSignal | undefined;
   readonly #startedAtMs: number;
   #latencyMs: number | undefined;
   #hasFailingStatus = false;
-  #result: ExchangeEnd | undefined;
+  #result: Outcome['result'] | undefined;
 
   /**
    * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
    * @param balancing - Balancer, clock, and the statuses that count as failures.
+   * @param signal - The caller's signal. Some versions of `fetch` do not pass its reason on to the dispatcher.
    */
-  constructor(pick: Pick<ServerEndpoint>, balancing: Balancing) {
+  constructor(pick: Pick<ServerEndpoint>, balancing: Balancing, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#pick = pick;
     this.#balancing = balancing;
     this.#startedAtMs = balancing.nowMs();
   }
 
   /** How the request ended; `undefined` while it is in flight. */
-  get result(): ExchangeEnd | undefined {
+  get result(): Outcome['result'] | undefined {
     return this.#result;
   }
 
@@ -65,11 +68,15 @@ export class Exchange {
    */
   ended(end: ExchangeEnd): void {
     if (this.#result !== undefined) return;
-    const result = this.#hasFailingStatus ? 'failure' : end;
-    this.#result = result;
+    this.#result = 'cancelled';
     const latencyMs = this.#latencyMs;
     try {
       const nowMs = this.#balancing.nowMs();
+      const result = this.#judge(
+        end === 'cancelled' && isTimeout(this.#signal?.reason) ? 'timeout' : end,
+        nowMs,
+      );
+      this.#result = result;
       const outcome = { result, nowMs, ...(latencyMs === undefined ? {} : { latencyMs }) };
       this.#balancing.balancer.done(this.#pick, outcome);
     } catch {
@@ -77,6 +84,23 @@ export class Exchange {
       // request.
     }
   }
+
+  /** Decides what the end of the request says about the server. */
+  #judge(end: ExchangeEnd, nowMs: number): Outcome['result'] {
+    const { silentServers } = this.#balancing;
+    const { id } = this.#pick.endpoint;
+    const hasStatus = this.#latencyMs !== undefined;
+    if (this.#hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
+    if (end === 'success') silentServers.answered(id, this.#latencyMs ?? 0);
+    if (end === 'success' || (end === 'cancelled' && hasStatus)) return end;
+    // Either an abort before the response, or a timeout in its body, which may be endless by design.
+    return silentServers.abandoned(id, nowMs - this.#startedAtMs) ? 'failure' : 'cancelled';
+  }
+}
+
+/** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */
+export function isTimeout(reason: unknown): boolean {
+  return typeof reason === 'object' && reason !== null && 'name' in reason && reason.name === 'TimeoutError';
 }
 
 /** Codes for a server that cannot be reached or a broken connection. */

@@ -3,7 +3,7 @@
  * reading the response. A `fetch` call is observed by wrapping undici's dispatcher, which sends all requests for Node's
  * `fetch`: one for the call, and another one for each redirect.
  */
-import { type Exchange, type ExchangeEnd, isServerFault } from './exchange.js';
+import { type Exchange, type ExchangeEnd, isServerFault, isTimeout } from './exchange.js';
 
 type Dispatch = (options: object, handler: object) => unknown;
 
@@ -167,7 +167,8 @@ export function observeHandler(handler: object, observer: Observer): object {
     }
   };
   const failed = (error: unknown, isAborted = false): void => {
-    observer.ended(!abortedByCaller && !isAborted && isServerFault(error) ? 'failure' : 'cancelled');
+    if (isTimeout(error)) observer.ended('timeout');
+    else observer.ended(!abortedByCaller && !isAborted && isServerFault(error) ? 'failure' : 'cancelled');
   };
   const observed: Record<string, Callback> = {
     onConnect: (abort, ...rest) => {

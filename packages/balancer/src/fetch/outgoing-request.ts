@@ -192,15 +192,15 @@ function copyBody(body: Body): Body {
 }
 
 /**
- * Reads the body of a request into bytes, which have a length and can be sent again. If the request was created with a
- * stream, returns the stream.
+ * Reads the body of a request into a `Blob`, which has a length and can be sent again. Bytes would not do: the `fetch` of
+ * Node 20 detaches their buffer, and then cannot follow a 307. If the request was created with a stream, returns it.
  *
  * @returns The body, or `null` when there is none. Some browsers reveal that there is no body only when it is read.
  */
 async function readBody(request: Request): Promise<Body> {
   if (await isStreamed(request)) return request.body;
-  const bytes = new Uint8Array(await request.arrayBuffer());
-  return request.body === undefined && bytes.length === 0 ? null : bytes;
+  const blob = new Blob([await request.arrayBuffer()]);
+  return request.body === undefined && blob.size === 0 ? null : blob;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Servers as endpoints of a balancer, and the error for a request that no server can take. */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
 import type { Endpoint } from '../endpoint.js';
 
 /** A server: its address, and the settings of its endpoint. */
@@ -35,7 +36,11 @@ export function endpointsOf(servers: readonly (string | URL | Server)[]): readon
   }
   return servers.map((server: string | URL | Server) => {
     const isServer = typeof server === 'object' && server !== null && 'url' in server;
-    const { url: address, id, ...rest } = isServer ? server : { url: server };
+    const {
+      url: address,
+      id,
+      ...rest
+    } = isServer ? parseKnown(server, 'a server', ['url', 'id', 'weight', 'priority']) : { url: server };
     const url = parse(address);
     const prefix = url.pathname.replace(/\/$/, '');
     return { ...rest, id: id ?? `${url.origin}${prefix}`, origin: url.origin, prefix };

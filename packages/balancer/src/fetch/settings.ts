@@ -1,19 +1,24 @@
 /** Settings of `balancedFetch` and of the undici interceptor. */
 
-import { InvalidArgumentError, Random } from '@synod/core';
-import { describeValue, parseFunction, parseFunctions, parseObject } from '@synod/core/internal';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseFunction, parseFunctions, parseKnown } from '@synod/core/internal';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';
 import type { Hedging, RetryBudget } from '../retries.js';
+import { PriorityTiers } from '../strategies/priority-tiers.js';
 import type { Strategy } from '../strategies/strategy.js';
 import { PowerOfChoices } from '../strategies/two-choices.js';
 import { checkDelay } from '../value-checks.js';
 import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
+import { SilentServers } from './silent-servers.js';
 
 /** Settings of load balancing. */
 export interface BalancingOptions {
-  /** Strategy that chooses the server. Default: `PowerOfChoices`, which uses the less busy of two random servers. */
+  /**
+   * Strategy that chooses the server. Default: `PowerOfChoices`, which uses the less busy of two random servers, within
+   * `PriorityTiers`.
+   */
   readonly strategy?: Strategy;
   /** Determines which servers are healthy. Default: `EndpointHealth` with its defaults. */
   readonly health?: Health;
@@ -33,10 +38,14 @@ export interface BalancingOptions {
 
 /** Settings of `balancedFetch`. */
 export interface BalancedFetchOptions extends BalancingOptions {
-  /** Maximum number of retries for a request that may be sent again, 0 to 1,000. Default 2. */
+  /**
+   * Maximum number of retries for a request that may be sent again, 0 to 1,000. No server gets a request twice. Default
+   * 20.
+   */
   readonly retriesMax?: number;
   /**
-   * Limits retries. Clients of the same servers can share one budget. Default: a new `RetryBudget` with its defaults.
+   * Limits the retries of requests that may have reached a server. Clients of the same servers can share one budget.
+   * Default: a new `RetryBudget` with its defaults.
    */
   readonly budget?: RetryBudget;
   /** Sends idempotent requests to a second server if the first is slow. Default: no hedging. */
@@ -53,33 +62,37 @@ export interface BalancedFetchOptions extends BalancingOptions {
 /** Settings with the defaults filled in. */
 export interface Balancing {
   readonly balancer: Balancer<ServerEndpoint>;
+  readonly silentServers: SilentServers;
   readonly nowMs: () => number;
   readonly isFailure: (status: number) => boolean;
   readonly keyOf: (request: { readonly method: string; readonly path: string }) => string | undefined;
 }
+
+const balancingNames = ['strategy', 'health', 'nowMs', 'isFailure', 'keyOf'];
+/** Names of the options that only `balancedFetch` has. */
+export const fetchNames = ['retriesMax', 'budget', 'hedging', 'attemptTimeoutMs', 'fetch'];
 
 const failures = new Set([502, 503, 504]);
 
 /**
  * Creates the balancer for a set of servers.
  *
+ * @param ownNames - Names of further options, which the caller validates.
  * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  */
 export function resolveBalancing(
   servers: readonly (string | URL | Server)[],
   options: BalancingOptions,
+  ownNames: readonly string[] = [],
 ): Balancing {
-  parseObject(options, 'options');
-  const { strategy = new PowerOfChoices({ random: new Random(crypto.randomUUID()) }) } = options;
+  parseKnown(options, 'options', [...balancingNames, ...ownNames]);
+  const { strategy = new PriorityTiers({ strategy: () => new PowerOfChoices() }) } = options;
   const { health = new EndpointHealth(), nowMs = () => performance.now(), keyOf = () => undefined } = options;
   const { isFailure = (status) => failures.has(status) } = options;
   for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) parseFunction(value, name);
   return {
-    balancer: new Balancer({
-      endpoints: endpointsOf(servers),
-      strategy,
-      health,
-    }),
+    balancer: new Balancer({ endpoints: endpointsOf(servers), strategy, health }),
+    silentServers: new SilentServers(),
     nowMs: () => {
       const now: unknown = nowMs();
       if (typeof now === 'number') return now;
@@ -107,12 +120,25 @@ export function resolveBalancing(
 }
 
 /**
+ * Replaces the set of servers.
+ *
+ * @throws InvalidArgumentError when an address is not valid or is given twice.
+ */
+export function updateServers(
+  { balancer, silentServers, nowMs }: Balancing,
+  servers: readonly (string | URL | Server)[],
+): void {
+  const endpoints = endpointsOf(servers);
+  balancer.update(endpoints, nowMs());
+  silentServers.keepOnly(new Set(endpoints.map(({ id }) => id)));
+}
+
+/**
  * Validates the options that only `balancedFetch` uses.
  *
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function checkFetchOptions(options: BalancedFetchOptions): void {
-  parseObject(options, 'options');
   const { budget, hedging, attemptTimeoutMs, fetch: sends } = options;
   if (budget !== undefined) parseFunctions(budget, 'budget', ['request', 'tryRetry']);
   if (hedging !== undefined) parseFunctions(hedging, 'hedging', ['answered', 'tryHedge']);

@@ -1,6 +1,6 @@
 /**
  * Load balancing for undici: an interceptor that chooses the origin of each request. For retries, add undici's own
- * `interceptors.retry()` after this interceptor; each attempt then gets a newly picked server.
+ * `interceptors.retry()` directly after this interceptor; each retry then goes to a server that the request has not tried.
  *
  * @module undici
  */
@@ -10,8 +10,8 @@ import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { Exchange } from './exchange.js';
 import { observeHandler } from './observers.js';
-import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
-import { type BalancingOptions, resolveBalancing } from './settings.js';
+import { NoServerError, type Server, type ServerEndpoint } from './server.js';
+import { type Balancing, type BalancingOptions, resolveBalancing, updateServers } from './settings.js';
 
 export type { Server, ServerEndpoint } from './server.js';
 export { NoServerError } from './server.js';
@@ -47,14 +47,14 @@ export function balance(
   options: BalancingOptions = {},
 ): BalanceInterceptor {
   const balancing = resolveBalancing(servers, options);
-  const { balancer, nowMs, keyOf } = balancing;
+  // Undici's retries dispatch a request again with the same handler, so the handler identifies the request.
+  const triedBy = new WeakMap<object, string[]>();
   const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (request, handler) => {
+    const tried = triedBy.get(handler) ?? [];
+    triedBy.set(handler, tried);
     let pick: Pick<ServerEndpoint>;
     try {
-      const key = keyOf({ method: request.method, path: request.path });
-      const picked = balancer.pick({ nowMs: nowMs(), ...(key === undefined ? {} : { key }) });
-      if (picked.type === 'none') throw new NoServerError(picked.reason);
-      pick = picked;
+      pick = pickUntried(balancing, request, tried);
     } catch (error) {
       return reportError(handler, error);
     }
@@ -62,7 +62,11 @@ export function balance(
     const exchange = new Exchange(pick, balancing);
     const path = isRelative(request.path) ? `${prefix}${request.path}` : request.path;
     const observed = observeHandler(handler, {
-      statusReceived: (status) => exchange.statusReceived(status),
+      statusReceived: (status) => {
+        // Redirects use the same handler too, but need not avoid this server.
+        if (status >= 200 && status < 400) triedBy.delete(handler);
+        exchange.statusReceived(status);
+      },
       // An error of the request's own body does not count against the server.
       ended: (end) => exchange.ended(end === 'failure' && hasFailed(request.body) ? 'cancelled' : end),
     });
@@ -74,9 +78,32 @@ export function balance(
     }
   };
   return Object.assign(interceptor, {
-    balancer,
-    update: (set: readonly (string | URL | Server)[]) => balancer.update(endpointsOf(set), nowMs()),
+    balancer: balancing.balancer,
+    update: (set: readonly (string | URL | Server)[]) => updateServers(balancing, set),
   });
+}
+
+/**
+ * Picks a server that is not in `tried`, and adds it. When all have been tried, a new round begins, because undici
+ * decides how often to retry.
+ *
+ * @throws NoServerError when no server can take the request.
+ */
+function pickUntried(
+  { balancer, nowMs, keyOf }: Balancing,
+  { method, path }: Dispatcher.DispatchOptions,
+  tried: string[],
+): Pick<ServerEndpoint> {
+  const key = keyOf({ method, path });
+  const context = { nowMs: nowMs(), excluded: tried, ...(key === undefined ? {} : { key }) };
+  let pick = balancer.pick(context);
+  if (pick.type === 'none' && tried.length > 0) {
+    tried.length = 0;
+    pick = balancer.pick(context);
+  }
+  if (pick.type === 'none') throw new NoServerError(pick.reason);
+  tried.push(pick.endpoint.id);
+  return pick;
 }
 
 /**

@@ -3,14 +3,15 @@
  * checks and supplies the time.
  */
 import type { Random } from '@synod/core';
-import { parseChoice, parseInteger, parseNumber } from '@synod/core/internal';
+import { parseArray, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { LenientClock } from '../lenient-clock.js';
-import { checkDelay, checkRandom } from '../value-checks.js';
+import { checkDelay } from '../value-checks.js';
 
 /** Settings of {@link ActiveChecks}. */
 export interface ActiveChecksOptions {
-  /** Randomizes the time of each check, so that clients do not all check at the same moment. */
-  readonly random: Random;
+  /** Randomizes the time of each check, so that clients do not all check at once. Default: a random seed. */
+  readonly random?: Random;
   /** Time between two checks of an endpoint, in milliseconds. Default 5,000. */
   readonly intervalMs?: number;
   /** Maximum random deviation from `intervalMs`, as a fraction from 0 to 1. Default 0.2. */
@@ -35,7 +36,7 @@ interface Checked {
  *
  * @example
  * ```ts
- * const checks = new ActiveChecks({ random: new Random(1) });
+ * const checks = new ActiveChecks();
  * checks.update(['n1', 'n2'], nowMs);
  * for (const id of checks.due(nowMs)) ask(id); // and later:
  * const verdict = checks.answered('n1', false, nowMs);
@@ -52,19 +53,20 @@ export class ActiveChecks {
   readonly #clock = new LenientClock();
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
-  constructor({
-    random,
-    intervalMs = 5_000,
-    jitterShare = 0.2,
-    failuresToFall = 3,
-    successesToRise = 2,
-  }: ActiveChecksOptions) {
+  constructor(options: ActiveChecksOptions = {}) {
+    parseKnown(options, 'options', [
+      'random',
+      'intervalMs',
+      'jitterShare',
+      'failuresToFall',
+      'successesToRise',
+    ]);
+    const { intervalMs = 5_000, jitterShare = 0.2, failuresToFall = 3, successesToRise = 2 } = options;
     checkDelay('intervalMs', intervalMs);
     parseNumber(jitterShare, 'jitterShare', 0, 1);
     parseInteger(failuresToFall, 'failuresToFall', 1);
     parseInteger(successesToRise, 'successesToRise', 1);
-    checkRandom(random);
-    this.#random = random;
+    this.#random = randomOrDefault(options.random);
     this.#intervalMs = intervalMs;
     this.#jitterShare = jitterShare;
     this.#failuresToFall = failuresToFall;
@@ -80,7 +82,7 @@ export class ActiveChecks {
    */
   update(ids: readonly string[], nowMs: number): void {
     const dueMs = this.#clock.at(nowMs);
-    const wanted = new Set(ids);
+    const wanted = new Set(parseArray(ids, 'ids'));
     for (const id of this.#endpoints.keys()) if (!wanted.has(id)) this.#endpoints.delete(id);
     for (const id of wanted) {
       if (!this.#endpoints.has(id))

@@ -35,11 +35,11 @@ const step = fc.oneof(
 
 const strategies = [
   () => new RoundRobin({ random: new Random(1) }),
-  () => new SmoothWeightedRoundRobin(),
+  () => new SmoothWeightedRoundRobin({ random: new Random(1) }),
   () => new PowerOfChoices({ random: new Random(1) }),
 ];
 
-it('ejected and unhealthy endpoints are picked only in a panic, and a pick succeeds while any endpoint is available', () => {
+it('ejected and unhealthy endpoints are picked only in a panic or as a last resort, and a pick succeeds while any endpoint is available', () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 120 }),
@@ -82,8 +82,8 @@ it('ejected and unhealthy endpoints are picked only in a panic, and a pick succe
               continue;
             }
             open.push(pick);
-            if (!health.inPanic)
-              expect(['fit', 'starting', 'trial']).toContain(states.get(pick.endpoint.id)?.state);
+            const allowed = ['fit', 'starting', 'trial', ...(fit.length === 0 ? ['ejected'] : [])];
+            if (!health.inPanic) expect(allowed).toContain(states.get(pick.endpoint.id)?.state);
           }
         }
       },

@@ -107,8 +107,14 @@ describe('an endpoint that fails several times in a row', () => {
 });
 
 describe('the number of ejected endpoints', () => {
-  it('is at most one of ten by default', () => {
+  it('is not limited by default, and the last fit endpoint gets all requests', () => {
     const fleet = new Fleet();
+    fleet.serve(500, (id) => id !== 'j');
+    expect(fleet.serve(20, () => false)).toEqual(new Map([['j', 20]]));
+  });
+
+  it('is at most one of ten if the share is 0.1', () => {
+    const fleet = new Fleet({ ejection: { ejectedShareMost: 0.1 } });
     fleet.serve(500, (id) => id < 'd');
     expect(fleet.events.filter(({ type }) => type === 'ejected')).toHaveLength(1);
   });
@@ -155,8 +161,8 @@ describe('outlier detection at the end of an interval', () => {
     const fleet = new Fleet({ ejection: { ...quiet, successRate: undefined, failureShare: {} } });
     fleet.serve(500, () => true);
     fleet.nowMs = 10_000;
-    fleet.serve(1, () => false);
-    expect(fleet.events).toMatchObject([{ type: 'ejected', reason: 'failureShare' }]);
+    fleet.serve(1, () => true);
+    expect(fleet.events).toMatchObject(ids.map((id) => ({ type: 'ejected', id, reason: 'failureShare' })));
   });
 
   it('runs once after a long idle period', () => {
@@ -168,11 +174,62 @@ describe('outlier detection at the end of an interval', () => {
   });
 });
 
+describe('a last resort', () => {
+  it('tries the ejected endpoints in turn, and after one success all get a trial', () => {
+    const fleet = new Fleet();
+    fleet.serve(50, () => true);
+    expect(fleet.serve(10, () => true).size).toBe(10);
+    expect(fleet.serve(21, () => false).size).toBe(10);
+  });
+
+  it('ends only its own ejection while another endpoint is fit', () => {
+    const fleet = new Fleet({}, ['a', 'b', 'c']);
+    fleet.serve(15, (id) => id !== 'c');
+    const pick = fleet.balancer.pick({ nowMs: 0, excluded: ['b', 'c'] });
+    if (pick.type === 'picked') fleet.balancer.done(pick, { result: 'success', nowMs: 0 });
+    expect(['a', 'b'].map((id) => fleet.state(id))).toEqual(['fit', 'ejected']);
+  });
+
+  it.each([
+    [{}, { endpoint: { id: 'a' } }],
+    [{ panicShare: 0 }, { reason: 'excluded' }],
+  ])('is an endpoint that is marked unhealthy only without panic settings: %j', (options, expected) => {
+    const fleet = new Fleet(options, ['a', 'b']);
+    fleet.health.mark('a', false);
+    expect(fleet.balancer.pick({ nowMs: 0, excluded: ['b'] })).toMatchObject(expected);
+  });
+});
+
+it('a late success of a request from before the ejection does not end it', () => {
+  const fleet = new Fleet({}, ['a']);
+  const early = fleet.pick();
+  fleet.serve(5, () => true);
+  fleet.balancer.done(early, { result: 'success', nowMs: 0 });
+  expect(fleet.state('a')).toBe('ejected');
+});
+
+it('a retry avoids endpoints whose latest request failed', () => {
+  const fleet = new Fleet();
+  fleet.serve(10, (id) => id !== 'e');
+  for (const id of ['a', 'f', 'j'])
+    expect(fleet.balancer.pick({ nowMs: 0, excluded: [id] })).toMatchObject({ endpoint: { id: 'e' } });
+});
+
+it.each([
+  [1000, 10],
+  [100, 1],
+])('with nine of ten ejected and %s requests per interval, %s get requests in the next', (requests, used) => {
+  const fleet = new Fleet();
+  fleet.serve(requests, (id) => id !== 'j');
+  fleet.nowMs = 10_000;
+  expect(fleet.serve(20, () => false).size).toBe(used);
+});
+
 describe('a panic', () => {
   const three = ['a', 'b', 'c'];
 
   it('starts when fewer than half are available: then all are used, until enough are available again', () => {
-    const fleet = new Fleet({}, three);
+    const fleet = new Fleet({ panicShare: 0.5 }, three);
     fleet.health.mark('a', false);
     expect(fleet.serve(6, () => false).has('a')).toBe(false);
     fleet.health.mark('b', false);

@@ -1,7 +1,10 @@
 /**
  * A health policy that combines outlier ejection (Envoy, gRPC A50), trial requests after each ejection, slow start, a
- * limit on requests in flight, and the results of active health checks. It enters panic mode when too many endpoints
- * seem to have failed. An endpoint is called fit if it is neither ejected nor marked unhealthy.
+ * limit on requests in flight, and the results of active health checks. An endpoint is called fit if it is neither
+ * ejected nor marked unhealthy.
+ *
+ * What the policy knows can be out of date: an ejected endpoint may have restarted long ago. So by default it only
+ * orders the endpoints and never fails a request: one that has no fit endpoint left gets an unfit one as a last resort.
  */
 import { parseChoice } from '@synod/core/internal';
 import type { Slot } from '../endpoint.js';
@@ -19,6 +22,12 @@ import { slowStartShare, slowStartStepMs } from './slow-start.js';
 
 type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
 
+/**
+ * While most endpoints are ejected, the others may be overloaded. The ejections then end after each interval that had
+ * this many requests per ejected endpoint, so that trials are at most 1 % of the requests.
+ */
+const requestsPerEarlyTrial = 100;
+
 /** Health of one endpoint. */
 export interface EndpointHealthStatus {
   /** Id of the endpoint. */
@@ -27,8 +36,8 @@ export interface EndpointHealthStatus {
    * - `fit`: gets its full weight.
    * - `starting`: in slow start; gets a growing fraction of its weight.
    * - `trial`: returned from an ejection; gets few requests until one has succeeded.
-   * - `ejected`: gets no requests because of its failures.
-   * - `unhealthy`: gets no requests because it was marked unhealthy.
+   * - `ejected`: gets requests only as a last resort, because of its failures.
+   * - `unhealthy`: gets requests at most as a last resort, because it was marked unhealthy.
    */
   readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
   /**
@@ -37,7 +46,7 @@ export interface EndpointHealthStatus {
   readonly share: number;
   /** Number of recent ejections. */
   readonly ejections: number;
-  /** Earliest end of the ejection, in milliseconds; absent while the endpoint is not ejected. */
+  /** Planned end of the ejection, in milliseconds; absent while the endpoint is not ejected. */
   readonly ejectedUntilMs?: number;
   /** Failures in a row. */
   readonly failuresInARow: number;
@@ -51,7 +60,7 @@ export interface EndpointHealthStatus {
  * @example
  * ```ts
  * const health = new EndpointHealth({ slowStart: { windowMs: 10_000 } });
- * const balancer = new Balancer({ endpoints, strategy: new PeakEwma({ random }), health });
+ * const balancer = new Balancer({ endpoints, strategy: new PeakEwma(), health });
  * // balancer.done(pick, { result: 'failure', nowMs }) five times in a row ejects that endpoint
  * ```
  */
@@ -69,6 +78,7 @@ export class EndpointHealth implements Health {
   #fit = 0;
   #ejected = 0;
   #inPanic = false;
+  #picks = 0;
   #nowMs = 0;
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
@@ -81,7 +91,8 @@ export class EndpointHealth implements Health {
    * Marks an endpoint as healthy or unhealthy. Call this to apply the result of an active health check or an
    * operator's decision. Requests in flight are not affected.
    *
-   * @param healthy - `false` to stop picking it, `true` to allow it again.
+   * @param healthy - `false` to pick it at most as a last resort (see `panicShare`), `true` to allow it again. To stop all
+   * requests to an endpoint, give it the weight 0.
    * @param nowMs - Time in milliseconds. Default: the latest time given to any method.
    * @returns `false` when no endpoint of the set has this id.
    * @throws InvalidArgumentError when `healthy` is not a boolean.
@@ -157,10 +168,31 @@ export class EndpointHealth implements Health {
       this.#step();
   }
 
+  /** Returns the ids of the endpoints that are on trial or whose latest request failed. */
+  suspects(): readonly string[] {
+    return [...this.#records.values()].filter(({ isSuspect }) => isSuspect).map(({ id }) => id);
+  }
+
+  /**
+   * Chooses the candidate that was picked least recently, so that successive requests reach every endpoint that may have
+   * recovered. Candidates without a recent failure come first.
+   */
+  lastResort(candidates: readonly Slot[]): Slot | undefined {
+    if (this.#inPanic) return undefined;
+    const records = candidates
+      .flatMap((slot) => this.#records.get(slot) ?? [])
+      .filter((record) => this.#settings.isMarkedLastResort || !record.isMarkedUnhealthy)
+      .filter((record) => !this.#isAtLimit(record));
+    records.sort((a, b) => Number(a.isSuspect) - Number(b.isSuspect) || a.latestPick - b.latestPick);
+    return records[0]?.slot;
+  }
+
   /** {@inheritDoc Health.picked} */
   picked(slot: Slot): void {
     const record = this.#records.get(slot);
     if (record === undefined) return;
+    record.latestPick = ++this.#picks;
+    record.wasPickedWhileEjected = record.ejectedAtMs !== undefined;
     if (record.isOnTrial) record.trialInFlight++;
     if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
   }
@@ -178,17 +210,28 @@ export class EndpointHealth implements Health {
   #succeeded(record: EndpointRecord): void {
     record.successes++;
     record.failuresInARow = 0;
+    // The success of a request that was sent before the ejection does not end it.
+    if (record.wasPickedWhileEjected) this.#recovered(record);
     if (!record.isOnTrial) return;
     record.isOnTrial = false;
     this.#startSlowStart(record);
     this.#write(record);
   }
 
+  /**
+   * Ends the ejection of an endpoint that has answered. If no other endpoint is fit, the failures probably had a common
+   * cause, such as this client's network. Then all get a trial, so that this one does not get the whole load.
+   */
+  #recovered(record: EndpointRecord): void {
+    for (const each of this.#fit === 0 ? [...this.#records.values()] : [record])
+      if (each.ejectedAtMs !== undefined) this.#readmit(each);
+  }
+
   #failed(record: EndpointRecord): void {
     const { ejection } = this.#settings;
     record.failures++;
     record.failuresInARow++;
-    // Ignore failures once the endpoint is ejected: those requests were already in flight, and reveal nothing new.
+    // Ignore failures once the endpoint is ejected: they reveal nothing new.
     if (ejection === undefined || record.ejectedAtMs !== undefined) return;
     if (record.isOnTrial) return this.#eject(record, 'trialFailed');
     const { consecutiveFailures } = ejection;
@@ -201,12 +244,15 @@ export class EndpointHealth implements Health {
     const { ejection } = this.#settings;
     if (ejection === undefined) return;
     const records = [...this.#records.values()];
+    const requests = records.reduce((sum, { successes, failures }) => sum + successes + failures, 0);
+    const endsEarly = 2 * this.#ejected > records.length && requests >= requestsPerEarlyTrial * this.#ejected;
     this.#ejectBySuccessRate(records);
     this.#ejectByFailureShare(records);
     for (const record of records) {
       record.closeInterval();
       if (record.ejectedAtMs === undefined) record.ejections = Math.max(0, record.ejections - intervals);
-      else if (this.#nowMs > record.ejectedAtMs + this.#ejectionMs(record)) this.#readmit(record);
+      else if (this.#nowMs > record.ejectedAtMs + (endsEarly ? 0 : this.#ejectionMs(record)))
+        this.#readmit(record);
     }
   }
 
@@ -257,6 +303,7 @@ export class EndpointHealth implements Health {
   #readmit(record: EndpointRecord): void {
     const wasFit = record.isFit;
     record.ejectedAtMs = undefined;
+    record.wasPickedWhileEjected = false;
     this.#ejected--;
     this.#countFit(record, wasFit);
     record.failuresInARow = 0;
@@ -358,15 +405,18 @@ export class EndpointHealth implements Health {
   }
 
   #shareOf(record: EndpointRecord): number {
-    if (this.#isFull(record)) return 0;
+    if (this.#isAtLimit(record)) return 0;
     if (this.#inPanic) return this.#settings.usesAllInPanic ? 1 : 0;
-    return record.isFit ? this.#startShare(record) : 0;
+    return record.isFit && !this.#isTrialFull(record) ? this.#startShare(record) : 0;
   }
 
-  #isFull({ slot, isOnTrial, trialInFlight }: EndpointRecord): boolean {
-    const { trialRequests, inFlightMost } = this.#settings;
-    if (isOnTrial && !this.#inPanic && trialRequests !== undefined && trialInFlight >= trialRequests)
-      return true;
+  #isTrialFull({ isOnTrial, trialInFlight }: EndpointRecord): boolean {
+    const { trialRequests } = this.#settings;
+    return isOnTrial && trialRequests !== undefined && trialInFlight >= trialRequests;
+  }
+
+  #isAtLimit({ slot }: EndpointRecord): boolean {
+    const { inFlightMost } = this.#settings;
     return inFlightMost !== undefined && (this.#verdicts?.inFlight(slot) ?? 0) >= inFlightMost;
   }
 
@@ -420,6 +470,10 @@ class EndpointRecord {
   isMarkedUnhealthy = false;
   /** Time of the ejection; `undefined` while the endpoint is not ejected. */
   ejectedAtMs: number | undefined;
+  /** Whether the endpoint has been picked during its current ejection. */
+  wasPickedWhileEjected = false;
+  /** Sequence number of the latest pick of this endpoint, among the picks of all endpoints. */
+  latestPick = 0;
   /** Number of recent ejections. The duration of an ejection grows in proportion to this number. */
   ejections = 0;
   /** Whether the endpoint has returned from an ejection and no request has succeeded since. */
@@ -445,6 +499,11 @@ class EndpointRecord {
   /** Whether the endpoint may be picked, regardless of its requests in flight. */
   get isFit(): boolean {
     return !this.isMarkedUnhealthy && this.ejectedAtMs === undefined;
+  }
+
+  /** Whether the endpoint has failed and has not succeeded since. */
+  get isSuspect(): boolean {
+    return this.isOnTrial || this.failuresInARow > 0;
   }
 
   /** Ends the current interval: stores its success rate and resets its counters. */

@@ -1,10 +1,10 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
-import { parseChoice, parseFunction, parseInteger, parseNumber } from '@synod/core/internal';
+import { parseChoice, parseFunction, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
 import { checkTime } from '../value-checks.js';
 import type { FailureShareSettings, SuccessRateSettings } from './outlier-arithmetic.js';
 import { type SlowStartOptions, type SlowStartSettings, settleSlowStart } from './slow-start.js';
 
-/** Settings of outlier ejection. Names and defaults follow Envoy's outlier detection and gRPC's proposal A50. */
+/** Settings of outlier ejection. The rules follow Envoy's outlier detection and gRPC's proposal A50. */
 export interface EjectionOptions {
   /** Failures in a row after which an endpoint is ejected immediately; `undefined` to disable this rule. Default 5. */
   readonly consecutiveFailures?: number | undefined;
@@ -32,7 +32,8 @@ export interface EjectionOptions {
   readonly ejectionMostMs?: number;
   /**
    * Limit on the fraction of ejected endpoints, from 0 to 1. Once it is reached, no more are ejected. With any value
-   * above 0, one endpoint can always be ejected. Default 0.1.
+   * above 0, one endpoint can always be ejected. Default 1: no limit, because a limit keeps dead endpoints in use, and
+   * ejected endpoints remain available as a last resort.
    */
   readonly ejectedShareMost?: number;
 }
@@ -59,8 +60,11 @@ export interface EndpointHealthOptions {
   readonly slowStart?: SlowStartOptions | undefined;
   /**
    * Panic mode starts when the fraction of healthy endpoints falls below this value, from 0 to 1. At that point either
-   * the health information is wrong, or the remaining endpoints would fail under the whole load. 0 disables panic mode.
-   * Default 0.5, as in Envoy.
+   * the health information is wrong, or the remaining endpoints would fail under the whole load.
+   *
+   * If this option or `whenInPanic` is set, endpoints that are marked unhealthy are picked only in panic mode; so with 0
+   * they are never picked. Default: 0.5 if `whenInPanic` is set, as in Envoy. Otherwise there is no panic mode, and
+   * marked endpoints are a last resort, like ejected ones.
    */
   readonly panicShare?: number;
   /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
@@ -80,7 +84,7 @@ export type HealthEvent =
       readonly nowMs: number;
       /** Rule that caused the ejection. */
       readonly reason: 'consecutiveFailures' | 'successRate' | 'failureShare' | 'trialFailed';
-      /** Duration in milliseconds. The endpoint returns at the first evaluation after this time has passed. */
+      /** Duration in milliseconds. The endpoint returns at the latest at the first evaluation after this time. */
       readonly forMs: number;
     }
   | { readonly type: 'returned'; readonly id: string; readonly nowMs: number }
@@ -115,6 +119,7 @@ export interface HealthSettings {
   readonly slowStart: SlowStartSettings | undefined;
   readonly panicShare: number;
   readonly usesAllInPanic: boolean;
+  readonly isMarkedLastResort: boolean;
 }
 
 const successRateDefaults: SuccessRateSettings = {
@@ -135,7 +140,17 @@ const failureShareDefaults: FailureShareSettings = {
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
 export function settleHealth(options: EndpointHealthOptions): HealthSettings {
-  const { slowStart, inFlightMost, panicShare = 0.5, whenInPanic = 'useAll' } = options;
+  parseKnown(options, 'options', [
+    'ejection',
+    'trialRequests',
+    'inFlightMost',
+    'slowStart',
+    'panicShare',
+    'whenInPanic',
+    'onEvent',
+  ]);
+  const hasPanicMode = options.panicShare !== undefined || options.whenInPanic !== undefined;
+  const { slowStart, inFlightMost, panicShare = hasPanicMode ? 0.5 : 0, whenInPanic = 'useAll' } = options;
   const trialRequests = 'trialRequests' in options ? options.trialRequests : 1;
   if (trialRequests !== undefined) parseInteger(trialRequests, 'trialRequests', 1);
   if (inFlightMost !== undefined) parseInteger(inFlightMost, 'inFlightMost', 1);
@@ -151,15 +166,25 @@ export function settleHealth(options: EndpointHealthOptions): HealthSettings {
     slowStart: slowStart === undefined ? undefined : settleSlowStart(slowStart),
     panicShare,
     usesAllInPanic: whenInPanic === 'useAll',
+    isMarkedLastResort: !hasPanicMode,
   };
 }
 
 function settleEjection(options: EjectionOptions): EjectionSettings {
+  parseKnown(options, 'ejection', [
+    'consecutiveFailures',
+    'successRate',
+    'failureShare',
+    'intervalMs',
+    'ejectionMs',
+    'ejectionMostMs',
+    'ejectedShareMost',
+  ]);
   const {
     intervalMs = 10_000,
     ejectionMs = 30_000,
     ejectionMostMs = 300_000,
-    ejectedShareMost = 0.1,
+    ejectedShareMost = 1,
   } = options;
   checkTime('ejection.intervalMs', intervalMs);
   checkTime('ejection.ejectionMs', ejectionMs);
@@ -168,11 +193,8 @@ function settleEjection(options: EjectionOptions): EjectionSettings {
   const consecutiveFailures = 'consecutiveFailures' in options ? options.consecutiveFailures : 5;
   if (consecutiveFailures !== undefined) parseInteger(consecutiveFailures, 'ejection.consecutiveFailures', 1);
   const asked = 'successRate' in options ? options.successRate : {};
-  const successRate = asked === undefined ? undefined : { ...successRateDefaults, ...asked };
-  if (successRate !== undefined) checkRule('ejection.successRate', successRate);
-  const { failureShare: askedShare } = options;
-  const failureShare = askedShare === undefined ? undefined : { ...failureShareDefaults, ...askedShare };
-  if (failureShare !== undefined) checkRule('ejection.failureShare', failureShare);
+  const successRate = settleRule('ejection.successRate', asked, successRateDefaults);
+  const failureShare = settleRule('ejection.failureShare', options.failureShare, failureShareDefaults);
   if (successRate !== undefined)
     parseNumber(successRate.deviationFactor, 'ejection.successRate.deviationFactor', 0);
   if (failureShare !== undefined)
@@ -188,10 +210,14 @@ function settleEjection(options: EjectionOptions): EjectionSettings {
   };
 }
 
-function checkRule(
+function settleRule<Rule extends SuccessRateSettings | FailureShareSettings>(
   name: string,
-  { endpointsLeast, requestsLeast }: { readonly endpointsLeast: number; readonly requestsLeast: number },
-): void {
-  parseInteger(endpointsLeast, `${name}.endpointsLeast`, 1);
-  parseInteger(requestsLeast, `${name}.requestsLeast`, 1);
+  asked: Partial<Rule> | undefined,
+  defaults: Rule,
+): Rule | undefined {
+  if (asked === undefined) return undefined;
+  const rule = { ...defaults, ...parseKnown(asked, name, Object.keys(defaults)) };
+  parseInteger(rule.endpointsLeast, `${name}.endpointsLeast`, 1);
+  parseInteger(rule.requestsLeast, `${name}.requestsLeast`, 1);
+  return rule;
 }

@@ -41,7 +41,7 @@ export interface HealthVerdicts {
 /**
  * Decides on the health of endpoints. Each instance is used by a single balancer. The policy may call
  * `verdicts.setShare` at any time, during a call from the balancer or between such calls. It also decides what happens
- * when no endpoint is healthy: in panic mode it gives all endpoints a share above 0.
+ * when no endpoint is healthy: it can name a last resort, or give all endpoints a share above 0 (panic mode).
  */
 export interface Health {
   /**
@@ -58,6 +58,20 @@ export interface Health {
    * @param nowMs - Time in milliseconds.
    */
   advance(nowMs: number): void;
+
+  /**
+   * Returns the ids of endpoints that may be picked but are likely to fail. A request that excludes endpoints, such as a
+   * retry, goes to them only if no other endpoint is left.
+   */
+  suspects?(): readonly string[];
+
+  /**
+   * Chooses the endpoint for a request that no endpoint with a share above 0 can take.
+   *
+   * @param candidates - Endpoints with the share 0 that are neither drained nor excluded by the request.
+   * @returns One of the candidates; `undefined` to fail the request.
+   */
+  lastResort?(candidates: readonly Slot[]): Slot | undefined;
 
   /**
    * Called when a request is sent to an endpoint.

@@ -1,6 +1,6 @@
 /** Slow start: a new or recovered endpoint gets its full weight gradually, because its caches are cold. */
 
-import { parseNumber } from '@synod/core/internal';
+import { parseKnown, parseNumber } from '@synod/core/internal';
 import { checkTime } from '../value-checks.js';
 
 /** Settings of a slow start. */
@@ -31,11 +31,9 @@ const steps = 20;
  * @param options - Settings from the caller.
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
-export function settleSlowStart({
-  windowMs,
-  aggression = 1,
-  shareLeast = 0.1,
-}: SlowStartOptions): SlowStartSettings {
+export function settleSlowStart(options: SlowStartOptions): SlowStartSettings {
+  parseKnown(options, 'slowStart', ['windowMs', 'aggression', 'shareLeast']);
+  const { windowMs, aggression = 1, shareLeast = 0.1 } = options;
   checkTime('slowStart.windowMs', windowMs);
   checkTime('slowStart.aggression', aggression);
   parseNumber(shareLeast, 'slowStart.shareLeast', 0, 1);

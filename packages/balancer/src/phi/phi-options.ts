@@ -1,6 +1,6 @@
 /** Options of the phi-accrual failure detector, with their ranges and validation. */
-import { parseChoice, parseInteger, parseNumber, parseObject } from '@synod/core/internal';
-import type { PhiForm } from './suspicion-level.js';
+import { parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { type PhiForm, phiForms } from './suspicion-level.js';
 
 /** Settings of a {@link PhiAccrualDetector}. Times are in milliseconds. */
 export interface PhiOptions {
@@ -59,10 +59,20 @@ const msMin = 1e-3;
  * @throws InvalidArgumentError when an option is invalid.
  */
 export function parsePhiOptions(options: PhiOptions): PhiSettings {
-  parseObject(options, 'options');
+  parseKnown(options, 'options', [
+    'form',
+    'threshold',
+    'windowSize',
+    'firstEstimateMs',
+    'minDeviationMs',
+    'acceptablePauseMs',
+    'minUpTimeMs',
+    'verdictsEveryMs',
+    'peersMax',
+  ]);
   const firstEstimateMs = parseMs(options.firstEstimateMs ?? 1000, 'firstEstimateMs', msMin);
   return {
-    form: parseChoice(options.form ?? 'normal', 'form', ['normal', 'logistic', 'exponential']),
+    form: parseChoice(options.form ?? 'normal', 'form', phiForms),
     threshold: parseNumber(options.threshold ?? 8, 'threshold', Number.MIN_VALUE, 1e9),
     windowSize: parseInteger(options.windowSize ?? 1000, 'windowSize', 2, 100_000),
     firstEstimateMs,

@@ -4,7 +4,7 @@
  * distribution, a suspicion is wrong with a probability of 10 % at phi 1, and of 1 % at phi 2. Three distributions are
  * supported; see {@link PhiForm}.
  */
-import { naturalLogarithm, unreachable } from '@synod/core/internal';
+import { naturalLogarithm, parseChoice, parseObject } from '@synod/core/internal';
 
 /**
  * Assumed distribution of the intervals between heartbeats.
@@ -24,6 +24,9 @@ export interface IntervalStatistics {
   /** Standard deviation in milliseconds, above 0. */
   readonly deviationMs: number;
 }
+
+/** All values of {@link PhiForm}. */
+export const phiForms: readonly PhiForm[] = ['normal', 'logistic', 'exponential'];
 
 /**
  * Cutoff in standard deviations. Below it, the normal distribution is computed by a Taylor series; at or above it, by a
@@ -50,16 +53,14 @@ const inverseRootOfTwoPi = 1 / Math.sqrt(2 * Math.PI);
  * @returns A finite number, at least 0.
  */
 export function suspicionLevel(form: PhiForm, silenceMs: number, statistics: IntervalStatistics): number {
-  const { meanMs, deviationMs } = statistics;
-  switch (form) {
+  const { meanMs, deviationMs } = parseObject(statistics, 'statistics');
+  switch (parseChoice(form, 'form', phiForms)) {
     case 'normal':
       return phiOfNormal((silenceMs - meanMs) / deviationMs);
     case 'logistic':
       return phiOfLogistic((silenceMs - meanMs) / deviationMs);
     case 'exponential':
       return Math.max(0, silenceMs) / meanMs / Math.LN10;
-    default:
-      return unreachable(form);
   }
 }
 

@@ -65,9 +65,8 @@ function balancerWithPast(strategy: Strategy, past: readonly Step[], last: reado
 }
 
 const inTurn: readonly (readonly [string, (random: Random) => Strategy])[] = [
-  ['SmoothWeightedRoundRobin', () => new SmoothWeightedRoundRobin()],
-  ['SmoothWeightedRoundRobin with a random start', (random) => new SmoothWeightedRoundRobin({ random })],
-  ['WeightedLeastRequest', () => new WeightedLeastRequest()],
+  ['SmoothWeightedRoundRobin', (random) => new SmoothWeightedRoundRobin({ random })],
+  ['WeightedLeastRequest', (random) => new WeightedLeastRequest({ random })],
 ];
 
 describe.each(inTurn)('%s', (_, create) => {
@@ -97,7 +96,7 @@ it('SmoothWeightedRoundRobin: after the weights fall from 1000 to 1, each of thr
   const named = (weights: readonly number[]) => weights.map((weight, place) => ({ id: `n${place}`, weight }));
   const balancer = new Balancer({
     endpoints: named([1000, 1000, 1000]),
-    strategy: new SmoothWeightedRoundRobin(),
+    strategy: new SmoothWeightedRoundRobin({ random: new Random(1) }),
   });
   for (let pick = 0; pick < 301; pick++) pickAndEnd(balancer);
   balancer.update(named([1, 1, 1]));

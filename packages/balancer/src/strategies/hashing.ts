@@ -3,18 +3,18 @@
  * to the first endpoint from that position on that can be picked and is below the load bound.
  */
 import type { Random } from '@synod/core';
-import { parseInteger, parseNumber } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
-import { checkRandom } from '../value-checks.js';
 import { hashKey } from './hash.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of the hashing strategies. */
 export interface HashOptions {
-  /** Draws a random key for each request that has no key. */
-  readonly random: Random;
+  /** Draws a random key for each request that has no key. Default: a random seed. */
+  readonly random?: Random;
   /**
    * Seed of the hashes, 0 to 2^32 - 1. Clients that should map keys to the same endpoints need the same seed. Default
    * 0.
@@ -39,10 +39,14 @@ export abstract class Hashing implements Strategy {
   /** The table: the endpoint at each position. */
   #owners: Int32Array = new Int32Array(0);
 
-  /** @throws InvalidArgumentError when an option is out of range. */
-  constructor({ random, seed = 0, loadFactor }: HashOptions) {
-    checkRandom(random);
-    this.#random = random;
+  /**
+   * @param ownNames - Names of the options that the subclass adds.
+   * @throws InvalidArgumentError when an option is unknown or out of range.
+   */
+  constructor(options: HashOptions, ownNames: readonly string[]) {
+    parseKnown(options, 'options', ['random', 'seed', 'loadFactor', ...ownNames]);
+    const { random, seed = 0, loadFactor } = options;
+    this.#random = randomOrDefault(random);
     this.seed = parseInteger(seed, 'seed', 0, 2 ** 32 - 1);
     this.#bound = new LoadBound(loadFactor);
   }
@@ -68,8 +72,8 @@ export abstract class Hashing implements Strategy {
   }
 
   /** {@inheritDoc Strategy.picked} */
-  picked(): void {
-    this.#bound.picked();
+  picked(slot: Slot): void {
+    if (this.#view !== undefined) this.#bound.picked(this.#view, slot);
   }
 
   /** {@inheritDoc Strategy.ended} */
@@ -103,6 +107,8 @@ export abstract class Hashing implements Strategy {
     const size = this.#owners.length;
     let last = noSlot;
     for (let step = 0; step < size; step++) {
+      // During an outage, each pick would otherwise walk the whole table in vain.
+      if (step === view.slots.length && this.#search(view) === noSlot) break;
       const position = start + step;
       const slot = this.#owners[position < size ? position : position - size] ?? noSlot;
       if (slot === last) continue;
@@ -165,9 +171,9 @@ class LoadBound {
     return this.#factor === undefined || view.inFlight(slot) < Math.ceil(this.#perWeight * weight);
   }
 
-  /** Counts a new request. */
-  picked(): void {
-    this.#inFlight += 1;
+  /** Counts a new request, unless it goes to an unhealthy endpoint as a last resort. */
+  picked(view: EndpointView, slot: Slot): void {
+    if (view.weight(slot) > 0) this.#inFlight += 1;
   }
 
   /** Removes a finished request from the count. */

@@ -3,7 +3,7 @@
  * its requests longer, so it gets fewer. The weighted form lets requests in flight reduce the weights of a round robin.
  */
 
-import { parseNumber } from '@synod/core/internal';
+import { parseKnown, parseNumber } from '@synod/core/internal';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
@@ -30,7 +30,7 @@ export interface FailurePenaltyOptions {
  *
  * @example
  * ```ts
- * const strategy = new LeastRequest({ random: new Random(7) });
+ * const strategy = new LeastRequest();
  * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2' }], strategy });
  * ```
  */
@@ -44,7 +44,8 @@ export class LeastRequest implements Strategy {
    * @param options - Random source, and how failures count.
    * @throws InvalidArgumentError when `failureMs` is out of range.
    */
-  constructor(options: RoundRobinOptions & FailurePenaltyOptions) {
+  constructor(options: RoundRobinOptions & FailurePenaltyOptions = {}) {
+    parseKnown(options, 'options', ['random', 'failureMs']);
     this.#turn = new Turn(options.random);
     this.#penalty = new FailurePenalty(options);
   }
@@ -88,7 +89,7 @@ export class LeastRequest implements Strategy {
 }
 
 /** Settings of {@link WeightedLeastRequest}. */
-export interface WeightedLeastRequestOptions extends FailurePenaltyOptions {
+export interface WeightedLeastRequestOptions extends RoundRobinOptions, FailurePenaltyOptions {
   /**
    * How strongly requests in flight reduce a weight, 0 to 100. With 0, the strategy is plain smooth weighted round
    * robin. Greater values make it behave more like `LeastRequest`. Default 1.
@@ -108,13 +109,15 @@ export class WeightedLeastRequest implements Strategy {
   readonly name = 'weighted least request';
   readonly #bias: number;
   readonly #penalty: FailurePenalty;
-  readonly #turns = new SmoothTurns();
+  readonly #turns: SmoothTurns;
   readonly #weightOf = (slot: Slot): number => this.#weight(slot);
   #view: EndpointView | undefined;
   #nowMs = 0;
 
   /** @throws InvalidArgumentError when an option is out of range. */
   constructor(options: WeightedLeastRequestOptions = {}) {
+    parseKnown(options, 'options', ['random', 'bias', 'failureMs']);
+    this.#turns = new SmoothTurns(options.random);
     this.#bias = parseNumber(options.bias ?? 1, 'bias', 0, 100);
     this.#penalty = new FailurePenalty(options);
   }

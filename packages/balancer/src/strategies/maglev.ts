@@ -33,8 +33,8 @@ export class Maglev extends Hashing {
   readonly #table: Int32Array;
 
   /** @throws InvalidArgumentError when an option is out of range, or the table size is not a prime. */
-  constructor(options: MaglevOptions) {
-    super(options);
+  constructor(options: MaglevOptions = {}) {
+    super(options, ['tableSize']);
     this.#size = checkSize(options.tableSize ?? 65_537);
     this.#table = new Int32Array(this.#size);
   }

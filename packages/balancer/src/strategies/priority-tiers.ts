@@ -6,19 +6,19 @@
  * in proportion to what each can take.
  */
 import type { Random } from '@synod/core';
-import { parseNumber } from '@synod/core/internal';
+import { parseFunction, parseFunctions, parseKnown, parseNumber } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
-import { checkRandom } from '../value-checks.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of {@link PriorityTiers}. */
 export interface PriorityTiersOptions {
   /** Creates the strategy that chooses within a tier. */
   readonly strategy: (priority: number) => Strategy;
-  /** Random source for the choice of the tier. */
-  readonly random: Random;
+  /** Random source for the choice of the tier. Default: a random seed. */
+  readonly random?: Random;
   /** Assumed ratio of a tier's capacity to the capacity that it needs, 1 to 100. Default 1.4. */
   readonly overprovisioning?: number;
 }
@@ -35,7 +35,7 @@ interface Tier {
  *
  * @example
  * ```ts
- * const strategy = new PriorityTiers({ random, strategy: () => new PowerOfChoices({ random }) });
+ * const strategy = new PriorityTiers({ strategy: () => new PowerOfChoices() });
  * const endpoints = [{ id: 'near' }, { id: 'far', priority: 1 }];
  * const balancer = new Balancer({ endpoints, strategy });
  * ```
@@ -55,13 +55,14 @@ export class PriorityTiers implements Strategy {
   #loads: readonly number[] = [];
   #version = -1;
 
-  /** @throws InvalidArgumentError when `overprovisioning` is out of range. */
-  constructor({ strategy, random, overprovisioning = 1.4 }: PriorityTiersOptions) {
-    this.#createStrategy = strategy;
-    this.#first = strategy(0);
+  /** @throws InvalidArgumentError when an option is not valid. */
+  constructor(options: PriorityTiersOptions) {
+    parseKnown(options, 'options', ['strategy', 'random', 'overprovisioning']);
+    const { strategy, random, overprovisioning = 1.4 } = options;
+    this.#createStrategy = parseFunction(strategy, 'strategy');
+    this.#first = parseFunctions(strategy(0), 'strategy(0)', ['update', 'choose']);
     this.name = `${this.#first.name} within tiers`;
-    checkRandom(random);
-    this.#random = random;
+    this.#random = randomOrDefault(random);
     this.#overprovisioning = parseNumber(overprovisioning, 'overprovisioning', 1, 100);
   }
 

@@ -32,7 +32,7 @@ const ranks = 2 ** 20;
  *
  * @example
  * ```ts
- * const strategy = new RingHash({ random: new Random(7), loadFactor: 1.25 });
+ * const strategy = new RingHash({ loadFactor: 1.25 });
  * const balancer = new Balancer({ endpoints, strategy });
  * balancer.pick({ nowMs, key: 'user 17' });
  * ```
@@ -44,8 +44,8 @@ export class RingHash extends Hashing {
   #points = new Uint32Array(0);
 
   /** @throws InvalidArgumentError when an option is out of range. */
-  constructor(options: RingHashOptions) {
-    super(options);
+  constructor(options: RingHashOptions = {}) {
+    super(options, ['pointsPerWeight', 'pointsMost']);
     this.#pointsPerWeight = parseInteger(options.pointsPerWeight ?? 160, 'pointsPerWeight', 1, 10_000);
     this.#pointsMost = parseInteger(
       options.pointsMost ?? pointsMostAllowed,

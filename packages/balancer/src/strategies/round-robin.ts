@@ -1,14 +1,18 @@
 /** Round robin: the endpoints take turns, also while the list of endpoints changes. */
 import type { Random } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';
-import { checkRandom } from '../value-checks.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of {@link RoundRobin}. */
 export interface RoundRobinOptions {
-  /** Chooses the first endpoint at random, so that clients do not all pick the same endpoints at the same time. */
-  readonly random: Random;
+  /**
+   * Chooses the first endpoint at random, so that clients do not all pick the same endpoints at the same time. Pass
+   * `new Random(seed)` for picks that repeat exactly. Default: a random seed.
+   */
+  readonly random?: Random;
 }
 
 /**
@@ -21,7 +25,7 @@ export interface RoundRobinOptions {
  *
  * @example
  * ```ts
- * const strategy = new RoundRobin({ random: new Random(7) });
+ * const strategy = new RoundRobin();
  * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2' }, { id: 'n3' }], strategy });
  * ```
  */
@@ -30,9 +34,9 @@ export class RoundRobin implements Strategy {
   readonly #turn: Turn;
   #view: EndpointView | undefined;
 
-  /** @param options - Random source. */
-  constructor({ random }: RoundRobinOptions) {
-    this.#turn = new Turn(random);
+  /** @throws InvalidArgumentError when an option is not valid. */
+  constructor(options: RoundRobinOptions = {}) {
+    this.#turn = new Turn(parseKnown(options, 'options', ['random']).random);
   }
 
   /** {@inheritDoc Strategy.update} */
@@ -68,9 +72,8 @@ export class Turn {
   #next = 0;
 
   /** @param random - Random source for the first position. */
-  constructor(random: Random) {
-    checkRandom(random);
-    this.#random = random;
+  constructor(random: Random | undefined) {
+    this.#random = randomOrDefault(random);
   }
 
   /** Index of the next slot; less than the number of slots, or 0 when there are none. */

@@ -11,6 +11,9 @@ import { SmoothWeightedRoundRobin } from './weighted-round-robin.js';
 
 const weights = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 2, maxLength: 9 });
 
+/** Makes a weighted round robin start at the beginning of its cycle. */
+const fromStart = Object.assign(new Random(0), { integer: () => 0 });
+
 function named(given: readonly number[]) {
   return given.map((weight, place) => ({ id: `n${place}`, weight }));
 }
@@ -51,14 +54,14 @@ function unevenness(strategy: Strategy, given: readonly number[], cycles: number
 
 describe('smooth weighted round robin', () => {
   it('has the sequence that nginx documents for the weights 5, 1, 1', () => {
-    const picks = sequence(new SmoothWeightedRoundRobin(), [5, 1, 1], 14);
+    const picks = sequence(new SmoothWeightedRoundRobin({ random: fromStart }), [5, 1, 1], 14);
     expect(picks.map((id) => 'abc'[Number(id.slice(1))]).join(' ')).toBe('a a b a c a a a a b a c a a');
   });
 
   it('gives each endpoint exactly w of W picks, with a difference below 1.5 picks at any time for up to nine endpoints', () => {
     fc.assert(
       fc.property(weights, (given) => {
-        expect(unevenness(new SmoothWeightedRoundRobin(), given, 2)).toBeLessThan(1.5);
+        expect(unevenness(new SmoothWeightedRoundRobin({ random: fromStart }), given, 2)).toBeLessThan(1.5);
       }),
       { numRuns: 300 },
     );
@@ -78,12 +81,15 @@ describe('smooth weighted round robin', () => {
   });
 
   it('keeps its state when the endpoints change during a cycle, so the first one gets no burst', () => {
-    const balancer = new Balancer({ endpoints: named([5, 1, 1]), strategy: new SmoothWeightedRoundRobin() });
+    const balancer = new Balancer({
+      endpoints: named([5, 1, 1]),
+      strategy: new SmoothWeightedRoundRobin({ random: fromStart }),
+    });
     const picks = Array.from({ length: 7 }, () => {
       balancer.update(named([5, 1, 1]).reverse());
       return pickAndEnd(balancer);
     });
-    expect(picks).toEqual(sequence(new SmoothWeightedRoundRobin(), [5, 1, 1], 7));
+    expect(picks).toEqual(sequence(new SmoothWeightedRoundRobin({ random: fromStart }), [5, 1, 1], 7));
   });
 });
 
@@ -148,8 +154,8 @@ describe('weighted least request', () => {
   it('equals smooth weighted round robin with bias 0, or without requests in flight', () => {
     fc.assert(
       fc.property(weights, fc.constantFrom(0, 1, 2), (given, bias) => {
-        const reference = sequence(new SmoothWeightedRoundRobin(), given, 60);
-        expect(sequence(new WeightedLeastRequest({ bias }), given, 60)).toEqual(reference);
+        const reference = sequence(new SmoothWeightedRoundRobin({ random: fromStart }), given, 60);
+        expect(sequence(new WeightedLeastRequest({ bias, random: fromStart }), given, 60)).toEqual(reference);
       }),
       { numRuns: 60 },
     );
@@ -164,7 +170,7 @@ describe('weighted least request', () => {
   ])(
     'weights %j, bias %s, %s requests in flight at the first endpoint: its share is %s',
     (given, bias, active, share) => {
-      const strategy = new WeightedLeastRequest({ bias });
+      const strategy = new WeightedLeastRequest({ bias, random: fromStart });
       const balancer = new Balancer({ endpoints: named(given), strategy });
       for (let held = 0; held < active; ) {
         const pick = balancer.pick({ nowMs: 0 });

@@ -40,7 +40,8 @@ export interface Strategy {
   choose(context: PickContext, nowMs: number): Slot;
 
   /**
-   * Called after an endpoint was chosen and the request was counted as in flight.
+   * Called after an endpoint was chosen and the request was counted as in flight. The endpoint can also be a last resort
+   * that the health policy chose, which has the weight 0 in the view.
    *
    * @param nowMs - Time in milliseconds.
    */

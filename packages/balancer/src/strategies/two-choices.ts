@@ -5,18 +5,19 @@
  * randomness also keeps independent clients from all picking the same least loaded endpoint.
  */
 import type { Random } from '@synod/core';
-import { parseInteger, parseNumber } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
-import { checkRandom, checkTime } from '../value-checks.js';
+import { checkTime } from '../value-checks.js';
 import { busyness, FailurePenalty, type FailurePenaltyOptions } from './least-request.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of {@link PowerOfChoices}. */
 export interface PowerOfChoicesOptions extends FailurePenaltyOptions {
-  /** Random source that draws the endpoints to compare. */
-  readonly random: Random;
+  /** Random source that draws the endpoints to compare. Default: a random seed. */
+  readonly random?: Random;
   /** Number of endpoints to compare, 1 to 100. Default 2; more choices improve the balance only slightly. */
   readonly choices?: number;
   /** Influence of requests in flight relative to the weight, 0 to 100. Default 1. */
@@ -25,8 +26,8 @@ export interface PowerOfChoicesOptions extends FailurePenaltyOptions {
 
 /** Settings of {@link PeakEwma}. */
 export interface PeakEwmaOptions {
-  /** Random source that draws the endpoints to compare. */
-  readonly random: Random;
+  /** Random source that draws the endpoints to compare. Default: a random seed. */
+  readonly random?: Random;
   /** Number of endpoints to compare, 1 to 100. Default 2. */
   readonly choices?: number;
   /**
@@ -62,10 +63,9 @@ abstract class Sampling implements Strategy {
    * @param choices - Number of endpoints to draw.
    * @throws InvalidArgumentError when `choices` is not an integer from 1 to 100.
    */
-  constructor(random: Random, choices = 2) {
+  constructor(random: Random | undefined, choices = 2) {
     this.#choices = parseInteger(choices, 'choices', 1, 100);
-    checkRandom(random);
-    this.#random = random;
+    this.#random = randomOrDefault(random);
   }
 
   /** {@inheritDoc Strategy.update} */
@@ -132,7 +132,8 @@ export class PowerOfChoices extends Sampling {
   readonly #penalty: FailurePenalty;
 
   /** @throws InvalidArgumentError when an option is out of range. */
-  constructor(options: PowerOfChoicesOptions) {
+  constructor(options: PowerOfChoicesOptions = {}) {
+    parseKnown(options, 'options', ['random', 'choices', 'bias', 'failureMs']);
     super(options.random, options.choices);
     this.#bias = parseNumber(options.bias ?? 1, 'bias', 0, 100);
     this.#penalty = new FailurePenalty(options);
@@ -174,8 +175,10 @@ export class PeakEwma extends Sampling {
   #stampsMs: Float64Array = new Float64Array(0);
 
   /** @throws InvalidArgumentError when an option is out of range. */
-  constructor({ random, choices, decayMs = 10_000, failureMs = 10_000 }: PeakEwmaOptions) {
-    super(random, choices);
+  constructor(options: PeakEwmaOptions = {}) {
+    parseKnown(options, 'options', ['random', 'choices', 'decayMs', 'failureMs']);
+    super(options.random, options.choices);
+    const { decayMs = 10_000, failureMs = 10_000 } = options;
     checkTime('decayMs', decayMs);
     this.#decayMs = decayMs;
     this.#failureMs = parseNumber(failureMs, 'failureMs', 0);

@@ -3,17 +3,17 @@
  * spread out instead of consecutive.
  */
 import type { Random } from '@synod/core';
+import { parseKnown } from '@synod/core/internal';
+import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
-import { checkRandom } from '../value-checks.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of {@link SmoothWeightedRoundRobin}. */
 export interface SmoothWeightedRoundRobinOptions {
   /**
    * Chooses a random starting point in the cycle, so that clients do not all pick the same endpoints at the same time.
-   * By default, the cycle starts at its beginning, as in nginx. Endpoints with the weights 5, 1, 1 are then picked in
-   * the order `a a b a c a a`.
+   * Pass `new Random(seed)` for picks that repeat exactly. Default: a random seed.
    */
   readonly random?: Random;
 }
@@ -30,46 +30,37 @@ const skippedMost = 128;
  *
  * @remarks
  * With integer weights whose sum is W, and while the set and its health do not change, each endpoint gets exactly w of
- * the W picks of a cycle. In sets of up to nine endpoints, each is always less than 1.5 picks away from its share. A
- * pick visits all endpoints.
+ * any W consecutive picks. The cycle is that of nginx. In sets of up to nine endpoints, each is always less than 1.5
+ * picks away from its share, counted from the beginning of the cycle. A pick visits all endpoints.
  *
  * @example
  * ```ts
  * const endpoints = [{ id: 'a', weight: 5 }, { id: 'b' }, { id: 'c' }];
- * const balancer = new Balancer({ endpoints, strategy: new SmoothWeightedRoundRobin() }); // a a b a c a a
+ * const balancer = new Balancer({ endpoints, strategy: new SmoothWeightedRoundRobin() });
+ * // Repeats a a b a c a a, from a random starting point.
  * ```
  */
 export class SmoothWeightedRoundRobin implements Strategy {
   readonly name = 'smooth weighted round robin';
-  readonly #random: Random | undefined;
-  readonly #turns = new SmoothTurns();
+  readonly #turns: SmoothTurns;
   readonly #weightOf = (slot: Slot): number => this.#view?.weight(slot) ?? 0;
   #view: EndpointView | undefined;
-  #began = false;
 
-  constructor({ random }: SmoothWeightedRoundRobinOptions = {}) {
-    if (random !== undefined) checkRandom(random);
-    this.#random = random;
+  /** @throws InvalidArgumentError when an option is not valid. */
+  constructor(options: SmoothWeightedRoundRobinOptions = {}) {
+    this.#turns = new SmoothTurns(parseKnown(options, 'options', ['random']).random);
   }
 
   /** {@inheritDoc Strategy.update} */
   update(view: EndpointView): void {
     this.#view = view;
     this.#turns.update(view);
-    if (view.slots.length === 0) this.#began = false;
-    else if (!this.#began) this.#begin(view);
   }
 
   /** {@inheritDoc Strategy.choose} */
   choose(): Slot {
     const view = this.#view;
     return view === undefined ? noSlot : this.#turns.next(view, this.#weightOf);
-  }
-
-  #begin(view: EndpointView): void {
-    this.#began = true;
-    const skipped = this.#random?.integer(0, skippedMost) ?? 0;
-    for (let turn = 0; turn < skipped; turn++) this.#turns.next(view, this.#weightOf);
   }
 }
 
@@ -82,22 +73,29 @@ export class SmoothWeightedRoundRobin implements Strategy {
  * hundred picks when they sum to 10. So when the sum changes, all credits are scaled by the same factor.
  */
 export class SmoothTurns {
+  readonly #random: Random;
   #credits: Float64Array = new Float64Array(0);
   /** Weight of each endpoint in the current turn. */
   #weights: Float64Array = new Float64Array(0);
   /** Sum of the weights of the last turn. */
   #total = 1;
 
+  /** @param random - Random source for the starting point. */
+  constructor(random: Random | undefined) {
+    this.#random = randomOrDefault(random);
+  }
+
   /**
    * Ensures room for new endpoints. New endpoints start with a credit of 0, so the existing credits are shifted to a
    * mean of 0. Otherwise the mean would drift as endpoints leave, and a new endpoint could wait a long time for its
-   * first pick.
+   * first pick. A set of only new endpoints starts at a random point of its cycle.
    */
   update(view: EndpointView): void {
     this.#credits = numbersFor(this.#credits, view);
     this.#weights = numbersFor(this.#weights, view);
     const added = new Set(view.added);
     const stayed = view.slots.filter((slot) => !added.has(slot));
+    if (stayed.length === 0 && added.size > 0) this.#skipTurns(view);
     const sum = stayed.reduce((total, slot) => total + (this.#credits[slot] ?? 0), 0);
     if (sum === 0) return;
     for (const slot of stayed) this.#credits[slot] = (this.#credits[slot] ?? 0) - sum / stayed.length;
@@ -136,6 +134,11 @@ export class SmoothTurns {
     }
     credits[chosen] = most - total;
     return chosen;
+  }
+
+  #skipTurns(view: EndpointView): void {
+    const weightOf = (slot: Slot): number => view.weight(slot);
+    for (let left = this.#random.integer(0, skippedMost); left > 0; left--) this.next(view, weightOf);
   }
 
   #scale(slots: readonly Slot[], total: number): void {

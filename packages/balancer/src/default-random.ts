@@ -1,0 +1,16 @@
+/**
+ * The only place where this package reads the platform's random source: once for each object that is created without
+ * the option `random`. Everything else follows from that seed and from the calls.
+ */
+import { Random } from '@synod/core';
+import { parseFunctions } from '@synod/core/internal';
+
+/**
+ * Returns the caller's generator, or a new one with a seed that differs between processes.
+ *
+ * @throws InvalidArgumentError when the value is neither `undefined` nor a generator.
+ */
+export function randomOrDefault(random: Random | undefined): Random {
+  if (random === undefined) return new Random(Math.floor(Math.random() * 2 ** 32));
+  return parseFunctions(random, 'random', ['float', 'integer', 'uint32']);
+}
