@@ -23,7 +23,9 @@ const simulations = [
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
 const attacks = 'apps/lab/test/attacks.test.ts';
-const notNow = isLong ? [] : ['apps/cluster/test/overwrites.test.ts'];
+const notNow = isLong
+  ? []
+  : ['apps/cluster/test/overwrites.test.ts', 'packages/balancer/test/nginx.e2e.test.ts'];
 const onBothEngines = isLong
   ? [
       'apps/cluster/test/{cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,smoke,telemetry}.test.ts',

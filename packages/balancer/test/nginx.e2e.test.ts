@@ -26,7 +26,6 @@ afterEach(cleanUp);
 it.for([2, 3, 10])(
   'no more requests fail than behind nginx while %i servers restart in turn',
   async (count, test) => {
-    if (process.env.SYNOD_LONG === undefined) test.skip('runs with --long');
     requireProgram(test, 'nginx', 'nginx-light');
     const servers = await startServers(count);
     for (const server of servers)

@@ -3,7 +3,7 @@
  * arrived completely.
  */
 
-import { timerDelayMs } from '@synod/core/internal';
+import { onAbort, timerDelayMs } from '@synod/core/internal';
 import type { Pick } from '../pick.js';
 import { Exchange, wasNeverSent } from './exchange.js';
 import { FetchObserver } from './observers.js';
@@ -140,16 +140,6 @@ export function discard(response: Response): void {
   response.body?.cancel().catch(() => {});
 }
 
-/**
- * The attempts that one signal can abort. They share a listener, because Node.js warns about signals with many
- * listeners.
- */
-interface Followers {
-  readonly controllers: Set<AbortController>;
-  readonly listener: () => void;
-}
-
-const followersOf = new WeakMap<AbortSignal, Followers>();
 const bodies = new FinalizationRegistry<() => void>((release) => release());
 
 /**
@@ -162,24 +152,6 @@ const bodies = new FinalizationRegistry<() => void>((release) => release());
  */
 function followSignal(signal: AbortSignal, controller: AbortController): (body: object | undefined) => void {
   if (signal.aborted) controller.abort(signal.reason);
-  const { controllers, listener } = followersOf.get(signal) ?? listenTo(signal);
-  controllers.add(controller);
-  const release = () => {
-    controllers.delete(controller);
-    if (controllers.size > 0) return;
-    signal.removeEventListener('abort', listener);
-    followersOf.delete(signal);
-  };
+  const release = onAbort(signal, () => controller.abort(signal.reason));
   return (body) => (typeof body === 'object' ? bodies.register(body, release) : release());
-}
-
-function listenTo(signal: AbortSignal): Followers {
-  const controllers = new Set<AbortController>();
-  const listener = () => {
-    for (const controller of controllers) controller.abort(signal.reason);
-  };
-  signal.addEventListener('abort', listener);
-  const followers = { controllers, listener };
-  followersOf.set(signal, followers);
-  return followers;
 }
