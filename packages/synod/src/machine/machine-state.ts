@@ -7,6 +7,7 @@ import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core
 import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
+import { digestOf } from '../state/digest.js';
 import { type ReadListener, StateAccessError } from '../state/draft-owner.js';
 import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
@@ -59,8 +60,6 @@ interface Root extends Record<string, unknown> {
   nowMs: number;
   uptimeMs: number;
   timers: Map<string, TimerRecord>;
-  /** See `StateTree.digest`. This field is up to date only in snapshots. */
-  digest: number;
   /** Data of the runtime, such as sessions. */
   runtime: Record<string, unknown>;
 }
@@ -93,7 +92,6 @@ export class MachineState {
       nowMs: 0,
       uptimeMs: 0,
       timers: new Map(),
-      digest: 0,
       runtime: {},
     };
   }
@@ -101,6 +99,11 @@ export class MachineState {
   /** Data of the runtime. Change it only through the tree. */
   get runtime(): Record<string, unknown> {
     return this.#root.runtime;
+  }
+
+  /** Digest of all replicated data. Call it only after all modules have added their fields to the runtime's data. */
+  get digest(): number {
+    return digestOf(this.#root);
   }
 
   /** Version of the machine whose handlers run. */
@@ -145,7 +148,7 @@ export class MachineState {
     onRead?.(this.#root, this.version === this.newestVersion ? 'state' : undefined);
     const transaction = new Transaction(true, onRead);
     try {
-      const value = select(transaction.view(this.#newestState()) as never);
+      const value = transaction.run(this.#newestState(), (view) => select(view as never));
       const late = describeAsyncValue(value);
       if (late !== undefined)
         throw new PlainDataError(
@@ -239,21 +242,20 @@ export class MachineState {
     });
   }
 
-  /**
-   * Sets the initial state, at the first command of the log. The digest includes the initial state, because nodes with
-   * different code may disagree on it.
-   */
+  /** Sets the initial state, at the first command of the log. */
   #begin(version: number): void {
     this.#active = this.#versions.get(version);
     this.tree.set(this.#root, 'state', copyPlain(this.#active.machine.initial, 'initial'));
     this.tree.set(this.#root, 'version', version);
     this.tree.set(this.#root, 'nowMs', 1);
+    // From now on each change updates the digest, so no comparison has to hash a large state.
+    digestOf(this.#root);
   }
 
   #newestState(): Record<string, unknown> {
     const { state } = this.#root;
     if (this.version === this.newestVersion) return state;
-    const { digest } = this.tree;
+    const { digest } = this;
     if (this.#preview?.digest !== digest)
       this.#preview = { digest, state: this.#versions.migrate(state, this.version, this.newestVersion) };
     return this.#preview.state;

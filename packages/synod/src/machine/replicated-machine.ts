@@ -68,7 +68,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   }
 
   digest(): number {
-    return this.state.tree.digest;
+    return this.state.digest;
   }
 
   snapshot(): Iterable<Uint8Array> {

@@ -58,7 +58,7 @@ function attempt(state: Container, { name, call, input }: HandlerRun): HandlerEf
   const transaction = new Transaction();
   const timers: TimerChange[] = [];
   try {
-    const value = call(transaction.view(state), input, timers);
+    const value = transaction.run(state, (view) => call(view, input, timers));
     const late = describeAsyncValue(value);
     if (late !== undefined)
       throw new NotDeterministicError(

@@ -13,6 +13,10 @@ export interface DraftOwner {
    * Returns the value that a handler sees in place of a value of the state. `depth` is the nesting depth of the value.
    */
   view(value: unknown, depth: number): unknown;
+  /** Returns the value that a handler sees in place of a value that it has stored itself. */
+  viewNew(value: unknown): unknown;
+  /** Prepares a value that a handler stores, and returns what to store. */
+  receive(value: unknown): unknown;
   /** If the handler has modified its copy of a date or byte array in place, returns that copy. */
   changedCopy(value: unknown): object | undefined;
   /**

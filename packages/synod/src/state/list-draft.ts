@@ -1,9 +1,10 @@
 /**
  * Draft of an array: the proxy through which a handler reads and changes it. The array is copied at the first change.
  */
+import { readOnly } from './built-ins.js';
 import { isCopied } from './container.js';
 import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
-import { PlainTraps } from './keyed-draft.js';
+import { baseKey, PlainTraps, proxyTarget } from './keyed-draft.js';
 import { copyPlain } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
@@ -15,42 +16,51 @@ const growthMax = 100_000;
 
 /** An object that the handler has put into the array, as opposed to an object that was already in the state. */
 class Inserted {
-  readonly value: object;
+  readonly value: unknown;
 
-  constructor(value: object) {
+  constructor(value: unknown) {
     this.value = value;
   }
 }
 
+const target = proxyTarget<unknown[]>([]);
+
+/** Key under which the proxy of an array returns its draft. */
+const draftKey = Symbol('draft');
+
 /** Proxy handler of an array, with its changes. */
 export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Edit {
+  readonly proxy: object = new Proxy(target, this);
   readonly #base: unknown[];
   readonly #owner: DraftOwner;
-  /** Nesting depth of this array's elements. */
-  readonly #depth: number;
+  /**
+   * Nesting depth of this array's elements; `undefined` for an array that the handler has stored. Such an array is
+   * changed directly, because the handler may still have a reference to it.
+   */
+  readonly #depth: number | undefined;
   #changed: unknown[] | undefined;
   /** Whether a date or byte array was read. */
   #hasCopies = false;
 
-  constructor(base: unknown[], owner: DraftOwner, depth: number) {
+  constructor(base: unknown[], owner: DraftOwner, depth: number | undefined) {
     super();
     this.#base = base;
     this.#owner = owner;
     this.#depth = depth;
   }
 
-  get(_target: unknown[], name: string | symbol, proxy: unknown): unknown {
+  get(_target: unknown[], name: string | symbol): unknown {
+    if (name === draftKey) return this;
+    if (name === baseKey) return this.#base;
     this.#owner.checkReadable(this.#base);
     if (name === 'length') return this.#list.length;
     const position = positionOf(name);
     if (position !== undefined) return this.#view(this.#list[position]);
     const method = fastMethods.get(name);
-    if (method !== undefined) return (...args: unknown[]) => method(this, args, proxy);
-    // Hide `__proto__`. Otherwise a handler that uses its input as an index could be made to pollute a global
-    // prototype.
+    if (method !== undefined) return method;
     if (name === '__proto__') return undefined;
     // The other array methods read and write through this proxy.
-    return Reflect.get(Array.prototype, name);
+    return readOnly(Reflect.get(Array.prototype, name));
   }
 
   set(_target: unknown[], name: string | symbol, value: unknown): boolean {
@@ -65,7 +75,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     // Fill the gap with `undefined`, because a snapshot cannot represent the holes of a sparse array.
     while (list.length < length) list.push(undefined);
     if (position === undefined) list.length = length;
-    else list[position] = insert(value);
+    else list[position] = this.insert(value);
     return true;
   }
 
@@ -93,6 +103,20 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     return { value: this.#view(this.#list[position]), writable: true, enumerable: true, configurable: true };
   }
 
+  /** Returns the element to store for a value of the handler. */
+  insert(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return copyPlain(value, 'a new element');
+    const stored = this.#owner.receive(value);
+    return this.#depth === undefined ? stored : new Inserted(stored);
+  }
+
+  /** Runs a search method. It also finds an object that the handler has stored, although the array shows its proxy. */
+  search(name: 'includes' | 'indexOf' | 'lastIndexOf', [value, ...rest]: readonly unknown[]): unknown {
+    const isObject = typeof value === 'object' && value !== null;
+    const seen = isObject ? this.#owner.viewNew(value) : value;
+    return Reflect.apply(Array.prototype[name], this.proxy, [seen, ...rest]);
+  }
+
   /** Runs an array method on the copy and returns its result. */
   run(change: (list: unknown[]) => unknown): unknown {
     return this.#view(change(this.#writable()));
@@ -104,7 +128,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     const [start, count, ...inserted] = args;
     if (args.length === 0) return [];
     const most = args.length === 1 ? list.length : Number(count);
-    return list.splice(Number(start), most, ...inserted.map(insert)).map((element) => this.#view(element));
+    return list.splice(Number(start), most, ...inserted.map((value) => this.insert(value))).map((element) => this.#view(element));
   }
 
   sort(compare: (left: unknown, right: unknown) => number): void {
@@ -126,8 +150,10 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
       }
     const list = this.#changed;
     if (list === undefined) return false;
-    for (const [position, element] of list.entries())
+    for (let position = 0; position < list.length; position++) {
+      const element = list[position];
       if (element instanceof Inserted) list[position] = copyPlain(element.value, 'the state', this.#depth);
+    }
     return true;
   }
 
@@ -144,50 +170,52 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   }
 
   #view(element: unknown): unknown {
+    if (this.#depth === undefined) return this.#owner.viewNew(element);
+    if (element instanceof Inserted) return this.#owner.viewNew(element.value);
     this.#hasCopies ||= isCopied(element);
-    return element instanceof Inserted ? element.value : this.#owner.view(element, this.#depth);
+    return this.#owner.view(element, this.#depth);
   }
 
   #writable(): unknown[] {
     this.#owner.checkWritable();
+    if (this.#depth === undefined) return this.#base;
     this.#changed ??= [...this.#base];
     return this.#changed;
   }
 }
 
-/** Methods that would be slow through the proxy, because they move many elements. */
-const fastMethods = new Map<
-  string | symbol,
-  (draft: ListDraft, args: readonly unknown[], proxy: unknown) => unknown
->([
-  ['push', (draft, args) => draft.run((list) => list.push(...args.map(insert)))],
-  ['unshift', (draft, args) => draft.run((list) => list.unshift(...args.map(insert)))],
-  ['pop', (draft) => draft.run((list) => list.pop())],
-  ['shift', (draft) => draft.run((list) => list.shift())],
-  ['splice', (draft, args) => draft.splice(args)],
-  [
-    'reverse',
-    (draft, _args, proxy) => {
-      draft.run((list) => void list.reverse());
-      return proxy;
-    },
-  ],
-  [
-    'sort',
-    (draft, [compare = byText], proxy) => {
-      if (typeof compare !== 'function')
-        throw new StateAccessError('the argument of sort is not a function: pass a comparison function');
-      draft.sort((left, right) => Number(Reflect.apply(compare, undefined, [left, right])));
-      return proxy;
-    },
-  ],
-]);
+type Method = (draft: ListDraft, args: readonly unknown[]) => unknown;
 
-function insert(value: unknown): unknown {
-  return typeof value === 'object' && value !== null
-    ? new Inserted(value)
-    : copyPlain(value, 'a new element');
-}
+/** The searches, and the methods that would be slow through the proxy because they move many elements. */
+const methods: Readonly<Record<string, Method>> = {
+  includes: (draft, args) => draft.search('includes', args),
+  indexOf: (draft, args) => draft.search('indexOf', args),
+  lastIndexOf: (draft, args) => draft.search('lastIndexOf', args),
+  push: (draft, args) => draft.run((list) => list.push(...args.map((value) => draft.insert(value)))),
+  unshift: (draft, args) => draft.run((list) => list.unshift(...args.map((value) => draft.insert(value)))),
+  pop: (draft) => draft.run((list) => list.pop()),
+  shift: (draft) => draft.run((list) => list.shift()),
+  splice: (draft, args) => draft.splice(args),
+  reverse: (draft) => {
+    draft.run((list) => void list.reverse());
+    return draft.proxy;
+  },
+  sort: (draft, [compare = byText]) => {
+    if (typeof compare !== 'function')
+      throw new StateAccessError('the argument of sort is not a function: pass a comparison function');
+    draft.sort((left, right) => Number(Reflect.apply(compare, undefined, [left, right])));
+    return draft.proxy;
+  },
+};
+
+const fastMethods = new Map<string | symbol, unknown>(
+  Object.entries(methods).map(([name, method]) => [
+    name,
+    readOnly(function (this: { readonly [draftKey]: ListDraft }, ...args: unknown[]) {
+      return method(this[draftKey], args);
+    }),
+  ]),
+);
 
 /** The default order of `Array.prototype.sort`. */
 function byText(left: unknown, right: unknown): number {

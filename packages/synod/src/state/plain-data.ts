@@ -111,14 +111,19 @@ class Copier {
     if (typeof value !== 'object' || value === null) throw this.#error(`is ${describe(value)}`);
     if (this.#depth + this.#path.length > depthMax)
       throw this.#error(`contains itself or is nested more than ${depthMax} levels deep`);
-    if (Array.isArray(value))
-      return Array.from(value, (element, position) => this.#inside(position, element));
     const prototype: unknown = Object.getPrototypeOf(value);
     // No instanceof, because values can be of another realm, as in tests with Jest.
     if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null)
       return this.#copyObject(value);
-    if (isBytes(value)) return new Uint8Array(value);
+    // Subclasses are refused, because the copy would lack their methods.
+    const type: unknown = (prototype as object).constructor?.name;
+    if (type === 'Array' && Array.isArray(value))
+      return Array.from(value, (element, position) => this.#inside(position, element));
+    if (type === 'Uint8Array' && isBytes(value)) return new Uint8Array(value);
+    if (type === 'Buffer')
+      throw this.#error('is a Buffer, which would lose its methods', 'pass new Uint8Array(buffer) or a string');
     const tag = Object.prototype.toString.call(value);
+    if (tag !== `[object ${String(type)}]`) throw this.#error(`is ${describe(value)}`);
     if (tag === '[object Map]') return this.#copyMap(value as Map<unknown, unknown>);
     if (tag === '[object Set]') return new Set([...(value as Set<unknown>)].map(checkKey));
     if (tag === '[object Date]') return new Date((value as Date).getTime());
@@ -149,11 +154,11 @@ class Copier {
     return copy;
   }
 
-  #error(problem: string): PlainDataError {
+  #error(problem: string, remedy = allowed): PlainDataError {
     const path = this.#path
       .slice(0, 8)
       .map((key) => `[${typeof key === 'string' ? JSON.stringify(key) : String(key)}]`);
-    return new PlainDataError(`${this.#subject}${path.join('')} ${problem}: ${allowed}`);
+    return new PlainDataError(`${this.#subject}${path.join('')} ${problem}: ${remedy}`);
   }
 }
 

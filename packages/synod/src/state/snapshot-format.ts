@@ -10,6 +10,7 @@
 import { ByteWriter, DecodeError } from '@synod/core';
 import { decode, encode } from './codec.js';
 import { type Container, hasKey, isContainer, type Key, type Keyed, setKey, valueAt } from './container.js';
+import { beforePush, beforeSet, digestOf } from './digest.js';
 
 const types = { object: 0, map: 1, set: 2, list: 3 } as const;
 
@@ -189,6 +190,8 @@ class TreeBuilder {
   #begin([type, size]: readonly unknown[]): void {
     if (typeof size !== 'number') throw new DecodeError('a container of the snapshot has no size');
     const container = newContainer(type);
+    // The digest is built along with the state, so that a large state is not hashed in one long step.
+    digestOf(container);
     const parent = this.#open.at(-1);
     this.#open.push({ container, left: size, key: undefined, hasKey: false });
     if (parent === undefined) this.#root = container;
@@ -199,13 +202,18 @@ class TreeBuilder {
     const open = this.#open.at(-1);
     if (open === undefined) throw new DecodeError('the snapshot continues after its end');
     const { container } = open;
-    if (Array.isArray(container)) container.push(value);
-    else if (container instanceof Set) container.add(value as Key);
-    else if (!open.hasKey) {
+    if (Array.isArray(container)) {
+      beforePush(container, value);
+      container.push(value);
+    } else if (open.hasKey || container instanceof Set) {
+      const key = open.hasKey ? open.key : (value as Key);
+      beforeSet(container, key, value);
+      setKey(container, key, value);
+    } else {
       open.key = value as Key;
       open.hasKey = true;
       return;
-    } else setKey(container, open.key, value);
+    }
     open.hasKey = false;
     open.left--;
     this.#closeComplete();

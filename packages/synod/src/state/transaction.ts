@@ -3,16 +3,20 @@
  * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
  * leaves no trace, not even in the order of keys.
  */
-import { type Container, isContainer, type Key, type Keyed } from './container.js';
+import { Prototypes } from './built-ins.js';
+import { type Container, isContainer, type Key } from './container.js';
 import { type DraftOwner, type Edit, type ReadListener, StateAccessError } from './draft-owner.js';
-import { KeyedChanges, MapView, ObjectTraps, SetView, viewTraps } from './keyed-draft.js';
+import { baseKey, KeyedChanges, keyedProxy } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
+import { checkName, copyPlain } from './plain-data.js';
 
 /** A container with its changes. */
 interface Draft {
   readonly base: Container;
   readonly proxy: object;
   readonly changes: KeyedChanges | ListDraft;
+  /** Whether the handler has stored the container, which is therefore not part of the state yet. */
+  readonly isNew: boolean;
 }
 
 /** Changes of one handler, or the view of one query. */
@@ -25,6 +29,10 @@ export class Transaction implements DraftOwner {
   readonly #isReadOnly: boolean;
   readonly #onRead: ReadListener | undefined;
   #isOpen = true;
+  /** The empty objects that the handler has stored. They inherit nothing until the transaction ends. */
+  #dictionaries: object[] | undefined;
+  /** Number of times that the state was accessed. */
+  accesses = 0;
 
   /** @param isReadOnly - Whether writing throws. Default `false`. */
   constructor(isReadOnly = false, onRead?: ReadListener) {
@@ -32,13 +40,44 @@ export class Transaction implements DraftOwner {
     this.#isReadOnly = isReadOnly;
   }
 
+  /**
+   * Runs a handler or query on a state, and returns what it returns.
+   *
+   * @throws PlainDataError when it has changed a global prototype; and whatever it throws.
+   */
+  run<Value>(state: Container, use: (view: unknown) => Value): Value {
+    const prototypes = new Prototypes();
+    const clone = globalThis.structuredClone;
+    nativeClone = clone === cloneDrafts ? nativeClone : clone;
+    globalThis.structuredClone = cloneDrafts;
+    try {
+      return use(this.view(state));
+    } finally {
+      globalThis.structuredClone = clone;
+      prototypes.restore();
+    }
+  }
+
   view(value: unknown, depth = 0): unknown {
     if (typeof value !== 'object' || value === null) return value;
-    if (isContainer(value)) return (this.#find(value) ?? this.#draft(value, depth)).proxy;
+    if (isContainer(value)) return (this.#find(value) ?? this.#draft(value, depth + 1)).proxy;
     this.#copies ??= new Map();
     if (!this.#copies.has(value))
       this.#copies.set(value, value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array));
     return this.#copies.get(value);
+  }
+
+  viewNew(value: unknown): unknown {
+    if (!isNewContainer(value)) return value;
+    return (this.#find(value) ?? this.#draft(value, undefined)).proxy;
+  }
+
+  receive(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    const base = baseOf(value);
+    if (base !== undefined) return this.#find(base)?.isNew === true ? base : value;
+    this.#protect(value, protectedDepthMax);
+    return value;
   }
 
   changedCopy(value: unknown): object | undefined {
@@ -53,6 +92,7 @@ export class Transaction implements DraftOwner {
 
   checkReadable(container?: Container, key?: Key): void {
     if (container !== undefined) this.#onRead?.(container, key);
+    this.accesses++;
     if (this.#isOpen) return;
     throw new StateAccessError(
       'the state was used after its handler had returned: return what you need from the handler instead of keeping a reference',
@@ -80,6 +120,27 @@ export class Transaction implements DraftOwner {
   /** Ends the transaction. If the handler kept a proxy, using that proxy now throws. */
   close(): void {
     this.#isOpen = false;
+    if (this.#dictionaries === undefined) return;
+    for (const object of this.#dictionaries) Reflect.setPrototypeOf(object, Object.prototype);
+    if (storing === this) storing = undefined;
+  }
+
+  /**
+   * Protects the empty objects in a stored value. The value of `(state.counts[day] ??= {})` is the new object and not
+   * its proxy, and the handler goes on to use it with keys from its input.
+   */
+  #protect(value: unknown, depth: number): void {
+    if (typeof value !== 'object' || value === null || depth === 0) return;
+    if (Object.getPrototypeOf(value) !== Object.prototype || baseOf(value) !== undefined) return;
+    let isEmpty = true;
+    for (const name in value) {
+      isEmpty = false;
+      this.#protect(Reflect.get(value, name), depth - 1);
+    }
+    if (!isEmpty || !Reflect.setPrototypeOf(value, dictionary)) return;
+    this.#dictionaries ??= [];
+    this.#dictionaries.push(value);
+    storing = this;
   }
 
   #find(value: Container): Draft | undefined {
@@ -88,8 +149,8 @@ export class Transaction implements DraftOwner {
     return undefined;
   }
 
-  #draft(base: Container, depth: number): Draft {
-    const draft = draftOf(base, this, depth + 1);
+  #draft(base: Container, depth: number | undefined): Draft {
+    const draft = draftOf(base, this, depth);
     if (Array.isArray(base)) this.checkReadable(base);
     this.#drafts.push(draft);
     if (this.#drafts.length === draftsListMax)
@@ -102,17 +163,51 @@ export class Transaction implements DraftOwner {
 /** Number of drafts up to which a list is faster than a map. */
 const draftsListMax = 8;
 
-function draftOf(base: Container, owner: DraftOwner, depth: number): Draft {
+/** Number of levels of a stored value that are searched for empty objects. The limit also ends cycles. */
+const protectedDepthMax = 3;
+
+/** The transaction that has protected an empty object last. */
+let storing: Transaction | undefined;
+
+/** The prototype of a protected object. It has no properties, and checks each key that is added to the object. */
+const dictionary: object = new Proxy(Object.create(null), {
+  set(_target, name, given: unknown, object: object) {
+    const key = typeof name === 'string' ? checkName(name) : name;
+    const value = storing?.receive(given) ?? given;
+    return Reflect.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+  },
+});
+
+let nativeClone = globalThis.structuredClone;
+
+/** Replaces `structuredClone` while a handler runs, because the native function refuses proxies. */
+const cloneDrafts: typeof structuredClone = (value, options) => {
+  try {
+    return nativeClone(value, options);
+  } catch {
+    return copyPlain(value, 'the argument of structuredClone') as typeof value;
+  }
+};
+
+function draftOf(base: Container, owner: DraftOwner, depth: number | undefined): Draft {
+  const isNew = depth === undefined;
   if (Array.isArray(base)) {
     const changes = new ListDraft(base, owner, depth);
-    return { base, proxy: new Proxy(base, changes), changes };
+    return { base, proxy: changes.proxy, changes, isNew };
   }
   const changes = new KeyedChanges(base, owner, depth);
-  return { base, proxy: proxyOf(base, changes), changes };
+  return { base, proxy: keyedProxy(changes), changes, isNew };
 }
 
-function proxyOf(value: Keyed, changes: KeyedChanges): object {
-  if (value instanceof Map) return viewTraps(value, new MapView(changes));
-  if (value instanceof Set) return viewTraps(value, new SetView(changes));
-  return new Proxy(value, new ObjectTraps(changes));
+/** Returns the container that a proxy stands for; `undefined` for other objects. */
+function baseOf(value: object): Container | undefined {
+  return (value as { readonly [baseKey]?: Container })[baseKey];
+}
+
+/** Returns whether a stored value needs a proxy. Instances of classes get none: they are refused at the end. */
+function isNewContainer(value: unknown): value is Container {
+  if (typeof value !== 'object' || value === null || baseOf(value) !== undefined) return false;
+  if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
