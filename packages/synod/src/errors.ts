@@ -25,8 +25,9 @@ export class InvalidInputError extends SynodError {
 }
 
 /**
- * A handler is not deterministic: it used a clock or random numbers, or had different effects when it was run twice.
- * The state is unchanged. These checks are disabled in production. Code `NOT_DETERMINISTIC`.
+ * A handler is not deterministic: it is asynchronous, used a clock, random numbers, the time zone, the locale or the
+ * environment, or had different effects when it was run twice. The state is unchanged on all nodes. In production, only
+ * asynchronous handlers are refused. Code `NOT_DETERMINISTIC`.
  */
 export class NotDeterministicError extends SynodError {
   /** @param message - What was found, and what to use instead. */

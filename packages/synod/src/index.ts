@@ -38,6 +38,7 @@ export {
   type CommandInput,
   type CommandSchemas,
   type HandlerContext,
+  type LogLine,
   type Machine,
   type MachineDefinition,
   machine,

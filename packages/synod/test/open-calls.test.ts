@@ -17,7 +17,7 @@ function calls() {
     version: 1,
     send: (attempt, bytes) => {
       last = attempt;
-      const stamp = { nowMs: 0, uptimeMs: 0, isChecked: false, version: 1 };
+      const stamp = { nowMs: 0, uptimeMs: 0, version: 1 };
       const { request } = decodeEntry(stampRequest(stamp, bytes));
       if (leader.id !== undefined)
         sent.push(request.type === 'calls' ? request.calls.map(({ number }) => number) : []);

@@ -28,7 +28,7 @@ function replica(factor = 1) {
   });
   let index = 0;
   const apply = (request: LogRequest) => {
-    const stamp = { nowMs: 1000, uptimeMs: 1000, isChecked: false, version: 1 };
+    const stamp = { nowMs: 1000, uptimeMs: 1000, version: 1 };
     replicated.apply(++index, stampRequest(stamp, encodeRequest(request)).slice());
   };
   const add = (session: number, number: number, lowest: number, after = 0) =>

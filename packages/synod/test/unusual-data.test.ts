@@ -12,7 +12,7 @@ import { copyPlain } from '../src/state/plain-data.js';
 function run<State extends object>(initial: State, change: (state: State) => unknown, times = 1) {
   const made = machine({ initial, commands: { change: (state) => [change(state)] } });
   const [first, second] = [new MachineState(made, () => undefined), new MachineState(made, () => undefined)];
-  const outcomes = Array.from({ length: times }, () => first.execute('change', undefined, false));
+  const outcomes = Array.from({ length: times }, () => first.execute('change', undefined));
   const restore = second.restore(() => undefined);
   for (const piece of first.snapshot()) restore.write(piece);
   restore.finish();

@@ -81,7 +81,8 @@ export function encodeMessage(message: ClientMessage | ServerMessage): Uint8Arra
  * @throws DecodeError when it is malformed.
  */
 export function decodeMessage<Message extends ClientMessage | ServerMessage>(bytes: Uint8Array): Message {
-  const message = decode(bytes);
+  // From a Buffer, the byte arrays of a browser would be decoded as Buffers.
+  const message = decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   if (Array.isArray(message) && typeof message[0] === 'number' && typeof message[1] === 'string')
     return message as unknown as Message;
   throw new DecodeError('a message is not an array that begins with a number and a type');

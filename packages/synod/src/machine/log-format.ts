@@ -91,13 +91,9 @@ export function encodeRequest(request: LogRequest): Uint8Array {
 }
 
 /** Prepends the timestamp to a request. The bytes are valid until the next call. */
-export function stampRequest(
-  { nowMs, uptimeMs, isChecked, version }: Stamp,
-  request: Uint8Array,
-): Uint8Array {
+export function stampRequest({ nowMs, uptimeMs, version }: Stamp, request: Uint8Array): Uint8Array {
   const writer = entryWriter;
   writer.clear();
-  writer.boolean(isChecked);
   writer.varint(version);
   writer.varint(nowMs);
   writer.varint(uptimeMs);
@@ -112,9 +108,8 @@ export function stampRequest(
  */
 export function decodeEntry(entry: Uint8Array): { readonly stamp: Stamp; readonly request: LogRequest } {
   const reader = new ByteReader(entry);
-  const isChecked = reader.boolean();
   const version = reader.varint();
-  const stamp = { isChecked, version, nowMs: reader.varint(), uptimeMs: reader.varint() };
+  const stamp = { version, nowMs: reader.varint(), uptimeMs: reader.varint() };
   return { stamp, request: decodeRequest(entry, reader) };
 }
 

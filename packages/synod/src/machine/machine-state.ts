@@ -2,6 +2,7 @@
  * State of a machine with its time and timers. It is changed only through the methods in this file, which have the same
  * effect on every node.
  */
+import { format } from 'node:util';
 import { InvalidArgumentError, type StateMachineRestore, SynodError } from '@synod/core';
 import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
@@ -13,7 +14,15 @@ import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
 import { Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
-import { type HandlerEffects, runHandler, seededRandom, type TimerChange } from './run-handler.js';
+import { unwatched } from './platform-watch.js';
+import {
+  type HandlerChecks,
+  type HandlerEffects,
+  type HandlerRun,
+  runHandler,
+  seededRandom,
+  type TimerChange,
+} from './run-handler.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
 
 /** Timestamp and settings that the leader attaches to a command. */
@@ -22,8 +31,6 @@ export interface Stamp {
   readonly nowMs: number;
   /** Total time during which the cluster has had a leader, in milliseconds. Timers use this value as their clock. */
   readonly uptimeMs: number;
-  /** Whether handlers are checked for determinism. */
-  readonly isChecked: boolean;
   /**
    * Newest version of the machine that the leader has. The value in the first log entry determines the initial version
    * of the cluster.
@@ -35,6 +42,8 @@ export interface Stamp {
 export type Outcome =
   | { readonly type: 'done'; readonly result: unknown }
   | { readonly type: 'failed'; readonly error: SynodError };
+
+type Logger = Machine<unknown, unknown>['log'];
 
 interface TimerRecord {
   readonly name: string;
@@ -67,7 +76,10 @@ interface Root extends Record<string, unknown> {
 /** State of one machine on one node. */
 export class MachineState {
   readonly tree = new StateTree();
+  /** How handlers are run. Default: without checks. */
+  checks: HandlerChecks = { run: runHandler };
   readonly #versions: Versions;
+  readonly #log: Logger;
   readonly #timerFailed: (error: SynodError) => void;
   /** The version whose handlers run. */
   #active: MachineVersion;
@@ -85,6 +97,7 @@ export class MachineState {
     this.#versions = new Versions(machine);
     this.#active = this.#versions.newest;
     this.#timerFailed = timerFailed;
+    this.#log = machine.log;
     this.#root = {
       state: copyPlain(this.#active.machine.initial, 'initial') as Record<string, unknown>,
       version: this.#active.number,
@@ -172,7 +185,7 @@ export class MachineState {
     if (stamp.uptimeMs > uptimeMs) this.tree.set(this.#root, 'uptimeMs', stamp.uptimeMs);
     for (let due = this.#queue.next; due !== undefined; due = this.#queue.next) {
       if (due.atMs > this.#root.uptimeMs) return;
-      this.#fire(due.id, stamp.isChecked);
+      this.#fire(due.id);
     }
   }
 
@@ -180,9 +193,8 @@ export class MachineState {
    * Executes a command.
    *
    * @param input - Its input. The caller must not use it afterwards.
-   * @param isChecked - See {@link Stamp.isChecked}.
    */
-  execute(name: string, input: unknown, isChecked: boolean): Outcome {
+  execute(name: string, input: unknown): Outcome {
     const handler = this.#active.commands.get(name);
     if (handler === undefined) {
       const message = this.#versions.newest.commands.has(name)
@@ -190,11 +202,9 @@ export class MachineState {
         : `there is no command ${JSON.stringify(name)}: the commands are ${[...this.#active.commands.keys()].join(', ')}`;
       return { type: 'failed', error: new SynodError({ code: 'UNKNOWN_COMMAND', message }) };
     }
-    const context = new CommandRun(this.#root.nowMs, this.#nextIndex(), this.#active.timers);
-    const call = (state: unknown, given: unknown, timers: TimerChange[]) =>
-      handler(state, given, context.begin(timers));
+    const call = this.#callOf(name, handler, this.#nextIndex());
     try {
-      const effects = runHandler(this.#root.state, { name, call, input, isChecked });
+      const effects = this.checks.run(this.#root.state, { name, call, input });
       this.#apply(effects);
       return { type: 'done', result: effects.result };
     } catch (cause) {
@@ -203,10 +213,29 @@ export class MachineState {
   }
 
   /**
+   * Lets the checks try a call before it is sent. Nothing is changed.
+   *
+   * @param input - The input, or a promise of it.
+   * @returns The input, or a promise of it.
+   * @throws NotDeterministicError
+   */
+  rehearse(name: string, input: unknown): unknown {
+    const handler = this.#active.commands.get(name);
+    if (this.checks.rehearse === undefined || handler === undefined) return input;
+    if (input instanceof Promise) return input.then((valid) => this.rehearse(name, valid));
+    this.checks.rehearse(this.#root.state, {
+      name,
+      call: this.#callOf(name, handler, this.index + 1),
+      input,
+    });
+    return input;
+  }
+
+  /**
    * Returns why the state cannot be migrated to a version, or `undefined`.
    *
    * @param version - A version that this node has.
-   * @param isChecked - See {@link Stamp.isChecked}.
+   * @param isChecked - Whether the migration runs twice, to compare the results.
    */
   migrationProblem(version: number, isChecked: boolean): string | undefined {
     return this.#versions.migrationProblem(this.#root.state, this.version, version, isChecked);
@@ -252,6 +281,11 @@ export class MachineState {
     digestOf(this.#root);
   }
 
+  #callOf(name: string, handler: Handler, index: number): HandlerRun['call'] {
+    const context = new CommandRun(name, this.#root.nowMs, index, this.#active.timers, this.#log);
+    return (state, input, timers) => handler(state, input, context.begin(timers));
+  }
+
   #newestState(): Record<string, unknown> {
     const { state } = this.#root;
     if (this.version === this.newestVersion) return state;
@@ -261,7 +295,7 @@ export class MachineState {
     return this.#preview.state;
   }
 
-  #fire(id: string, isChecked: boolean): void {
+  #fire(id: string): void {
     const { timers, nowMs, state } = this.#root;
     const timer = timers.get(id);
     this.tree.delete(timers, id);
@@ -273,11 +307,11 @@ export class MachineState {
       return this.#timerFailed(
         new CommandFailedError(`the timer ${name}`, `version ${this.version} has no handler for it`),
       );
-    const context = new TimerRun(nowMs, this.#nextIndex(), this.#active.timers, timer);
+    const context = new TimerRun(timer, nowMs, this.#nextIndex(), this.#active.timers, this.#log);
     const call = (view: unknown, given: unknown, changes: TimerChange[]) =>
       handler(view, given, context.begin(changes));
     try {
-      this.#apply(runHandler(state, { name, call, input: copyPlain(input, 'the input'), isChecked }));
+      this.#apply(this.checks.run(state, { name, call, input: copyPlain(input, 'the input') }));
     } catch (cause) {
       const dueMs = this.#root.uptimeMs + Math.min(retryMs * 2 ** failures, retryMsMax);
       this.#schedule(id, { name, input, dueMs, failures: failures + 1 });
@@ -312,11 +346,15 @@ export class MachineState {
 class CommandRun {
   readonly now: number;
   readonly index: number;
+  readonly #name: string;
   readonly #timers: ReadonlyMap<string, Handler>;
+  readonly #log: Logger;
   #changes: TimerChange[] = [];
   #random: (() => number) | undefined;
 
-  constructor(now: number, index: number, timers: ReadonlyMap<string, Handler>) {
+  constructor(name: string, now: number, index: number, timers: ReadonlyMap<string, Handler>, log: Logger) {
+    this.#name = name;
+    this.#log = log;
     this.now = now;
     this.index = index;
     this.#timers = timers;
@@ -332,6 +370,18 @@ class CommandRun {
   get random(): () => number {
     this.#random ??= seededRandom(this.index);
     return this.#random;
+  }
+
+  get log(): (...values: unknown[]) => void {
+    const { now, index } = this;
+    return (...values) =>
+      unwatched(() => {
+        try {
+          this.#log({ handler: this.#name, now, index, message: format(...values) });
+        } catch {
+          // A logger can fail on one node only, so its error must not reach the handler.
+        }
+      });
   }
 
   get after(): (ms: number, timer: string, input: unknown) => void {
@@ -358,8 +408,14 @@ class TimerRun extends CommandRun {
   readonly failures: number;
   readonly again: (ms: number) => void;
 
-  constructor(now: number, index: number, timers: ReadonlyMap<string, Handler>, timer: TimerRecord) {
-    super(now, index, timers);
+  constructor(
+    timer: TimerRecord,
+    now: number,
+    index: number,
+    timers: ReadonlyMap<string, Handler>,
+    log: Logger,
+  ) {
+    super(timer.name, now, index, timers, log);
     this.failures = timer.failures;
     this.again = (ms) => this.after(ms, timer.name, timer.input);
   }

@@ -31,6 +31,23 @@ export interface HandlerContext {
    * as session tokens outside the handler, and pass them as input.
    */
   random(): number;
+  /**
+   * Writes a line, formatted as by `console.log`, to the `log` of the machine. It cannot change the outcome. Each node
+   * writes the line, and writes it again when it replays the command after a restart.
+   */
+  log(...values: unknown[]): void;
+}
+
+/** A line that a handler has logged. */
+export interface LogLine {
+  /** Name of the command or timer. */
+  readonly handler: string;
+  /** The `now` of the handler's context. */
+  readonly now: number;
+  /** The `index` of the handler's context, by which the copies of a line can be recognized. */
+  readonly index: number;
+  /** The values, formatted. */
+  readonly message: string;
 }
 
 /** Context of a command. `Timers` maps the names of timers to their inputs. */
@@ -124,6 +141,11 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
    * keys with their initial values.
    */
   readonly migrate?: (old: Old) => State;
+  /**
+   * Receives the lines that handlers write with `log` of their context. It may use clocks, files and the environment, and
+   * may differ between nodes. Its errors are ignored. Default: prints the time, the handler and the message.
+   */
+  readonly log?: (line: LogLine) => void;
 }
 
 /** A state machine, for `open`, `openCluster` and `play`. */
@@ -146,6 +168,8 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly previous: Machine<unknown, unknown> | undefined;
   /** Converts the state of the previous version. */
   readonly migrate: ((old: never) => State) | undefined;
+  /** Receives the lines that handlers log. */
+  readonly log: (line: LogLine) => void;
 }
 
 /** Options of a call. */
@@ -207,7 +231,8 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
   definition: MachineDefinition<State, Timers, Commands, Old, Views>,
 ): Machine<State, Commands, Views> {
   const { initial, commands, timers = {}, schemas = {} } = parseKnown(definition, 'the definition', parts);
-  const { previous, migrate, viewSchemas = {} } = definition;
+  const { previous, migrate, viewSchemas = {}, log = printLine } = definition;
+  parseFunction(log, 'log');
   if (previous !== undefined) parseMachine(previous, 'previous');
   const views = definition.views ?? ({} as Views & object);
   const least = (previous?.version ?? 0) + 1;
@@ -236,6 +261,7 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     version,
     previous,
     migrate,
+    log,
   };
 }
 
@@ -249,7 +275,12 @@ const parts = [
   'version',
   'previous',
   'migrate',
+  'log',
 ];
+
+function printLine({ now, handler, message }: LogLine): void {
+  console.log(`${new Date(now).toISOString()} ${handler}: ${message}`);
+}
 
 function parseSchemas(schemas: object, subject: string, functions: object): void {
   for (const [name, schema] of Object.entries(parseKnown(schemas, subject, Object.keys(functions))))

@@ -3,6 +3,7 @@
 import type { SynodError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
 import { copyPlain } from '../state/plain-data.js';
+import { runChecked } from './determinism.js';
 import { type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';
 import { validateInputNow } from './validate-input.js';
@@ -34,7 +35,7 @@ export interface Played<State, Commands> {
 
 /**
  * Runs a machine in memory. The clock starts at 2000-01-01 and moves only when you call `advance`. Handlers are
- * checked: using the platform's clock or random numbers throws an error, and each handler runs twice to check that its
+ * checked: using the platform's clock, random numbers, time zone, locale or environment throws an error, and each handler runs twice to check that its
  * effects are the same.
  *
  * @example
@@ -50,12 +51,13 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
   const state = new MachineState(parseMachine(machine), (error) => {
     failure ??= error;
   });
+  state.checks = { run: (data, run) => runChecked(data, run, { isQuiet: false, isStrict: false }) };
   let nowMs = Date.UTC(2000, 0, 1);
   let uptimeMs = 0;
   const pass = (ms: number) => {
     nowMs += ms;
     uptimeMs += ms;
-    state.advance({ nowMs, uptimeMs, isChecked: true, version: machine.version });
+    state.advance({ nowMs, uptimeMs, version: machine.version });
     const error = failure;
     failure = undefined;
     if (error !== undefined) throw error;
@@ -64,7 +66,7 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
     name,
     (input: unknown) => {
       pass(0);
-      const outcome = state.execute(name, validateInputNow(machine, name, input), true);
+      const outcome = state.execute(name, validateInputNow(machine, name, input));
       if (outcome.type === 'failed') throw outcome.error;
       return copyPlain(outcome.result, 'the result');
     },

@@ -56,8 +56,8 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       this.state.advance(stamp);
       this.#clients.expire(uptimeMs, this.state.uptimeMs);
       this.#kept.expire(uptimeMs, this.state.uptimeMs);
-      if (request.type === 'direct') return this.#execute(request.command, stamp.isChecked);
-      this.#handle(index, request, stamp.isChecked);
+      if (request.type === 'direct') return this.#execute(request.command);
+      this.#handle(index, request);
     } catch (error) {
       // Skip an entry that cannot be decoded. This is deterministic, because decoding fails on every node.
       if (!(error instanceof DecodeError)) throw error;
@@ -95,7 +95,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     return this.#sessions.versionOf(nodes);
   }
 
-  #handle(index: LogIndex, request: LogRequest, isChecked: boolean): void {
+  #handle(index: LogIndex, request: LogRequest): void {
     if (request.type === 'open') {
       this.#listener.opened(request.node, request.token, this.#sessions.open(request, index));
       return;
@@ -103,15 +103,15 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     if (request.type !== 'calls') return;
     this.#sessions.execute(
       request,
-      (command) => this.#execute(command, isChecked),
+      (command) => this.#execute(command),
       (call, outcome) => this.#listener.answered(request.session, call, outcome),
     );
   }
 
-  #execute(command: Command, isChecked: boolean): Outcome {
+  #execute(command: Command): Outcome {
     const { name, input, key, client } = command;
     const { state } = this;
-    const run = () => state.execute(name, input, isChecked);
+    const run = () => state.execute(name, input);
     const runOnce = key === undefined ? run : () => this.#kept.execute(command, state.uptimeMs, run);
     return client === undefined ? runOnce() : this.#clients.execute(name, client, state.uptimeMs, runOnce);
   }

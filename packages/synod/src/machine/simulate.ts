@@ -4,12 +4,17 @@ import { parseFunction, parseKnown } from '@synod/core/internal';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { Workload } from '@synod/simulator';
+import { NotDeterministicError } from '../errors.js';
 import { parseEngine } from '../options.js';
+import { runChecked } from './determinism.js';
 import { encodeRequest, stampRequest } from './log-format.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
 import type { Outcome } from './machine-state.js';
+import { findProcessValue } from './module-values.js';
+import { holdWrappers } from './platform-watch.js';
 import { ReplicatedMachine } from './replicated-machine.js';
 import { validateInputNow } from './validate-input.js';
+import { Versions } from './versions.js';
 
 /** Functions that generate random inputs of commands. */
 export type CommandInputs<Commands> = {
@@ -65,6 +70,8 @@ interface Request {
 
 /** Maximum time between two commands of one client, in milliseconds. */
 const stepMsMax = 2000;
+/** Maximum number of times that the clock is advanced to the next timer after the last run. */
+const lateTimersMax = 1000;
 
 /**
  * Runs clients and a cluster with crashes, partitions, lost messages and restored snapshots, many times faster than
@@ -101,38 +108,63 @@ export async function simulate<State, Commands>(
   const [first] = inputs;
   if (first === undefined)
     throw new InvalidArgumentError('commands is empty: list at least one command for clients to call');
+  checkMigrations(machine);
+  let newest: SimulatedMachine | undefined;
+  let isInputReal = false;
   const workload: Workload<SimulatedMachine, Request, Outcome | undefined> = {
     createMachine: () => new SimulatedMachine(machine),
     next: ({ client, sequence, random }): Request => {
       const { name, draw } = inputs[random.integer(0, inputs.length)] ?? first;
       const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
-      return {
-        name,
-        input: validateInputNow(machine, name, draw(random)),
-        key: `${client}/${sequence}`,
-        atMs,
-      };
+      const input = validateInputNow(machine, name, draw(random));
+      isInputReal ||= findProcessValue(input) !== undefined;
+      return { name, input, key: `${client}/${sequence}`, atMs };
     },
     encode: ({ name, input, key, atMs }) => {
       const request = encodeRequest({ type: 'direct', command: { name, input, key } });
       const stamp = {
         nowMs: Date.UTC(2000, 0, 1) + atMs,
         uptimeMs: atMs,
-        isChecked: true,
         version: machine.version,
       };
       return stampRequest(stamp, request).slice();
     },
     withoutAnswer: 'repeat',
-    check: ({ mistake, state }) => mistake?.message ?? (check === undefined ? undefined : state.read(check)),
+    check: (simulated) => {
+      newest = simulated;
+      return simulated.mistake?.message ?? (check === undefined ? undefined : simulated.state.read(check));
+    },
   };
   const { simulate: runSimulation } = await importSimulator();
   const run = { workload, seconds, seeds };
-  const report = await (parseEngine(options.engine) === 'raft'
+  const engine = parseEngine(options.engine);
+  const release = holdWrappers();
+  const report = await (engine === 'raft'
     ? runSimulation({ ...run, engine: { create: createRaftEngine, codec: raftMessageCodec } })
-    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } }));
+    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } })
+  ).finally(release);
   if (report.failure !== undefined) throw new Error(report.explanation);
+  newest?.fireTimers();
+  checkValues([machine.initial, isInputReal ? undefined : newest?.state.read((state) => state)]);
   return { runs: report.seeds, answered: report.answered };
+}
+
+/** Tries the migration from each earlier version on its initial state. */
+function checkMigrations(machine: Machine<unknown, unknown>): void {
+  const versions = new Versions(machine);
+  for (let older = machine.previous; older !== undefined; older = older.previous) {
+    const problem = versions.migrationProblem(older.initial, older.version, machine.version, true);
+    if (problem !== undefined)
+      throw new Error(`the migration from version ${older.version} fails: ${problem}`);
+  }
+}
+
+function checkValues(states: unknown): void {
+  const value = findProcessValue(states);
+  if (value === undefined) return;
+  throw new NotDeterministicError(
+    `the state contains ${value}, which differs between the nodes: it comes from initial or from a variable outside of the state. Pass it as input`,
+  );
 }
 
 async function importSimulator(): Promise<typeof import('@synod/simulator')> {
@@ -161,6 +193,17 @@ class SimulatedMachine extends ReplicatedMachine {
         this.mistake ??= error;
       },
     });
+    this.state.checks = { run: (data, run) => runChecked(data, run, { isQuiet: true, isStrict: true }) };
+  }
+
+  /** Fires the timers whose delay is longer than a simulation, and throws the first mistake. */
+  fireTimers(): void {
+    const { state } = this;
+    for (let count = 0; count < lateTimersMax && state.nextTimerMs !== undefined; count++) {
+      const { nextTimerMs: uptimeMs, version } = state;
+      state.advance({ nowMs: state.nowMs + uptimeMs - state.uptimeMs, uptimeMs, version });
+      if (this.mistake !== undefined) throw this.mistake;
+    }
   }
 
   override apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {

@@ -1,10 +1,9 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
-import { isDeepStrictEqual } from 'node:util';
 import { SynodError } from '@synod/core';
 import { describeAsyncValue, describeThrown } from '@synod/core/internal';
-import { copyPlain } from '../state/plain-data.js';
+import { copyPlain, isSameData } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
-import { withoutClocks } from './run-handler.js';
+import { type Watch, watchPlatform } from './platform-watch.js';
 
 /** A handler of a command or timer. */
 export type Handler = (state: unknown, input: unknown, context: object) => unknown;
@@ -67,7 +66,7 @@ export class Versions {
     for (const { number, machine } of this.#versions) {
       if (number <= from || number > to) continue;
       const { initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
-      const next: unknown = withoutClocks(() => migrate(migrated as never));
+      const next: unknown = migrate(migrated as never);
       if (
         typeof next !== 'object' ||
         next === null ||
@@ -85,9 +84,12 @@ export class Versions {
 
   /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, the migration runs twice. */
   migrationProblem(state: unknown, from: number, to: number, isChecked: boolean): string | undefined {
+    // Only this trial is watched: a mistake that is found on one node during the real migration would stop that node.
+    const watch: Watch = { refuses: true, isQuiet: true, isStrict: false };
+    const trial = () => watchPlatform(watch, () => this.migrate(state, from, to));
     try {
-      const migrated = this.migrate(state, from, to);
-      if (!isChecked || isDeepStrictEqual(migrated, this.migrate(state, from, to))) return undefined;
+      const migrated = trial();
+      if (!isChecked || isSameData(migrated, trial())) return watch.mistake?.message;
       return 'migrate returned a different result when it was run again: do not use random numbers or variables outside of the state';
     } catch (error) {
       return describeThrown(error);

@@ -13,7 +13,7 @@ export interface LeaderParts {
   readonly clock: Clock;
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
-  /** Whether handlers are checked for determinism while this node leads. */
+  /** Whether handlers are checked for determinism. */
   readonly isChecked: boolean;
 }
 
@@ -53,7 +53,7 @@ export class LeaderTasks {
     this.#parts = parts;
     this.#replica = replica;
     this.#machine = machine;
-    this.#time = new LeaderTime(parts.clock, machine.state, parts.timeOfDay, parts.isChecked);
+    this.#time = new LeaderTime(parts.clock, machine.state, parts.timeOfDay);
     this.#time.begin();
     this.changed();
   }
@@ -150,7 +150,6 @@ class LeaderTime {
   readonly #clock: Clock;
   readonly #state: MachineState;
   readonly #timeOfDay: () => number;
-  readonly #isChecked: boolean;
   #startMs = 0;
   #startNowMs = 0;
   #startUptimeMs = 0;
@@ -162,13 +161,11 @@ class LeaderTime {
    * @param clock - Monotonic clock.
    * @param state - Replicated state, from which the time continues.
    * @param timeOfDay - Returns milliseconds since 1970.
-   * @param isChecked - Whether handlers are checked for determinism.
    */
-  constructor(clock: Clock, state: MachineState, timeOfDay: () => number, isChecked: boolean) {
+  constructor(clock: Clock, state: MachineState, timeOfDay: () => number) {
     this.#clock = clock;
     this.#state = state;
     this.#timeOfDay = timeOfDay;
-    this.#isChecked = isChecked;
   }
 
   /** Starts the clock from the replicated time. Called when this node becomes leader. */
@@ -200,7 +197,6 @@ class LeaderTime {
     return {
       nowMs: Math.floor(this.#startNowMs + elapsedMs),
       uptimeMs: this.#lastUptimeMs,
-      isChecked: this.#isChecked,
       version: this.#state.newestVersion,
     };
   }

@@ -22,6 +22,7 @@ import {
   type ReplicaHost,
 } from '@synod/replica';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
+import { NodeChecks } from '../machine/determinism.js';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
@@ -101,6 +102,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       changed: () => this.#changed(),
     });
     this.#reads = new Reads(this.#machine.state, () => this.#running(), parts);
+    if (parts.isChecked) this.#machine.state.checks = new NodeChecks(warn);
     const cluster = new FingerprintBuilder()
       .text([...founders].sort().join())
       .digest()
@@ -272,7 +274,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #call(name: string, given: unknown, settings: CallSettings): Promise<unknown> {
     const { timeoutMs, signal, key } = settings;
-    const input = validateInput(this.#parts.machine, name, given);
+    const input = this.#machine.state.rehearse(name, validateInput(this.#parts.machine, name, given));
     return this.#calls.call({ name, input, key }, timeoutMs, signal);
   }
 

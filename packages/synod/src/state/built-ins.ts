@@ -54,7 +54,11 @@ export class Prototypes {
     for (const key of keys.filter((each) => !this.#keys.includes(each)))
       for (const prototype of [Object.prototype, Array.prototype]) Reflect.deleteProperty(prototype, key);
     for (const [at, name] of ['constructor', 'hasOwnProperty', 'toString', 'valueOf'].entries())
-      Object.defineProperty(Object.prototype, name, { value: before[at], writable: true, configurable: true });
+      Object.defineProperty(Object.prototype, name, {
+        value: before[at],
+        writable: true,
+        configurable: true,
+      });
     refuse();
   }
 }

@@ -40,8 +40,8 @@ export interface Edit {
    * @returns Whether there are changes.
    */
   settle(): boolean;
-  /** Returns the changes as plain data, to compare them with those of another run. */
-  summary(): unknown;
+  /** Returns whether another run on the same state made the same changes to the same container. */
+  equals(other: Edit | undefined): boolean;
   /** Applies the changes. */
   applyTo(tree: StateTree): void;
 }

@@ -2,7 +2,7 @@
 import { readOnly } from './built-ins.js';
 import { deleteKey, hasKey, isCopied, type Key, type Keyed, keysOf, setKey, valueAt } from './container.js';
 import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
-import { checkKey, checkName, copyPlain, copyScalar } from './plain-data.js';
+import { checkKey, checkName, copyPlain, copyScalar, isSameData } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
 /** Key under which a proxy returns the container that it stands for. */
@@ -373,8 +373,9 @@ export class KeyedChanges implements Edit {
     return values.size > 0;
   }
 
-  summary(): unknown {
-    return [...(this.#values ?? [])].map(([key, value]) => (value === deleted ? [key] : [key, value]));
+  equals(other: Edit | undefined): boolean {
+    if (!(other instanceof KeyedChanges) || other.base !== this.base) return false;
+    return isSameData([this.#values, this.#moved], [other.#values, other.#moved]);
   }
 
   applyTo(tree: StateTree): void {

@@ -5,7 +5,7 @@ import { readOnly } from './built-ins.js';
 import { isCopied } from './container.js';
 import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
 import { baseKey, PlainTraps, proxyTarget } from './keyed-draft.js';
-import { copyPlain } from './plain-data.js';
+import { copyPlain, isSameData } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
 /**
@@ -128,7 +128,9 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     const [start, count, ...inserted] = args;
     if (args.length === 0) return [];
     const most = args.length === 1 ? list.length : Number(count);
-    return list.splice(Number(start), most, ...inserted.map((value) => this.insert(value))).map((element) => this.#view(element));
+    return list
+      .splice(Number(start), most, ...inserted.map((value) => this.insert(value)))
+      .map((element) => this.#view(element));
   }
 
   sort(compare: (left: unknown, right: unknown) => number): void {
@@ -157,8 +159,13 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     return true;
   }
 
-  summary(): unknown {
-    return this.#changed;
+  equals(other: Edit | undefined): boolean {
+    if (!(other instanceof ListDraft) || other.#base !== this.#base) return false;
+    const [own, others, old] = [this.#list, other.#list, new Set(this.#base)];
+    // An old element is compared by identity, because it may have changes of its own.
+    const isSame = (element: unknown, at: number) =>
+      old.has(element) ? Object.is(element, others[at]) : isSameData(element, others[at]);
+    return own.length === others.length && own.every(isSame);
   }
 
   applyTo(tree: StateTree): void {

@@ -52,6 +52,20 @@ export function plainSize(value: unknown): number {
   return size;
 }
 
+/** Returns whether two values of plain data are equal, including the order of their keys. */
+export function isSameData(one: unknown, other: unknown): boolean {
+  if (Object.is(one, other)) return true;
+  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false;
+  if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+  const [own, others] = [partsOf(one), partsOf(other)];
+  return own.length === others.length && own.every((part, position) => isSameData(part, others[position]));
+}
+
+function partsOf(value: object): readonly unknown[] {
+  if (value instanceof Date) return [value.getTime()];
+  return Symbol.iterator in value ? [...(value as Iterable<unknown>)] : Object.entries(value);
+}
+
 /**
  * Checks a key of an object.
  *
@@ -121,7 +135,10 @@ class Copier {
       return Array.from(value, (element, position) => this.#inside(position, element));
     if (type === 'Uint8Array' && isBytes(value)) return new Uint8Array(value);
     if (type === 'Buffer')
-      throw this.#error('is a Buffer, which would lose its methods', 'pass new Uint8Array(buffer) or a string');
+      throw this.#error(
+        'is a Buffer, which would lose its methods',
+        'pass new Uint8Array(buffer) or a string',
+      );
     const tag = Object.prototype.toString.call(value);
     if (tag !== `[object ${String(type)}]`) throw this.#error(`is ${describe(value)}`);
     if (tag === '[object Map]') return this.#copyMap(value as Map<unknown, unknown>);

@@ -125,6 +125,11 @@ export class Transaction implements DraftOwner {
     if (storing === this) storing = undefined;
   }
 
+  /** Lets the proxies of a transaction whose changes were dropped work again. */
+  reopen(): void {
+    this.#isOpen = true;
+  }
+
   /**
    * Protects the empty objects in a stored value. The value of `(state.counts[day] ??= {})` is the new object and not
    * its proxy, and the handler goes on to use it with keys from its input.
@@ -174,7 +179,12 @@ const dictionary: object = new Proxy(Object.create(null), {
   set(_target, name, given: unknown, object: object) {
     const key = typeof name === 'string' ? checkName(name) : name;
     const value = storing?.receive(given) ?? given;
-    return Reflect.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+    return Reflect.defineProperty(object, key, {
+      value,
+      writable: true,
+      enumerable: true,
+      configurable: true,
+    });
   },
 });
 
