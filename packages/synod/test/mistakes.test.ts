@@ -113,7 +113,7 @@ it('a timer is moved whatever the order of the keys in its input, however often'
 
 it.each<[RegExp, () => unknown]>([
   [/Date[.]now/, () => Date.now()],
-  [/different effects/, () => crypto.randomUUID()],
+  [/randomUUID/, () => crypto.randomUUID()],
   [/fetch/, () => void fetch('data:,')],
   [/instance of RegExp/, () => /a/],
   [/Cannot read/, () => JSON.parse('null').name],

@@ -141,7 +141,7 @@ describe('a handler that is not deterministic', () => {
     ['Date.now', () => Date.now(), /Date\.now\(\), which differs between the nodes: use now/],
     ['new Date', () => String(new Date()), /new Date\(\), which differs/],
     ['Math.random', () => Math.random(), /Math\.random\(\), which differs/],
-    ['a random id', () => crypto.randomUUID(), /different effects when it was run again/],
+    ['a random id', () => crypto.randomUUID(), /randomUUID\(\), which differs/],
     ['a variable outside', (state) => (state.count = ++outside), /different effects when it was run again/],
     ['await', async () => 1, /returned a promise/],
   ])('is found by %s', (_name, run, message) => {

@@ -5,8 +5,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkExtensions } from '../src/clients/check-extensions.js';
 import { decode, encode } from '../src/state/codec.js';
-import type { Container } from '../src/state/container.js';
-import { copyPlain, plainSize } from '../src/state/plain-data.js';
+import { type Container, isContainer } from '../src/state/container.js';
+import { digestOf } from '../src/state/digest.js';
+import { copyPlain, isSameData, plainSize } from '../src/state/plain-data.js';
 import { StateTree } from '../src/state/state-tree.js';
 import { Transaction } from '../src/state/transaction.js';
 import { changeRandomly, describeData, newState } from './support/random-changes.js';
@@ -16,7 +17,7 @@ type State = ReturnType<typeof newState>;
 /** Runs a handler in a transaction and returns what it returns. */
 function change<Value>(tree: StateTree, state: Container, handler: (state: State) => Value): Value {
   const transaction = new Transaction();
-  const value = handler(transaction.view(state) as State);
+  const value = transaction.run(state, (view) => handler(view as State));
   for (const edit of transaction.settle()) edit.applyTo(tree);
   transaction.close();
   return value;
@@ -31,6 +32,7 @@ describe('a transaction', () => {
         const tree = new StateTree();
         let native = newState();
         const state = newState();
+        digestOf(state);
         for (let round = 0; round < 5; round++) {
           const expected = changeRandomly(native, new Random(seed + round), steps);
           const seen = change(tree, state, (view) => changeRandomly(view, new Random(seed + round), steps));
@@ -38,6 +40,7 @@ describe('a transaction', () => {
           expect(describeData(state)).toBe(describeData(native));
           // In native data, an object that was put into two places remains one object.
           native = copyPlain(native, 'the state') as State;
+          expect(digestOf(state)).toBe(digestOf(copyPlain(state, 'the state')));
         }
       }),
     );
@@ -67,6 +70,7 @@ describe('a snapshot', () => {
         for (let number = 0; number < size; number++)
           state.many.set(number, { text: 'x'.repeat(500), parts: [number, { number }] });
         const expected = describeData(state);
+        const digest = digestOf(state);
         const bytes = Buffer.concat([...tree.snapshot({ state })]);
         const pieces: Uint8Array[] = [];
         for (const piece of tree.snapshot({ state })) {
@@ -77,7 +81,8 @@ describe('a snapshot', () => {
           });
         }
         expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
-        expect(describeData(restored(pieces, random))).toBe(expected);
+        const copy = restored(pieces, random);
+        expect([describeData(copy), digestOf(copy)]).toEqual([expected, digest]);
       }),
     );
   });
@@ -121,6 +126,58 @@ const { value: plainData } = fc.letrec((tie) => ({
   ),
 }));
 
+/** Returns a copy of plain data with one difference, in a random place. The change can happen to have no effect. */
+function withDifference(value: unknown, other: unknown, random: Random): unknown {
+  if (typeof value === 'string' || value instanceof Uint8Array) {
+    const at = random.integer(0, value.length + 1);
+    if (typeof value === 'string') return `${value.slice(0, at)}a${value.slice(at + 1)}`;
+    return value.map((byte, position) => (position === at ? byte ^ 128 : byte));
+  }
+  if (!isContainer(value)) return random.chance(0.5) ? other : String(value);
+  const entries = value instanceof Map || value instanceof Set ? [...value.entries()] : Object.entries(value);
+  const [moved = ['new', other]] = entries.splice(random.integer(0, entries.length + 1), 1);
+  const [key, part] = moved;
+  const inner = random.chance(0.6) ? withDifference(part, other, random) : part;
+  // The entry is changed, moved, renamed or removed.
+  if (random.chance(0.9))
+    entries.splice(random.integer(0, entries.length + 1), 0, [random.chance(0.1) ? 'renamed' : key, inner]);
+  if (Array.isArray(value)) return entries.map(([, element]) => element);
+  if (value instanceof Set) return new Set(entries.map(([element]) => element));
+  return value instanceof Map || random.chance(0.05) ? new Map(entries) : Object.fromEntries(entries);
+}
+
+describe('the digest', () => {
+  it('changes with any difference anywhere in a state, as does the comparison of two runs', () => {
+    fc.assert(
+      fc.property(fc.array(plainData, { minLength: 1 }), plainData, seeds, (values, other, seed) => {
+        const state = copyPlain(values, 'the state');
+        const changed = copyPlain(withDifference(state, other, new Random(seed)), 'the state');
+        const isSame = describeData(changed) === describeData(state);
+        expect([digestOf(changed) === digestOf(state), isSameData(changed, state)]).toEqual([isSame, isSame]);
+      }),
+    );
+  });
+
+  it.each([5, 65, 9001])('depends on each of %i characters', (length) => {
+    const texts = [0, length >> 1, length - 1].map(
+      (at) => `${'€'.repeat(at)}₤${'€'.repeat(length - at - 1)}`,
+    );
+    expect(new Set(['€'.repeat(length), ...texts].map(digestOf)).size).toBe(4);
+  });
+
+  it.each([new Map(), new Set(), {}])('follows the order of many keys in %o', (many) => {
+    const [tree, random] = [new StateTree(), new Random(1)];
+    const state = { many };
+    digestOf(state);
+    for (let step = 0; step < 6000; step++) {
+      const key = `${random.chance(0.2) ? '' : 'key'}${random.integer(0, 3000)}`;
+      if (step > 3000 && random.chance(0.5)) tree.delete(many, key);
+      else tree.set(many, key, key);
+    }
+    expect(digestOf(state)).toBe(digestOf(copyPlain(state, 'the state')));
+  });
+});
+
 describe('plain data', () => {
   it('is the same after a copy, its encoding and its decoding', () => {
     fc.assert(
@@ -146,6 +203,9 @@ describe('plain data', () => {
   it.each([
     [{ a: { run: () => 1 } }, /the value\["a"\]\["run"\] is a function: use plain objects/],
     [[new (class Lock {})()], /the value\[0\] is an instance of Lock/],
+    [Buffer.from('a'), /is a Buffer.*new Uint8Array/],
+    [new (class Queue extends Array {})(), /instance of Queue/],
+    [new (class Cache extends Map {})(), /instance of Cache/],
     [new Map([[{}, 1]]), /a key of a Map or an element of a Set is an instance of Object/],
     [JSON.parse('{"__proto__": 1}'), /"__proto__" cannot be a key/],
   ])('refuses what would be lost in a snapshot: %s', (value, message) => {

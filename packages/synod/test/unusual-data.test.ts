@@ -1,5 +1,6 @@
 /** Values and changes that the proxies, the encoding or a snapshot could get wrong. */
 
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { unpack } from 'msgpackr';
 import { expect, it } from 'vitest';
@@ -113,4 +114,80 @@ it('the key that msgpackr uses for itself is refused', () => {
 
 it('no encoded text begins with a byte order mark, which msgpackr drops without its native module', () => {
   expect(unpack(encode(`\uFEFF${'a'.repeat(100)}`))).toMatch(/^[^\uFEFF].*\uFEFFa{100}$/);
+});
+
+type Tree = Record<string, unknown>;
+
+/** Follows keys as a careless handler does, and writes at their end. */
+function writeAt(start: unknown, keys: readonly string[]): void {
+  let place = start as Tree;
+  for (const key of keys) {
+    place[key] ??= {};
+    place = place[key] as Tree;
+  }
+  place.isAdmin = true;
+}
+
+function storeIn(state: Tree, value: Tree): Tree {
+  state.added = value;
+  return value;
+}
+
+const hostileKeys = ['__proto__', 'constructor', 'prototype', 'toString', 'push', 'get', 'call'];
+const hostilePaths = hostileKeys.flatMap((first) => [
+  [first],
+  ...hostileKeys.map((second) => [first, second]),
+]);
+
+it.each<[string, (state: Tree) => unknown]>([
+  ['an old array', (state) => state.list],
+  ['an old map', (state) => state.map],
+  ['a new object', (state) => Object.assign(state, { added: { one: 1 } }).added],
+  ['a new array', (state) => Object.assign(state, { added: [] }).added],
+  ['a new map', (state) => Object.assign(state, { added: new Map() }).added],
+  ['an object in a new array', (state) => (Object.assign(state, { added: [{ one: 1 }] }).added as Tree[])[0]],
+  ['a new element', (state) => (state.list as Tree[]).fill({ one: 1 }).pop()],
+  ['the value of an assignment', (state) => (state.added ??= {})],
+  ['a part of the value of an assignment', (state) => storeIn(state, { inner: {} }).inner],
+])('no keys lead from %s to a built-in object', (_, start) => {
+  const builtIns = [Object, Array, Map, Function].flatMap((type): object[] => [type, type.prototype]);
+  const methods = [Object.prototype.toString, Array.prototype.push, Array.prototype.toString, Function.call];
+  for (const keys of hostilePaths) {
+    run<Tree>({ list: [1], map: new Map() }, (state) => writeAt(start(state), keys));
+    expect([...builtIns, ...methods].filter((each) => Object.keys(each).length > 0)).toEqual([]);
+  }
+});
+
+it.each<[string, () => void]>([
+  ['a local object', () => writeAt({}, ['__proto__'])],
+  ['a string', () => writeAt('text', ['constructor', 'prototype', '__proto__'])],
+  ['a replaced method', () => Reflect.set(Object.prototype, 'valueOf', 1)],
+])('a change of Object.prototype through %s is undone', (_, change) => {
+  expect(run({}, change)).toMatchObject({ error: { code: 'NOT_PLAIN_DATA' } });
+  expect([Object.keys(Object.prototype), typeof {}.valueOf]).toEqual([[], 'function']);
+});
+
+const collections = () => ({
+  sets: [new Set(['a']), new Set(['a', 'b']), new Set(['a'])],
+  maps: [1, 2, 1].map((n) => new Map([['k', { n }]])),
+  user: { n: 1, tags: ['x'] },
+});
+
+it.each<(state: ReturnType<typeof collections>) => unknown>([
+  ({ sets, maps }) => [sets, maps].flatMap((all) => all.map((each) => isDeepStrictEqual(each, all[0]))),
+  ({ user }) => isDeepStrictEqual(user, { n: 1, tags: ['x'] }),
+  (state) => [state.user.n++, state.user.tags.push('y'), state.sets[0]?.add('z').size, inspect(state)],
+  (state) => [structuredClone(state), JSON.stringify(state)],
+  ({ maps: [map] }) => map?.forEach((_value, key, same) => void same.delete(key)),
+  ({ user }) => user.tags.push.apply(user.tags, ['y', 'z']),
+  (state) => {
+    const map = new Map();
+    state.maps.push(map);
+    map.set('late', { n: 3 });
+    return [state.maps.indexOf(map), state.maps.includes(map), state.maps[3]?.size];
+  },
+])('built-in function %# treats the state as plain data', (change) => {
+  const native = collections();
+  const result = [change(native)];
+  expect(run(collections(), change)).toEqual({ type: 'done', result, state: native });
 });

@@ -66,13 +66,13 @@ export function beforeSet(container: Keyed, key: Key, value: unknown): void {
   if (summary === undefined) return;
   const hash = hashKey(container, key);
   const old = valueAt(container, key);
-  let change = term(hash, adopt(summary, hash, value));
-  if (old !== undefined || hasKey(container, key)) change -= term(hash, digestOf(old));
+  let change: number;
+  if (old !== undefined || hasKey(container, key)) change = -term(hash, release(old));
   else {
     if (summary.added >= orderedKeysMin) summary.order ??= new KeyOrder(container);
-    change += appendKey(summary, container, key, hash);
+    change = appendKey(summary, container, key, hash);
   }
-  update(summary, summary.sum + change);
+  update(summary, summary.sum + change + term(hash, adopt(summary, hash, value)));
 }
 
 /** Updates the digest. Call it before an existing key is deleted. */
@@ -80,7 +80,7 @@ export function beforeDelete(container: Keyed, key: Key): void {
   const summary = Summarized.of(container);
   if (summary === undefined) return;
   const hash = hashKey(container, key);
-  let change = -term(hash, digestOf(valueAt(container, key)));
+  let change = -term(hash, release(valueAt(container, key)));
   if (isOrdered(container, key)) {
     summary.order ??= new KeyOrder(container);
     const { previous, next } = summary.order.delete(nameOf(container, key));
@@ -96,6 +96,7 @@ export function beforeReplace(list: unknown[], elements: readonly unknown[]): vo
   const summary = Summarized.of(list);
   if (summary === undefined) return;
   const known = summary.elements ?? [];
+  for (const element of known) if (typeof element !== 'number') element.parent = undefined;
   const hashes = new Array<Summary | number>(elements.length);
   let sum: number = seeds.list;
   let searches = 0;
@@ -150,6 +151,14 @@ function seedOf(container: Container): number {
 /** Returns the hash of a value. If it is a container, its later changes will reach the parent. */
 function adopt(parent: Summary, key: number, value: unknown): number {
   return isContainer(value) ? attach(parent, key, summarize(value)) : hashScalar(value);
+}
+
+/** Returns the hash of a value that is removed. The same command may still change it, which must not reach the parent. */
+function release(value: unknown): number {
+  if (!isContainer(value)) return hashScalar(value);
+  const summary = summarize(value);
+  summary.parent = undefined;
+  return summary.sum;
 }
 
 function attach(parent: Summary, key: number, child: Summary): number {

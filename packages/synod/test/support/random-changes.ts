@@ -23,13 +23,21 @@ export function newState(): Record<string, Data> {
 /** Changes a state, and returns what was read on the way. */
 export function changeRandomly(state: Record<string, Data>, random: Random, steps: number): unknown[] {
   const seen: unknown[] = [];
+  /** The containers that were stored. The handler's own references to them keep working. */
+  const stored: Data[] = [];
   for (let step = 0; step < steps; step++) {
+    if (stored.length > 0 && random.chance(0.25)) {
+      seen.push(change(pick(random, stored), newValue(random), random));
+      continue;
+    }
     const top = pick(random, Object.values(state));
     const target = random.chance(0.5) ? top : someData(random, top);
     // Only records are moved, and only to the top, so that nothing comes to contain itself.
     const moved = random.chance(0.2) ? someData(random, pick(random, Object.values(state))) : undefined;
     const isMovable = moved !== undefined && !Object.values(state).includes(moved) && target === top;
-    seen.push(change(target, isMovable ? moved : newValue(random), random));
+    const value = isMovable ? moved : newValue(random);
+    if (isData(value)) stored.push(value);
+    seen.push(change(target, value, random));
   }
   return seen;
 }
@@ -105,6 +113,9 @@ function newValue(random: Random): unknown {
     undefined,
     10n ** 30n,
     { fresh: true },
+    {},
+    [],
+    new Set(['a']),
     [1, { two: 2 }],
     new Map([['k', { v: 1 }]]),
   ];
