@@ -32,11 +32,12 @@ describe('addresses on the command line', () => {
     expect(() => parseNodeAddresses(text, '--peers', 'ws')).toThrow(reason);
   });
 
-  it('a URL with a path or another scheme is refused', () => {
-    expect(() => parseUrl('http://127.0.0.1/v1', '--endpoint', 'http')).toThrow(
+  it('a URL may have a path, but no query or other scheme', () => {
+    expect(() => parseUrl('http://127.0.0.1/?a', '--endpoint', 'http')).toThrow(
       'it must be http://HOST:PORT',
     );
     expect(() => parseUrl('ftp://127.0.0.1', '--endpoint', 'http')).toThrow('it must be http://HOST:PORT');
     expect(parseUrl('http://127.0.0.1:8700/', '--endpoint', 'http')).toBe('http://127.0.0.1:8700');
+    expect(parseUrl('http://a:1/some/path/', '--endpoint', 'http')).toBe('http://a:1/some/path');
   });
 });

@@ -91,7 +91,7 @@ export function parseNodeAddresses(
 }
 
 /**
- * Validates the URL of a server.
+ * Validates the URL of a server. It may have a path, under which an application or a proxy serves the node.
  *
  * @param text - Text from the command line.
  * @param option - Name of the option, for error messages.
@@ -102,12 +102,12 @@ export function parseNodeAddresses(
 export function parseUrl(text: string, option: string, ...schemes: readonly Scheme[]): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const scheme = schemes.find((each) => url?.protocol === `${each}:`);
-  if (url === undefined || scheme === undefined || url.hostname === '' || url.pathname.length > 1) {
+  if (url === undefined || scheme === undefined || url.hostname === '' || url.search + url.hash !== '') {
     throw new InvalidArgumentError(
-      `${option} contains ${JSON.stringify(text)}: it must be ${schemes.join(':// or ')}://HOST:PORT`,
+      `${option} contains ${JSON.stringify(text)}: it must be ${schemes.join(':// or ')}://HOST:PORT, with an optional path`,
     );
   }
-  return `${scheme}://${url.host}`;
+  return `${scheme}://${url.host}${url.pathname.replace(/\/+$/, '')}`;
 }
 
 /**

@@ -18,7 +18,7 @@ import {
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import type { ExplainDocument } from '../src/rest/explain-documents.js';
-import { fetchJson, Program, readJson } from './cluster-process.js';
+import { fetchJson, Program, readJson, runSynod } from './cluster-process.js';
 import { healthy } from './real-etcd.js';
 
 interface Member {
@@ -243,6 +243,53 @@ test('size limit, quota, alarms and permissions hold for REST on leader and foll
     }
     expect(await send(n, 'POST', 'sessions')).toBe(401);
   }
+});
+
+test('commands and the gateway use the names of members, and pass a login on', async () => {
+  const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster m45=${peerUrl(45)},m46=${peerUrl(46)}`;
+  await Promise.all([45, 46].map((n) => logged(startMember(n, flags))));
+  const { memberId } = await readJson<{ memberId: string }>(await fetch(`${clientUrl(45)}/v1/status`));
+  await start(`gateway --listen ${base + 47} --nodes ${memberId}=${clientUrl(45)}`).printed('gateway at');
+  const gateway = clientUrl(47);
+  await expect
+    .poll(() => fetchJson(`${gateway}/v1/health`).catch(() => {}))
+    .toMatchObject({ healthy: true, healthyNodes: 2 });
+  for (const command of ['transfer-leadership m46', 'member list', 'status', 'explain']) {
+    const { stdout, stderr } = await runSynod([...command.split(' '), '--endpoint', gateway]);
+    expect(stdout, stderr).toMatch(/m46/);
+    expect(stdout).not.toContain(memberId);
+  }
+
+  await enableAuthentication(47);
+  const { token } = await post<{ token: string }>(47, 'auth/authenticate', {
+    name: 'root',
+    password: 'secret',
+  });
+  const headers = { 'grpc-metadata-token': token };
+  for (const route of ['kv', 'members', 'cluster/log', 'backup']) {
+    const responses = await Promise.all(
+      [{}, { headers }].map((init) => fetch(`${gateway}/v1/${route}`, init)),
+    );
+    expect(
+      responses.map(({ status }) => status),
+      route,
+    ).toEqual([401, 200]);
+  }
+  await expect
+    .poll(async () => (await (await fetch(`${gateway}/v1/cluster`)).text()).match(/"needsLogin":true/g))
+    .toHaveLength(2);
+  const received = ['', ''];
+  for (const [at, init] of [{}, { headers }].entries())
+    http.get(`${gateway}/v1/cluster/events`, init, (events) =>
+      events.on('error', () => {}).on('data', (chunk) => (received[at] += chunk)),
+    );
+  await fetch(`${gateway}/v1/transfer-leadership?to=m45`, { method: 'POST', headers });
+  await fetch(`${gateway}/v1/transfer-leadership?to=m46`, { method: 'POST', headers });
+  const { engine } = await readJson<{ engine: { term: number } }>(await fetch(`${clientUrl(46)}/v1/status`));
+  const change = new RegExp(`"node":"m45".*"leaderChanged".*"term":${engine.term}\\b`);
+  await expect.poll(() => received[1]).toMatch(change);
+  expect(received[0]).not.toMatch(change);
+  expect(received.join()).not.toContain(memberId);
 });
 
 test('a node can change to --store lmdb at a restart', async () => {

@@ -25,7 +25,7 @@ export type AttemptResult<Document> =
 
 const timeoutMs = 4_000;
 
-/** Sends requests to the gateway, or directly to the nodes. In this case it finds the leader itself. */
+/** Sends requests to the gateway, or directly to the nodes. */
 export class RequestRouter {
   readonly #nodes: readonly NodeClient[];
   readonly #random: Random;
@@ -46,7 +46,7 @@ export class RequestRouter {
     this.#current = this.#random.integer(0, this.#nodes.length);
   }
 
-  /** Sends a request. After a failure, the next request is sent to the leader if it is known, otherwise to the next node. */
+  /** Sends a request. After a failure, the next request is sent to the next node. */
   async attempt<Document>(request: OutgoingRequest): Promise<AttemptResult<Document>> {
     const node = this.#nodes[this.#current];
     if (node === undefined) throw new Error('at least one URL is required');
@@ -65,11 +65,11 @@ export class RequestRouter {
       const error = readErrorDocument(response.status, text);
       if (error === undefined)
         throw new Error(`${source} responded with status ${response.status} and ${text}`);
-      this.#selectNext(error.leader?.url);
+      this.#selectNext();
       return { type: error.effect === 'none' ? 'refused' : 'unknown', source, code: error.code };
     } catch (error) {
       if (!(error instanceof NodeUnreachableError)) throw error;
-      this.#selectNext(undefined);
+      this.#selectNext();
       return { type: error.effect === 'none' ? 'refused' : 'unknown', source, code: error.code };
     }
   }
@@ -79,8 +79,7 @@ export class RequestRouter {
     for (const node of this.#nodes) node.close();
   }
 
-  #selectNext(leaderUrl: string | undefined): void {
-    const leader = this.#nodes.findIndex(({ url }) => url === leaderUrl);
-    this.#current = leader >= 0 ? leader : (this.#current + 1) % this.#nodes.length;
+  #selectNext(): void {
+    this.#current = (this.#current + 1) % this.#nodes.length;
   }
 }

@@ -19,15 +19,17 @@ afterAll(async () => {
   await cleanUp();
 });
 
+const faults = async (method: string, path = '', body?: object) =>
+  (await client.request<{ faults: unknown }>(method, `/v1/faults${path}`, 'faults', body)).document.faults;
 const inject = (type: FaultType, amount?: number, node = 'n1') =>
-  client.faults('POST', { fault: { type, nodes: [node], amount } });
+  faults('POST', '', { type, nodes: [node], amount });
 const tryPut = () => cluster.put('key', 'value', { 'synod-timeout-ms': '500' }).catch(() => undefined);
 
 it('refuses impossible faults and changes nothing', async () => {
   await expect(inject('pause', undefined, 'n9')).rejects.toThrow('unknown node n9');
   await expect(inject('partition')).rejects.toThrow('all nodes on one side');
-  await expect(client.faults('DELETE', { id: 'pause-n1' })).rejects.toThrow('no fault has the id');
-  expect(await client.faults('GET')).toEqual([]);
+  await expect(faults('DELETE', '/pause-n1')).rejects.toThrow('no fault has the id');
+  expect(await faults('GET')).toEqual([]);
 });
 
 it('a full disk stops writes until it is healed', async () => {
@@ -36,7 +38,7 @@ it('a full disk stops writes until it is healed', async () => {
     await tryPut();
     return (await cluster.status('n1')).problems?.find(({ code }) => code === 'STORAGE_FULL');
   });
-  await client.faults('DELETE', { id: 'full-disk-n1' });
+  await faults('DELETE', '/full-disk-n1');
   await waitFor('a write', tryPut);
 });
 
@@ -45,7 +47,7 @@ it('a slow disk and a wrong clock outlast a restart, and a pause does not', asyn
   expect(stdout).toBe('clock-n1: clock of n1 3600 s behind\n');
   await inject('slow-disk', 100);
   await inject('pause');
-  await client.fault('kill', 'n1');
+  await runSynod(['fault', 'kill', 'n1', '--endpoint', cluster.gatewayUrl]);
   await cluster.restart('n1');
   await waitFor('a write', tryPut);
   const startMs = performance.now();
@@ -53,7 +55,7 @@ it('a slow disk and a wrong clock outlast a restart, and a pause does not', asyn
   expect(performance.now() - startMs).toBeGreaterThan(95);
   const { entries } = await readJson<LogDocument>(await fetch(`${cluster.gatewayUrl}/v1/cluster/log`));
   expect(entries.at(-1)?.timeMs).toBeLessThan(Date.now() - 3_500_000);
-  expect(await client.faults('DELETE')).toEqual([]);
+  expect(await faults('DELETE')).toEqual([]);
 });
 
 it('a paused node does not respond, and ends with its cluster', async () => {

@@ -5,8 +5,8 @@ import { EngineRecorder, readRecording } from '@synod/core/recording';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { forwardRecordings } from '../src/gateway/forward-downloads.js';
-import { NodeDirectory } from '../src/gateway/node-directory.js';
+import { NodeClient } from '../src/client/node-client.js';
+import { streamRecordings } from '../src/gateway/recordings.js';
 import { type HttpRoute, HttpServer } from '../src/http/http-server.js';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 
@@ -112,12 +112,12 @@ async function serveNode(id: string) {
     else outgoing.write(bytes.subarray(0, -5), () => outgoing.destroy());
     return 'streamed';
   });
-  return { id, url };
+  return { id, client: new NodeClient(url) };
 }
 
 it('saves the other recordings and warns if nodes die during a download', async () => {
-  const nodes = new NodeDirectory(await Promise.all(ids.map(serveNode)));
-  const gateway = await serve((request, outgoing) => forwardRecordings(nodes, request, outgoing));
+  const nodes = await Promise.all(ids.map(serveNode));
+  const gateway = await serve((request, outgoing) => streamRecordings(nodes, request, outgoing));
   const file = path.join(directory, 'download');
   expect(await runSynod(['recording', file, '--endpoint', gateway])).toMatchObject({
     code: 0,

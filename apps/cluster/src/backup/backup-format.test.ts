@@ -8,7 +8,7 @@ import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@s
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { download } from '../client/node-client.js';
+import { RestClient } from '../client/rest-client.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
 import {
@@ -330,7 +330,7 @@ describe('a live backup', () => {
     try {
       const address = server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
-      const bytes = download(`http://127.0.0.1:${port}`, '/v1/backup', 1_000);
+      const bytes = new RestClient(`http://127.0.0.1:${port}`).download('/v1/backup');
       await expect(writeBackupFile(path.join(folder, 'a.backup'), bytes)).rejects.toMatchObject({
         code: 'NODE_UNREACHABLE',
         effect: 'none',

@@ -1,10 +1,11 @@
 import type { ServerResponse } from 'node:http';
 import * as net from 'node:net';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { type HttpHandler, HttpServer, json } from '../http/http-server.js';
-import { bodyOf, NodeClient, openDownload } from './node-client.js';
+import { bodyOf, NodeClient } from './node-client.js';
 
 const resources: { close(): unknown }[] = [];
 
@@ -145,7 +146,7 @@ it.each(['stalls', 'is reset'])('a download that %s fails without an uncaught ex
   const server = new HttpServer([{ method: 'GET', path: '/', handler }]);
   onTestFinished(() => server.close(0));
   const client = new NodeClient(`http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`);
-  const incoming = await openDownload(client, '/', 10_000);
+  const incoming = await client.send({ method: 'GET', target: '/', allowsStream: true });
   if (fault === 'is reset') response?.socket?.resetAndDestroy();
-  await expect(buffer(bodyOf(incoming, 50))).rejects.toThrow(/no data received|aborted/);
+  await expect(buffer(Readable.from(bodyOf(incoming, 50)))).rejects.toThrow(/no data received|aborted/);
 });

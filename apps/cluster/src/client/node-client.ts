@@ -1,16 +1,13 @@
 /**
- * HTTP client for one node with persistent connections. It distinguishes two kinds of failure. If the request was not
+ * HTTP client for one node or gateway, with persistent connections. It distinguishes two kinds of failure. If the request was not
  * sent yet, it definitely had no effect. Otherwise its outcome is unknown.
  */
 
-import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { SynodError } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
 import { httpLimits } from '../http/http-limits.js';
-import { RestError, readErrorDocument } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import { tracing } from '../tracing/process-tracing.js';
 
@@ -18,24 +15,30 @@ import { tracing } from '../tracing/process-tracing.js';
 export interface NodeRequest {
   /** HTTP method. */
   readonly method: string;
-  /** Raw path and query. */
+  /** Raw path and query, below the path of the node's URL. */
   readonly target: string;
   /** Headers, names in lower case. */
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: http.OutgoingHttpHeaders;
   /** The body. */
-  readonly body?: Uint8Array;
-  /** Maximum time until the response is complete, in milliseconds. */
-  readonly timeoutMs: number;
+  readonly body?: Uint8Array | undefined;
+  /** Maximum time until the response is complete, or until its stream begins, in milliseconds. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Whether a successful response of unknown length is returned as a stream. */
+  readonly allowsStream?: boolean;
+  /** Cancels the request and its stream. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-/** The complete response of a node, with any status. */
+/** The response of a node, with any status. */
 export interface NodeResponse {
   /** HTTP status. */
   readonly status: number;
   /** Headers, names in lower case. */
   readonly headers: http.IncomingHttpHeaders;
-  /** The body. */
+  /** The whole body; empty if there is a `stream`. */
   readonly body: Buffer;
+  /** The body as a stream, which the caller must read or destroy. */
+  readonly stream?: http.IncomingMessage;
 }
 
 /** No complete response arrived. `effect` is `none` exactly when no part of the request was sent. */
@@ -62,10 +65,11 @@ const responseBytesMax = 32 * 1024 * 1024;
 
 /** HTTP client for one node. */
 export class NodeClient {
-  /** Base URL, such as `http://127.0.0.1:8701`. */
+  /** Base URL, such as `http://127.0.0.1:8701` or `https://app.example.org/synod`. */
   readonly url: string;
   readonly #host: string;
   readonly #port: number;
+  readonly #path: string;
   readonly #secure: boolean;
   readonly #connectionsMax: number;
   #security: ClientSecurity;
@@ -82,9 +86,10 @@ export class NodeClient {
    * @param security - TLS and token settings.
    */
   constructor(url: string, connectionsMax = 256, security: ClientSecurity = {}) {
-    const { hostname, port, protocol } = new URL(url);
+    const { hostname, port, pathname, protocol } = new URL(url);
     this.url = url;
     this.#host = hostname.replace(/^\[|\]$/g, '');
+    this.#path = pathname.replace(/\/$/, '');
     this.#secure = protocol === 'https:';
     this.#port = port === '' ? (this.#secure ? 443 : 80) : Number(port);
     this.#security = security;
@@ -108,7 +113,7 @@ export class NodeClient {
   }
 
   /**
-   * Sends a request and reads the whole response.
+   * Sends a request and reads the response.
    *
    * @throws {@link NodeUnreachableError} when no complete response arrived in time.
    */
@@ -120,19 +125,20 @@ export class NodeClient {
     );
   }
 
-  async #send(request: NodeRequest): Promise<NodeResponse> {
-    return await new Promise<NodeResponse>((resolve, reject) => {
+  #send(request: NodeRequest): Promise<NodeResponse> {
+    return new Promise((resolve, reject) => {
+      const { timeoutMs } = request;
       let wasSent = false;
-      const outgoing = this.open(request);
+      const outgoing = this.#open(request);
       const fail = (reason: string, cause?: unknown): void => {
         clearTimeout(deadline);
         reject(new NodeUnreachableError(this.url, wasSent, reason, cause));
         outgoing.destroy();
       };
-      const deadline = setTimeout(
-        () => fail(`no response within ${request.timeoutMs} ms`),
-        request.timeoutMs,
-      );
+      const deadline =
+        timeoutMs === undefined
+          ? undefined
+          : setTimeout(fail, timeoutMs, `no response within ${timeoutMs} ms`);
       outgoing.on('socket', (socket) => {
         // With TLS, nothing is sent before the handshake is complete, so a failed handshake has no effect.
         if (!socket.connecting) wasSent = true;
@@ -145,31 +151,35 @@ export class NodeClient {
         fail(error.message, error);
       });
       outgoing.on('response', (incoming) => {
-        collect(incoming, fail, (body) => {
+        const { statusCode: status = 500, headers } = incoming;
+        const done = (content: Pick<NodeResponse, 'body' | 'stream'>): void => {
           clearTimeout(deadline);
-          resolve({ status: incoming.statusCode ?? 500, headers: incoming.headers, body });
-        });
+          resolve({ status, headers, ...content });
+        };
+        incoming.on('error', (error) =>
+          fail('the connection was closed before the response was complete', error),
+        );
+        const isShort = Number(headers['content-length']) <= responseBytesMax;
+        if (request.allowsStream && status < 400 && !isShort)
+          done({ body: Buffer.alloc(0), stream: incoming });
+        else collect(incoming, fail, (body) => done({ body }));
       });
       outgoing.end(request.body);
     });
   }
 
-  /**
-   * Sends a request whose response is read by the caller, such as an event stream.
-   *
-   * @param request - The request. It has no timeout.
-   */
-  open(request: Omit<NodeRequest, 'timeoutMs'>): http.ClientRequest {
-    const length = request.body === undefined ? {} : { 'content-length': String(request.body.length) };
+  #open({ method, target, headers, body, signal }: NodeRequest): http.ClientRequest {
+    const length = body && { 'content-length': String(body.length) };
     const { token } = this.#security;
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     return (this.#secure ? https : http).request({
       agent: this.#agent,
       host: this.#host,
       port: this.#port,
-      method: request.method,
-      path: request.target,
-      headers: Object.assign({}, request.headers, length, authorization),
+      method,
+      path: this.#path + target,
+      headers: Object.assign({}, headers, length, authorization),
+      signal,
     });
   }
 
@@ -187,12 +197,7 @@ export class NodeClient {
     };
     const { ca, cert, key } = this.#security;
     return this.#secure
-      ? new https.Agent({
-          ...options,
-          minVersion: 'TLSv1.2',
-          ...(ca === undefined ? {} : { ca }),
-          ...(cert === undefined || key === undefined ? {} : { cert, key }),
-        })
+      ? new https.Agent({ ...options, minVersion: 'TLSv1.2', ca, cert, key })
       : new http.Agent(options);
   }
 
@@ -225,7 +230,7 @@ function isCertificateAlert(error: Error): boolean {
 
 function collect(
   incoming: http.IncomingMessage,
-  fail: (reason: string, cause?: unknown) => void,
+  fail: (reason: string) => void,
   done: (body: Buffer) => void,
 ): void {
   const chunks: Buffer[] = [];
@@ -235,119 +240,17 @@ function collect(
     if (length > responseBytesMax) fail(`the response is longer than ${responseBytesMax} bytes`);
     else chunks.push(chunk);
   });
-  incoming.on('error', (error) => fail(error.message, error));
-  incoming.on('aborted', () => fail('the connection was closed before the response was complete'));
-  incoming.on('end', () => {
-    if (incoming.complete)
-      done(chunks.length === 1 ? (chunks[0] ?? Buffer.alloc(0)) : Buffer.concat(chunks, length));
-  });
+  incoming.on('end', () => done(Buffer.concat(chunks, length)));
 }
 
-/** Time without any data after which a response counts as lost, in milliseconds. */
-const stallMs = 40_000;
-
-const errorBytesMax = 65_536;
-
-/**
- * Sends a GET request to a gateway or a node.
- *
- * @param endpoint - Base URL.
- * @param target - Raw path and query.
- * @param timeoutMs - Maximum time until the response begins.
- * @param security - TLS and token settings.
- * @param onEnd - Called after the body, when the response has its trailers.
- * @returns The body. The stream may end early, so the caller must check that the content is complete.
- * @throws {@link RestError} when the request is refused.
- * @throws {@link NodeUnreachableError} when there is no response, or the server stops sending.
- */
-export async function* download(
-  endpoint: string,
-  target: string,
-  timeoutMs: number,
-  security: ClientSecurity = {},
-  onEnd?: (response: http.IncomingMessage) => void,
-): AsyncGenerator<Uint8Array> {
-  const client = new NodeClient(endpoint, undefined, security);
-  try {
-    const incoming = await openDownload(client, target, timeoutMs);
-    try {
-      yield* bodyOf(incoming);
-    } catch (error) {
-      throw new NodeUnreachableError(
-        endpoint,
-        false,
-        `the download was interrupted (${describeThrown(error)})`,
-        error,
-      );
-    }
-    onEnd?.(incoming);
-  } finally {
-    client.close();
-  }
-}
-
-/**
- * Sends a GET request and waits until the response begins.
- *
- * @param client - Client of the node or gateway.
- * @param target - Raw path and query.
- * @param timeoutMs - Maximum time until the response begins.
- * @throws {@link NodeUnreachableError} when the response does not begin in time. The request changes nothing, so the
- * effect is `none`.
- * @throws {@link RestError} when the request is refused.
- */
-export async function openDownload(
-  client: NodeClient,
-  target: string,
-  timeoutMs: number,
-): Promise<http.IncomingMessage> {
-  const headers = { 'synod-timeout-ms': String(Math.max(1, Math.round(timeoutMs))) };
-  const outgoing = client.open({ method: 'GET', target, headers });
-  // Once the response has begun, its body reports errors. The request emits them too, which must not end the process.
-  outgoing.on('error', () => {});
-  const timer = setTimeout(
-    () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)),
-    timeoutMs + 1_000,
-  );
-  try {
-    outgoing.end();
-    const [incoming]: http.IncomingMessage[] = await once(outgoing, 'response');
-    if (incoming === undefined) throw new Error('there was no response');
-    if (incoming.statusCode !== 200) throw await errorOf(incoming, client.url);
-    return incoming;
-  } catch (error) {
-    if (error instanceof RestError) throw error;
-    throw new NodeUnreachableError(client.url, false, describeThrown(error), error);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-/** Returns the body of a response. Fails if the server sends nothing for `timeoutMs`. */
-export function bodyOf(incoming: http.IncomingMessage, timeoutMs = stallMs): AsyncIterable<Uint8Array> {
-  return incoming.setTimeout(timeoutMs, () =>
-    incoming.destroy(new Error(`no data received for ${timeoutMs} ms`)),
-  );
-}
-
-/**
- * Reads the error from a response.
- *
- * @param incoming - A response with an error status.
- * @param url - URL of the server that sent it.
- */
-async function errorOf(incoming: http.IncomingMessage, url: string): Promise<RestError> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of incoming) {
-    if (!(chunk instanceof Uint8Array) || length > errorBytesMax) break;
-    chunks.push(chunk);
-    length += chunk.length;
-  }
-  const status = incoming.statusCode ?? 500;
-  const message = `${url} sent status ${status} with an unexpected body, so it may not be a Synod server: check --endpoint`;
+/** Returns the body of a response in pieces. Fails if the server sends nothing for `stallMs`. */
+export function bodyOf(
+  { body, stream }: NodeResponse,
+  stallMs: number,
+): AsyncIterable<Uint8Array> | Uint8Array[] {
   return (
-    readErrorDocument(status, Buffer.concat(chunks).toString('utf8')) ??
-    new RestError({ code: 'MALFORMED_RESPONSE', message })
+    stream?.setTimeout(stallMs, () => stream.destroy(new Error(`no data received for ${stallMs} ms`))) ?? [
+      body,
+    ]
   );
 }

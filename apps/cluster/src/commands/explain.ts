@@ -1,6 +1,7 @@
 /** `synod explain`: says what is wrong with a cluster, since when, and what to do. */
 import { Argument, type Command } from 'commander';
-import type { Finding, Question } from '../rest/explain-documents.js';
+import type { RestClient } from '../client/rest-client.js';
+import type { ExplainDocument, Finding, Question } from '../rest/explain-documents.js';
 import { formatDuration } from '../signals/quantities.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { type Paint, paintFor, printLine } from './terminal.js';
@@ -27,11 +28,16 @@ Example:
     .action(explain);
 }
 
+/** Returns the diagnosis of the cluster. */
+export async function readDiagnosis(client: RestClient): Promise<ExplainDocument> {
+  return (await client.request<ExplainDocument>('GET', '/v1/explain', 'findings')).document;
+}
+
 async function explain(
   question: Question | undefined,
   flags: EndpointFlags & { readonly json?: boolean },
 ): Promise<void> {
-  const document = await withClient(flags, (client) => client.explain());
+  const document = await withClient(flags, readDiagnosis);
   if (flags.json === true) return printLine(JSON.stringify(document, null, 2));
   const paint = paintFor(process.stdout);
   const answer = question === undefined ? undefined : document.answers[question];

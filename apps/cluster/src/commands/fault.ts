@@ -44,7 +44,9 @@ async function fault(action: string, args: readonly string[], flags: EndpointFla
     const [node] = args;
     if (node === undefined || args.length > 1)
       throw new InvalidArgumentError(`${action} needs the id of one node`);
-    await withClient(flags, (client) => client.fault(action, node));
+    await withClient(flags, (client) =>
+      client.request<{ node: string }>('POST', `/v1/faults/${encodeURIComponent(node)}/${action}`, 'node'),
+    );
     printLine(action === 'kill' ? `killed ${node}` : `restarted ${node}`);
     return;
   }
@@ -58,13 +60,16 @@ async function request(
   action: string,
   args: readonly string[],
 ): Promise<readonly ActiveFault[]> {
-  if (action === 'list') return await client.faults('GET');
+  const send = async (method: string, path = '', body?: object) =>
+    (await client.request<{ faults: ActiveFault[] }>(method, `/v1/faults${path}`, 'faults', body)).document
+      .faults;
+  if (action === 'list') return await send('GET');
   if (action === 'heal') {
     if (args.length > 1)
       throw new InvalidArgumentError('heal needs the id of one fault, or none to heal all');
-    return await client.faults('DELETE', { id: args[0] });
+    return await send('DELETE', args.map((id) => `/${encodeURIComponent(id)}`).join());
   }
   const amount = Number(args.at(-1));
   const fields = Number.isNaN(amount) ? { nodes: args } : { nodes: args.slice(0, -1), amount };
-  return await client.faults('POST', { fault: parseFault({ type: action, ...fields }) });
+  return await send('POST', '', parseFault({ type: action, ...fields }));
 }

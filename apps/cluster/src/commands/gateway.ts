@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import { startGateway } from '../gateway/gateway.js';
-import { parseStrategy, strategyNames } from '../gateway/read-balancer.js';
+import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
 import {
   type ClientPortFlags,
   type ClientSecurityFlags,

@@ -5,8 +5,9 @@ import { buffer } from 'node:stream/consumers';
 import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import { download } from '../client/node-client.js';
 import { RestClient } from '../client/rest-client.js';
+import { encodeKey } from '../rest/key-encoding.js';
+import type { DeleteDocument } from '../rest/rest-documents.js';
 import { type ClientSecurityFlags, readClientSecurity } from '../security/security-options.js';
 import { addClientSecurityFlags } from './shared-flags.js';
 import { paintFor, printLine, writeOutput } from './terminal.js';
@@ -44,32 +45,29 @@ export function downloadFrom(
   target: string,
   onEnd?: (response: IncomingMessage) => void,
 ): AsyncIterable<Uint8Array> {
-  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
-  const endpoint = parseUrl(flags.endpoint, '--endpoint', 'http', 'https');
-  return download(endpoint, target, timeoutMs, readClientSecurity(flags), onEnd);
+  return clientOf(flags).download(target, onEnd);
 }
 
-/**
- * Runs a function with a client and closes the client afterwards.
- *
- * @param flags - Options from the command line.
- * @param use - The function.
- */
+/** Runs a function with a client of the endpoint that the options name, and closes the client afterwards. */
 export async function withClient<Value>(
   flags: EndpointFlags,
   use: (client: RestClient) => Promise<Value>,
 ): Promise<Value> {
-  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
-  const client = new RestClient(
-    parseUrl(flags.endpoint, '--endpoint', 'http', 'https'),
-    timeoutMs,
-    readClientSecurity(flags),
-  );
+  const client = clientOf(flags);
   try {
     return await use(client);
   } finally {
     client.close();
   }
+}
+
+function clientOf(flags: EndpointFlags): RestClient {
+  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
+  return new RestClient(
+    parseUrl(flags.endpoint, '--endpoint', 'http', 'https'),
+    timeoutMs,
+    readClientSecurity(flags),
+  );
 }
 
 /** Adds the three commands. */
@@ -111,7 +109,9 @@ async function get(key: string, flags: GetFlags): Promise<void> {
 }
 
 async function remove(key: string, flags: EndpointFlags): Promise<void> {
-  const { document, node } = await withClient(flags, (client) => client.delete(Buffer.from(key)));
+  const { document, node } = await withClient(flags, (client) =>
+    client.request<DeleteDocument>('DELETE', `/v1/kv/${encodeKey(Buffer.from(key))}`, 'deleted'),
+  );
   const what = document.deleted === 0 ? 'the key did not exist' : 'deleted';
   printLine(`${what} ${note(`revision ${document.revision}, committed by ${node}`)}`);
 }

@@ -1,6 +1,7 @@
 /** `synod log-level` and `synod resync`: maintenance of one running node. */
 import { Argument, type Command } from 'commander';
-import { logLevels } from '../log/log-lines.js';
+import { type LogThreshold, logLevels } from '../log/log-lines.js';
+import type { ResyncDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 
@@ -9,9 +10,13 @@ export function addLogLevelCommand(program: Command): void {
   addEndpointFlags(program.command('log-level').description('show or change the log level of a running node'))
     .addArgument(new Argument('[level]', 'the level until the node is restarted').choices(logLevels))
     .addHelpText('after', '\nExample:\n  $ synod log-level debug --endpoint http://127.0.0.1:8701')
-    .action(async (level: string | undefined, flags: EndpointFlags) =>
-      printLine(await withClient(flags, (client) => client.logLevel(level))),
-    );
+    .action(async (level: string | undefined, flags: EndpointFlags) => {
+      const [method, body] = level === undefined ? ['GET'] : ['PUT', { level }];
+      const { document } = await withClient(flags, (client) =>
+        client.request<LogThreshold>(method, '/v1/log-level', 'level', body),
+      );
+      printLine(document.level);
+    });
 }
 
 /** Adds `synod resync`, which replaces the state of a diverged node with a snapshot from the leader. */
@@ -33,8 +38,10 @@ Example:
 }
 
 async function resync(flags: EndpointFlags): Promise<void> {
-  const node = await withClient(flags, (client) => client.resync());
+  const { document } = await withClient(flags, (client) =>
+    client.request<ResyncDocument>('POST', '/v1/resync', 'requested'),
+  );
   printLine(
-    `${node} has requested a snapshot from the leader; synod status shows when it is available again`,
+    `${document.node} has requested a snapshot from the leader; synod status shows when it is available again`,
   );
 }

@@ -1,7 +1,9 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 import type { Command } from 'commander';
+import type { RestClient } from '../client/rest-client.js';
 import { formatTerm } from '../node/engine-choice.js';
 import type { ClusterDocument, NodeStatusDocument, NodeViewDocument } from '../rest/rest-documents.js';
+import { RestError } from '../rest/rest-errors.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { alignColumns, paintFor, printLine } from './terminal.js';
 
@@ -20,9 +22,19 @@ export function addStatusCommand(program: Command): void {
 }
 
 async function status(flags: StatusFlags): Promise<void> {
-  const response = await withClient(flags, (client) => client.status());
+  const response = await withClient(flags, readStatus);
   if (flags.json === true) printLine(JSON.stringify(response, null, 2));
-  else print('nodes' in response ? response : tableOfOne(response));
+  else print('nodes' in response ? response : tableOfOne(response, flags.endpoint));
+}
+
+/** Returns the state of all nodes if the endpoint is a gateway, or its own state if it is a node. */
+async function readStatus(client: RestClient): Promise<ClusterDocument | NodeStatusDocument> {
+  try {
+    return (await client.request<ClusterDocument>('GET', '/v1/cluster', 'gateway')).document;
+  } catch (error) {
+    if (!(error instanceof RestError)) throw error;
+    return (await client.request<NodeStatusDocument>('GET', '/v1/status', 'state')).document;
+  }
 }
 
 /** Data of the table. */
@@ -33,13 +45,13 @@ interface StatusTable extends Pick<ClusterDocument, 'cluster' | 'leader' | 'term
   >[];
 }
 
-function tableOfOne(status: NodeStatusDocument): StatusTable {
-  const { id, cluster, engine, addresses } = status;
+function tableOfOne(status: NodeStatusDocument, url: string): StatusTable {
+  const { id, cluster, engine } = status;
   return {
     cluster,
     term: engine?.term ?? 0,
-    nodes: [{ id, url: addresses.client, reachable: true, status }],
-    ...(engine?.leader === undefined ? {} : { leader: engine.leader }),
+    nodes: [{ id, url, reachable: true, status }],
+    leader: engine?.leader,
   };
 }
 

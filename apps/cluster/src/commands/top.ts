@@ -6,6 +6,7 @@ import type { RestClient } from '../client/rest-client.js';
 import { describeError } from '../exit-codes.js';
 import type { ExplainDocument, NodeSummary } from '../rest/explain-documents.js';
 import { formatBytes, formatDuration } from '../signals/quantities.js';
+import { readDiagnosis } from './explain.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { alignColumns, printLine, writeOutput } from './terminal.js';
@@ -34,10 +35,10 @@ export function addTopCommand(program: Command): void {
 async function top(flags: EndpointFlags & { readonly intervalMs: string }): Promise<void> {
   const intervalMs = parseInteger(Number(flags.intervalMs), '--interval-ms', 100, 3_600_000);
   await withClient(flags, async (client) => {
-    const first = await client.explain();
+    const first = await readDiagnosis(client);
     if (process.stdout.isTTY && process.env.TERM !== 'dumb') return await watch(client, first, intervalMs);
     await sleep(intervalMs);
-    printLine(linesOf(await client.explain(), first).join('\n'));
+    printLine(linesOf(await readDiagnosis(client), first).join('\n'));
   });
 }
 
@@ -57,7 +58,7 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
       draw();
       await sleep(intervalMs);
       try {
-        const next = await client.explain();
+        const next = await readDiagnosis(client);
         [lines, last] = [linesOf(next, last), next];
       } catch (error) {
         lines = [`no answer: ${describeError(error)}`, '', 'The last answer was:', ...linesOf(last, last)];

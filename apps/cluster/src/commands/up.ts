@@ -1,11 +1,12 @@
 /** `synod up`: runs a whole cluster on this machine, in the foreground. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseHostPort } from '../addresses.js';
 import { exitCodes } from '../exit-codes.js';
-import { parseStrategy, strategyNames } from '../gateway/read-balancer.js';
+import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
 import {
   type ClusterSecurityFlags,
   type LocalCluster,
@@ -167,7 +168,7 @@ export async function waitForLeader(cluster: LocalCluster): Promise<string> {
         `no leader within ${leaderTimeoutMs / 1_000} s (${reasons.join('; ')}): use --verbose to see the output of the nodes`,
       );
     }
-    await directory.changed(100);
+    await sleep(20);
   }
 }
 

@@ -84,8 +84,7 @@ const harmless = /^(CLOCK_|DISK_FILLING|CERTIFICATE_EXPIRES|SNAPSHOT_FAILED)/;
 
 /** Explanations of refusal codes. The first pattern that matches the code is used. */
 const meanings: readonly (readonly [RegExp, string])[] = [
-  [/^NOT_LEADER/, 'The node was not the leader: use a gateway, or the leader that the response names.'],
-  [/^(NO_LEADER|NO_HEALTHY_NODE|UNAVAILABLE)/, 'No leader was available: see synod explain leader.'],
+  [/^(NOT?_LEADER|NO_HEALTHY_NODE|UNAVAILABLE)/, 'No leader was available: see synod explain leader.'],
   [
     /^(TIMED_OUT|OUTCOME_UNKNOWN|NODE_UNREACHABLE)/,
     'No result arrived in time, but a write may have taken effect: see synod explain writes.',

@@ -2,90 +2,110 @@
  * Merges the events of all nodes into one stream. The gateway reads the event stream of each node, resumes where it
  * stopped after a disconnect, and publishes each event once.
  */
-import type { ClientRequest, IncomingMessage } from 'node:http';
-import { type EventFeed, EventStreamDecoder } from '../http/event-feed.js';
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { bodyOf } from '../client/node-client.js';
+import { EventFeed, EventStreamDecoder, eventStreamLimits, streamEvents } from '../http/event-feed.js';
+import type { HttpRequest } from '../http/http-request.js';
 import type { EventDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
-import type { KnownNode } from './node-directory.js';
+import type { KnownNode, NodeDirectory } from './node-directory.js';
+import { withoutLocal } from './proxy.js';
 
+/** Time between checks for nodes without an open stream, in milliseconds. */
 const reconnectMs = 500;
 const clockErrorMsMax = 1_000;
 /** Time after connecting during which a node is assumed to be replaying its past events, in milliseconds. */
 const replayMs = 1_000;
-/**
- * Time without data after which a connection counts as dead, in milliseconds. Longer than the heartbeat interval of a
- * stream.
- */
+/** Time without data after which a connection counts as dead, in milliseconds. Longer than a stream's heartbeat. */
 const idleTimeoutMs = 40_000;
 
-/** Reads the events of one node. */
-export class NodeEventsFollower {
-  readonly #node: KnownNode;
-  readonly #feed: EventFeed;
-  #lastId = 0;
-  #connectedAtMs = 0;
-  #request: ClientRequest | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #closed = false;
+/**
+ * Responds with the events of the gateway and of all nodes. While etcd's authentication is enabled, the shared feed gets
+ * no events from the nodes. A client then gets its own streams from them, so that each node checks its credentials.
+ */
+export function streamClusterEvents(
+  directory: NodeDirectory,
+  shared: EventFeed,
+  request: HttpRequest,
+  outgoing: ServerResponse,
+): void {
+  const hasCredentials = 'grpc-metadata-token' in request.headers || 'authorization' in request.headers;
+  if (!hasCredentials || !directory.nodes().some(({ status }) => status?.needsLogin))
+    return streamEvents(shared, request, outgoing);
+  const own = new EventFeed(Date.now());
+  const { readersMax } = eventStreamLimits;
+  streamEvents(own, request, outgoing, {
+    ...eventStreamLimits,
+    readersMax: shared.readers < readersMax ? 1 : 0,
+  });
+  const copy = ({ node, timeMs, event }: EventDocument) =>
+    node === 'gateway' && own.publish({ node, timeMs, event });
+  for (const event of shared.since(0)) copy(event);
+  const { 'last-event-id': _, ...headers } = withoutLocal(request.headers);
+  outgoing.once('close', shared.subscribe(copy)).once('close', followNodes(directory, own, headers));
+}
 
-  /** @param feed - The feed to publish to. */
-  constructor(node: KnownNode, feed: EventFeed) {
-    this.#node = node;
-    this.#feed = feed;
-  }
-
-  /** Starts reading. */
-  start(): void {
-    if (this.#closed) return;
-    const request = this.#node.client.open({ method: 'GET', target: `/v1/events?since=${this.#lastId}` });
-    this.#request = request;
-    request.setTimeout(idleTimeoutMs, () => request.destroy());
-    request.on('response', (incoming) => this.#read(incoming));
-    request.on('error', () => {});
-    request.on('close', () => {
-      if (!this.#closed) this.#timer = setTimeout(() => this.start(), reconnectMs);
+/**
+ * Publishes the events of all reachable nodes to a feed.
+ *
+ * @param credentials - Headers of a client. Without them, nodes that need a login are left out.
+ * @returns A function that stops reading.
+ */
+export function followNodes(
+  directory: NodeDirectory,
+  feed: EventFeed,
+  credentials?: OutgoingHttpHeaders,
+): () => void {
+  const lastIds = new WeakMap<KnownNode, number>();
+  const open = new Map<KnownNode, AbortController>();
+  const follow = async (node: KnownNode): Promise<void> => {
+    const stopping = new AbortController();
+    open.set(node, stopping);
+    const target = `/v1/events?since=${lastIds.get(node) ?? 0}`;
+    const response = await node.monitor.send({
+      method: 'GET',
+      target,
+      headers: credentials ?? {},
+      timeoutMs: idleTimeoutMs,
+      allowsStream: true,
+      signal: stopping.signal,
     });
-    request.end();
-  }
-
-  /** Stops reading. */
-  close(): void {
-    this.#closed = true;
-    clearTimeout(this.#timer);
-    this.#request?.destroy();
-  }
-
-  #read(incoming: IncomingMessage): void {
-    incoming.on('error', () => {});
-    if (incoming.statusCode !== 200) {
-      incoming.resume();
-      return;
+    const connectedMs = performance.now();
+    const [text, decoder] = [new TextDecoder(), new EventStreamDecoder()];
+    for await (const chunk of bodyOf(response, idleTimeoutMs)) {
+      for (const { id, timeMs, event } of decoder
+        .push(text.decode(chunk, { stream: true }))
+        .map(parseJson)
+        .filter(isEvent)) {
+        // The node sends only events after the last id. A smaller id means that it restarted with its clock set back.
+        lastIds.set(node, id);
+        const gatewayTimeMs = Date.now();
+        const aheadMs = timeMs - gatewayTimeMs;
+        const errorMs = performance.now() - connectedMs < replayMs ? aheadMs : Math.abs(aheadMs);
+        feed.publish({ node: node.id, timeMs, event, ...(errorMs > clockErrorMsMax && { gatewayTimeMs }) });
+      }
     }
-    this.#connectedAtMs = performance.now();
-    const decoder = new EventStreamDecoder();
-    incoming.setEncoding('utf8');
-    incoming.on('data', (text: string) => {
-      for (const data of decoder.push(text)) this.#publish(parseJson(data));
-    });
-  }
-
-  #publish(document: unknown): void {
-    if (!isEvent(document) || document.node !== this.#node.id) return;
-    // The node sends only events after the last id. A smaller id means that the node restarted with its clock set back.
-    this.#lastId = document.id;
-    const { node, timeMs, event } = document;
-    const gatewayTimeMs = Date.now();
-    const aheadMs = timeMs - gatewayTimeMs;
-    const errorMs = performance.now() - this.#connectedAtMs < replayMs ? aheadMs : Math.abs(aheadMs);
-    this.#feed.publish({ node, timeMs, event, ...(errorMs > clockErrorMsMax ? { gatewayTimeMs } : {}) });
-  }
+  };
+  const connect = (): void => {
+    for (const node of directory.nodes()) {
+      if (open.has(node) || !node.reachable || (node.status?.needsLogin && credentials === undefined))
+        continue;
+      const ended = () => open.delete(node);
+      follow(node).then(ended, ended);
+    }
+  };
+  const timer = setInterval(connect, reconnectMs);
+  connect();
+  return () => {
+    clearInterval(timer);
+    for (const stopping of open.values()) stopping.abort();
+  };
 }
 
 function isEvent(document: unknown): document is EventDocument {
   return (
     typeof fieldOf(document, 'id') === 'number' &&
     typeof fieldOf(document, 'timeMs') === 'number' &&
-    typeof fieldOf(document, 'node') === 'string' &&
     typeof fieldOf(fieldOf(document, 'event'), 'type') === 'string'
   );
 }

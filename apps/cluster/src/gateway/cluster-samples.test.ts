@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClusterSamples } from './cluster-samples.js';
-import type { ForwardedResponse } from './forwarder.js';
 import type { KnownNode } from './node-directory.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -14,14 +13,10 @@ function start() {
     { id: 'n1', status: { engine, signals: { disk: {}, traffic } } },
     { id: 'n2' },
   ] as unknown as KnownNode[];
-  const publish = vi.fn();
-  const samples = new ClusterSamples({ nodes: () => nodes, leader: () => nodes[0] }, publish, () => traffic);
+  const samples = new ClusterSamples({ nodes: () => nodes, leader: () => nodes[0] }, () => traffic);
   const request = (kind: 'read' | 'write', status: number, ms: number) =>
-    void samples.measure(
-      kind,
-      new Promise((resolve) => setTimeout(() => resolve({ status, node: 'n2' } as ForwardedResponse), ms)),
-    );
-  return { engine, nodes, publish, refusal, samples, request };
+    samples.record(kind, ms, { status, node: 'n2' });
+  return { engine, refusal, samples, request };
 }
 
 it('samples rates, latency, reads and lag each second, for five minutes', async () => {
@@ -59,14 +54,4 @@ it('counts only new refusals, also after a counter was reset', () => {
       nodes: [{ refusalsPerSecond }, { refusalsPerSecond: 0 }],
     })),
   );
-});
-
-it('reports a write that waited for a former leader', async () => {
-  const { nodes, publish, request } = start();
-  request('write', 504, 5_500);
-  nodes.reverse();
-  await vi.advanceTimersByTimeAsync(8_000);
-  expect(publish.mock.calls).toEqual([
-    [{ type: 'writeDelayed', message: expect.stringMatching(/5\.5 s.*sent to n1/) }],
-  ]);
 });

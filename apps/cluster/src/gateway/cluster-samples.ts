@@ -2,18 +2,15 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { NodeId } from '@synod/core';
 import type { TrafficSignals } from '../rest/explain-documents.js';
-import type { EventDocument, SampleDocument } from '../rest/rest-documents.js';
-import type { ForwardedResponse } from './forwarder.js';
+import type { SampleDocument } from '../rest/rest-documents.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 
 const sampleMs = 1_000;
 const samplesMax = 300;
-const slowWriteMs = 1_000;
 
 /** Samples the requests of a gateway and the state of its nodes. */
 export class ClusterSamples {
   readonly #directory: Pick<NodeDirectory, 'nodes' | 'leader'>;
-  readonly #publish: (event: EventDocument['event']) => void;
   readonly #traffic: () => TrafficSignals;
   /** Refusal counts at the previous sample, by node. The key of the gateway is `this`. */
   readonly #refusals = new WeakMap<object, number>();
@@ -24,46 +21,22 @@ export class ClusterSamples {
   #failed = 0;
   #sampledAtMs = performance.now();
   #commitIndex: number | undefined;
-  /** Describes the latest write that a leader change has delayed. Cleared at each sample. */
-  #slowWrite: string | undefined;
 
-  /**
-   * @param publish - Called at most once per second, if a write was delayed by a leader change.
-   * @param traffic - Returns the recent traffic of the gateway's own port.
-   */
-  constructor(
-    directory: Pick<NodeDirectory, 'nodes' | 'leader'>,
-    publish: (event: EventDocument['event']) => void,
-    traffic: () => TrafficSignals,
-  ) {
+  /** @param traffic - Returns the recent traffic of the gateway's own port. */
+  constructor(directory: Pick<NodeDirectory, 'nodes' | 'leader'>, traffic: () => TrafficSignals) {
     this.#directory = directory;
-    this.#publish = publish;
     this.#traffic = traffic;
   }
 
-  /**
-   * Measures a request that was just forwarded, and passes its result on. Failed requests are included in the latency.
-   */
-  async measure(kind: 'read' | 'write', pending: Promise<ForwardedResponse>): Promise<ForwardedResponse> {
-    const startMs = performance.now();
-    const leader = this.#directory.leader();
-    let response: ForwardedResponse | undefined;
-    try {
-      response = await pending;
-      return response;
-    } finally {
-      const elapsedMs = performance.now() - startMs;
-      this.#microseconds[kind].record(Math.floor(elapsedMs * 1000) + 1);
-      if (response === undefined || response.status >= 500 || response.status === 429) this.#failed += 1;
-      else if (kind === 'read') this.#reads.set(response.node, (this.#reads.get(response.node) ?? 0) + 1);
-      if (
-        kind === 'write' &&
-        elapsedMs > slowWriteMs &&
-        leader !== undefined &&
-        leader !== this.#directory.leader()
-      )
-        this.#slowWrite = `a write waited ${(elapsedMs / 1000).toFixed(1)} s, because it was sent to ${leader.id}, which is no longer the leader`;
-    }
+  /** Records a completed request and the response of its node, if any. Failed requests are included in the latency. */
+  record(
+    kind: 'read' | 'write',
+    elapsedMs: number,
+    response?: { readonly status: number; readonly node: NodeId },
+  ): void {
+    this.#microseconds[kind].record(Math.floor(elapsedMs * 1000) + 1);
+    if (response === undefined || response.status >= 500 || response.status === 429) this.#failed += 1;
+    else if (kind === 'read') this.#reads.set(response.node, (this.#reads.get(response.node) ?? 0) + 1);
   }
 
   /** Returns the samples after a time, oldest first. */
@@ -99,8 +72,6 @@ export class ClusterSamples {
       })),
     };
     if (this.#samples.push(sample) > samplesMax) this.#samples.shift();
-    if (this.#slowWrite !== undefined) this.#publish({ type: 'writeDelayed', message: this.#slowWrite });
-    this.#slowWrite = undefined;
     this.#sampledAtMs = nowMs;
     this.#failed = 0;
     this.#reads.clear();

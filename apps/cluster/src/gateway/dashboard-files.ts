@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import type { HttpAnswer } from '../http/http-server.js';
+import type { HttpAnswer, HttpRoute } from '../http/http-server.js';
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -29,15 +29,12 @@ const missingPage = `<!doctype html><html lang="en"><meta charset="utf-8"><title
 <h1>Synod gateway</h1><p>This build has no dashboard. The REST interface is available at
 <a href="/v1/cluster">/v1/cluster</a>, <code>/v1/kv/{key}</code>, <code>/v1/cluster/events</code>.</p></html>`;
 
-/** Responses by path, such as `/index.html`. */
-export type DashboardFiles = ReadonlyMap<string, HttpAnswer>;
-
 /**
- * Reads all files of a directory.
+ * Reads all files of a directory, and returns a route for each.
  *
  * @param directory - Directory of the built dashboard. If it does not exist, a page that says so is served.
  */
-export async function readDashboard(directory: string): Promise<DashboardFiles> {
+export async function dashboardRoutes(directory: string): Promise<readonly HttpRoute[]> {
   const files = new Map<string, HttpAnswer>();
   for (const name of await namesUnder(directory)) {
     const body = await fs.readFile(path.join(directory, name));
@@ -47,7 +44,7 @@ export async function readDashboard(directory: string): Promise<DashboardFiles> 
     );
   }
   files.set('/', files.get('/index.html') ?? page(Buffer.from(missingPage), contentTypes['.html'], false));
-  return files;
+  return [...files].map(([path, answer]) => ({ method: 'GET', path, handler: () => answer }));
 }
 
 async function namesUnder(directory: string): Promise<readonly string[]> {

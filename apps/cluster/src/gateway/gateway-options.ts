@@ -4,7 +4,7 @@ import type { NodeAddress } from '../addresses.js';
 import type { HttpLimits } from '../http/http-limits.js';
 import type { ActiveFault, ProcessDocument } from '../rest/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
-import type { ReadStrategy } from './read-balancer.js';
+import type { ReadStrategy } from './node-balancer.js';
 
 /** Injects faults into nodes. Provided by the process that runs the nodes. */
 export interface FaultControl {

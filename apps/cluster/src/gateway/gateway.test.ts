@@ -1,12 +1,13 @@
+import { once } from 'node:events';
 import * as http from 'node:http';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts, waitFor } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type HttpHandler, HttpServer, json } from '../http/http-server.js';
 import { RestError } from '../rest/rest-errors.js';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 
-/** A fake node with configurable responses. */
+/** A fake node with configurable responses. Like an embedded node, it serves its routes under a path. */
 class FakeNode {
   id: string;
   readonly requests: {
@@ -27,6 +28,10 @@ class FakeNode {
   responseGate: Promise<void> = Promise.resolve();
   /** Status requests are answered after this promise has settled. */
   statusGate: Promise<void> = Promise.resolve();
+  /** Headers of the last request. */
+  headers: http.IncomingHttpHeaders = {};
+  /** Response to the last watch, which stays open. */
+  watch: http.ServerResponse | undefined;
   url = '';
   #server: HttpServer | undefined;
   #port = 0;
@@ -48,6 +53,7 @@ class FakeNode {
         body,
         ...(sequence === undefined ? {} : { sequence }),
       });
+      this.headers = request.headers;
       await this.responseGate;
       const response = this.responses.length > 1 ? this.responses.shift() : this.responses[0];
       if (response === 'reset') {
@@ -60,19 +66,26 @@ class FakeNode {
     this.#server = new HttpServer([
       {
         method: 'GET',
-        path: '/v1/status',
+        path: '/app/v1/status',
         handler: async () => {
           await this.statusGate;
           return json(this.#status());
         },
       },
-      { method: 'GET', path: '/v1/kv/*', handler },
-      { method: 'PUT', path: '/v1/kv/*', handler },
-      { method: 'POST', path: '/v1/sessions', handler },
+      { method: 'GET', path: '/app/v1/events', handler: () => json({}, 404) },
+      {
+        method: 'POST',
+        path: '/app/v3/watch',
+        handler: (_, outgoing) => {
+          this.watch = outgoing;
+          return 'streamed';
+        },
+      },
+      ...(['GET', 'PUT', 'POST'] as const).map((method) => ({ method, path: '/app/*', handler })),
     ]);
     this.#port ||= await reservePorts();
     await this.#server.listen('127.0.0.1', this.#port);
-    this.url = `http://127.0.0.1:${this.#port}`;
+    this.url = `http://127.0.0.1:${this.#port}/app`;
   }
 
   async stop(): Promise<void> {
@@ -172,6 +185,66 @@ describe('the gateway sends no requests to', () => {
     expect(nodes[2].requests).toEqual([]);
     nodes[2].overrides = {};
     await expect.poll(() => gateway.directory.node('n3')?.healthy, pollTimeout).toBe(true);
+  });
+});
+
+describe('the proxy', () => {
+  it('passes on any route, with the credentials', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    const headers = { authorization: 'a', 'grpc-metadata-token': 'b', 'x-other': 'c' };
+    for (const path of ['/v3/kv/put', '/v3/auth/authenticate', '/v1/unknown']) {
+      expect((await send(gateway, path, { method: 'POST', headers, body: '{}' })).status).toBe(200);
+      expect(nodes[0].requests.at(-1)).toEqual({ method: 'POST', target: `/app${path}`, body: '{}' });
+      expect(nodes[0].headers).toMatchObject(headers);
+    }
+  });
+
+  it('streams a watch, which has no timeout and ends when the client disconnects', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    const pending = fetch(`${gateway.url}/v3/watch`, {
+      method: 'POST',
+      headers: { 'synod-timeout-ms': '100' },
+    });
+    const watch = await waitFor('the watch', () => nodes[0].watch);
+    setTimeout(() => watch.write('first'), 400);
+    const reader = (await pending).body?.getReader();
+    expect(Buffer.from((await reader?.read())?.value ?? []).toString()).toBe('first');
+    await Promise.all([once(watch, 'close'), reader?.cancel()]);
+    expect(gateway.directory.node('n1')?.healthy).toBe(true);
+  });
+
+  it('sends a request that concerns one node only to the node that it names', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    expect((await send(gateway, '/v1/resync', { method: 'POST' })).status).toBe(400);
+    expect((await send(gateway, '/v1/resync?node=n3', { method: 'POST' })).status).toBe(200);
+    expect(nodes.map(({ requests }) => requests.length)).toEqual([0, 0, 1]);
+  });
+
+  it('avoids a node without a leader, except for stale reads', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    nodes[1].leader = undefined;
+    await expect.poll(() => gateway.directory.withoutLeader(), pollTimeout).toEqual(['n2']);
+    for (const query of ['', '?consistency=stale'])
+      for (let count = 0; count < 6; count++) await send(gateway, `/v1/kv/a${query}`);
+    expect(new Set(nodes[1].requests.map(({ target }) => target))).toEqual(
+      new Set(['/app/v1/kv/a?consistency=stale']),
+    );
+  });
+
+  it('returns an error that all nodes give, without waiting for the timeout', async () => {
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    for (const node of nodes) node.responses = [new RestError({ code: 'CORRUPT', message: 'alarm' })];
+    for (const init of [{}, put('b', session)])
+      expect((await send(gateway, '/v1/kv/a', init)).body.error).toMatchObject({
+        code: 'CORRUPT',
+        effect: 'none',
+      });
+    expect(nodes.map(({ requests }) => requests.length)).toEqual([2, 2, 2]);
   });
 });
 
@@ -290,26 +363,19 @@ describe('writes through the gateway', () => {
     expect(headers.get('synod-node')).toBe('n1');
     expect(headers.get('synod-revision')).toBe('2');
     expect(nodes[0].requests).toEqual([
-      { method: 'PUT', target: '/v1/kv/%FF%2F..?previous=true', body: 'value' },
+      { method: 'PUT', target: '/app/v1/kv/%FF%2F..?previous=true', body: 'value' },
     ]);
   });
 
-  it('follow the leader hint of a former leader', async () => {
-    const nodes = await startNodes();
-    const gateway = await startGatewayOver(nodes, {});
-    const leader = { id: 'n2', url: nodes[1].url };
-    nodes[0].responses = [
-      new RestError({ code: 'NOT_LEADER', message: 'n2 is leader', retryable: true, leader }),
-    ];
-    expect((await send(gateway, '/v1/kv/a', put('b'))).headers.get('synod-node')).toBe('n2');
-  });
-
-  it('wait for a new leader if the old one is unreachable', async () => {
+  it('are sent to a follower if the leader is unreachable, and wait while no node knows a leader', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     await nodes[0].stop();
     await expect.poll(() => gateway.directory.node('n1')?.reachable, pollTimeout).toBe(false);
-    setTimeout(() => elect(nodes.slice(1), nodes[2]), 300);
+    expect((await send(gateway, '/v1/kv/a', put('b'))).status).toBe(200);
+    for (const node of nodes) node.leader = undefined;
+    await expect.poll(() => gateway.directory.term, pollTimeout).toBe(0);
+    setTimeout(() => elect(nodes.slice(2), nodes[2]), 300);
     const { status, headers } = await send(gateway, '/v1/kv/a', put('b'));
     expect([status, headers.get('synod-node')]).toEqual([200, 'n3']);
   });
@@ -351,11 +417,11 @@ describe('writes through the gateway', () => {
   it('of a session are retried with the same sequence number until they succeed', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
-    nodes[0].responses = ['reset', 'reset', 'ok'];
+    for (const node of nodes.slice(0, 2)) node.responses = ['reset'];
+    nodes[2].responses = ['reset', 'ok'];
     const { status } = await send(gateway, '/v1/kv/a', put('b', session));
     expect(status).toBe(200);
-    expect(nodes[0].requests.map(({ sequence, body }) => [sequence, body])).toEqual([
-      ['7', 'b'],
+    expect(nodes[2].requests.map(({ sequence, body }) => [sequence, body])).toEqual([
       ['7', 'b'],
       ['7', 'b'],
     ]);
@@ -364,10 +430,9 @@ describe('writes through the gateway', () => {
   it('of a session have an unknown outcome if a retry is refused, because the first attempt may have succeeded', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
-    nodes[0].responses = [
-      'reset',
-      new RestError({ code: 'OVERLOADED', message: 'too much', retryable: true }),
-    ];
+    for (const node of nodes)
+      node.responses = [new RestError({ code: 'OVERLOADED', message: 'too much', retryable: true })];
+    nodes[0].responses.unshift('reset');
     const { body } = await send(gateway, '/v1/kv/a', put('b', session));
     expect(body.error).toMatchObject({ code: 'OUTCOME_UNKNOWN', effect: 'unknown' });
   });

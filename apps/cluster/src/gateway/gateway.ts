@@ -1,136 +1,281 @@
 /**
- * The gateway of a cluster. It has the same key-value interface as a node and forwards each request to a suitable node.
- * It also shows the state of all nodes and serves the dashboard. It stores nothing, so a cluster can have any number of
- * gateways.
+ * The gateway of a cluster: a load balancer and proxy in front of the nodes. It also shows the state of all nodes and
+ * serves the dashboard. It stores nothing, so a cluster can have any number of gateways.
  */
+import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
+import { type MetricValues, ProcessMeter } from '@synod/telemetry';
 import { reachableHost, urlOf } from '../addresses.js';
-import { EventFeed, type FeedEvent } from '../http/event-feed.js';
+import type { Observation } from '../explain/cluster-view.js';
+import { explainRoute } from '../explain/explain-route.js';
+import { checkHost, checkOrigin } from '../http/client-access.js';
+import { EventFeed } from '../http/event-feed.js';
 import { gatewayConnections } from '../http/http-limits.js';
-import { HttpServer } from '../http/http-server.js';
+import type { HttpRequest } from '../http/http-request.js';
+import {
+  type HttpAnswer,
+  type HttpHandler,
+  type HttpReply,
+  type HttpRoute,
+  HttpServer,
+  json,
+} from '../http/http-server.js';
+import { metricsAnswer, serverMetrics } from '../http/metrics-text.js';
+import type { ClusterDocument, EventDocument } from '../rest/rest-documents.js';
+import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
-import { NodeEventsFollower } from './cluster-events.js';
+import { followNodes, streamClusterEvents } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
-import { readDashboard } from './dashboard-files.js';
-import { Forwarder } from './forwarder.js';
-import { GatewayMetrics, gatewayRoutes } from './gateway-api.js';
+import { dashboardRoutes } from './dashboard-files.js';
+import { faultRoutes } from './fault-routes.js';
 import type { GatewayOptions } from './gateway-options.js';
+import { NodeBalancer, parseStrategy, readStrategies } from './node-balancer.js';
 import { type KnownNode, NodeDirectory } from './node-directory.js';
-import { ReadBalancer } from './read-balancer.js';
+import { NodeProxy } from './proxy.js';
+import { streamRecordings } from './recordings.js';
 
-/** A running gateway. */
-export interface Gateway {
-  /** URL for clients. */
-  readonly url: string;
-  /** State of the nodes. */
-  readonly directory: NodeDirectory;
-  /** Events of all nodes. */
-  readonly events: EventFeed;
-  /**
-   * Prepares the shutdown: asks clients to disconnect and completes requests in flight. Takes at most two seconds; then
-   * call `close`.
-   */
-  drain(): Promise<void>;
-  /** Stops listening and polling, and closes all connections. */
-  close(): Promise<void>;
-}
+const noStore = { 'cache-control': 'no-store' };
+/** Requests that change only the node that receives them, so the balancer must not choose the node. */
+const pathsOfOneNode: readonly string[] = ['/v1/resync', '/v1/log-level'];
 
 /**
  * Starts a gateway.
  *
- * @param options - Nodes, address and other options.
  * @throws ListenError when the address cannot be bound.
  */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
-  const startedMs = performance.now();
-  const events = new EventFeed(Date.now());
-  const publish = (event: { readonly type: string; readonly [field: string]: unknown }): void =>
-    events.publish({ node: 'gateway', timeMs: Date.now(), event });
-  const certificates = new CertificatesInUse(publish);
-  const connections = gatewayConnections(options.nodes.length);
-  const metrics = new GatewayMetrics();
-  const balancer = createBalancer(options, metrics, publish);
-  const followers = new Map<NodeId, NodeEventsFollower>();
-  const follow = (node: KnownNode): void => {
-    const follower = new NodeEventsFollower(node, events);
-    followers.set(node.id, follower);
-    follower.start();
-  };
-  const directory: NodeDirectory = new NodeDirectory(options.nodes, {
-    connectionsMax: connections.perNode,
-    ...(options.nodeSecurity === undefined ? {} : { security: options.nodeSecurity }),
-    onHealth: ({ id, healthy, reason }) => {
-      balancer.mark(id, healthy);
-      publish(healthy ? { type: 'nodeHealthy', peer: id } : { type: 'nodeUnhealthy', peer: id, reason });
-    },
-    onMismatch: ({ id }, message) => publish({ type: 'nodeMismatch', peer: id, message }),
-    // Members without a known address cannot be reached, so they are left out.
-    onMembers: (members) => balancer.setMembers(members.filter((id) => directory.node(id) !== undefined)),
-    onNode: (node, change) => {
-      followers.get(node.id)?.close();
-      followers.delete(node.id);
-      if (change === 'added') follow(node);
-      else balancer.mark(node.id, false);
-    },
-    onLeader: (leader, term) => publish({ type: 'gatewayLeaderChanged', leader, term }),
-  });
-  const traffic = () => server.traffic.document();
-  const dashboard = await readDashboard(options.dashboardDirectory);
-  const samples = new ClusterSamples(directory, publish, traffic);
-  const { tls, tokens } = options.security ?? {};
-  const server: HttpServer = new HttpServer(
-    gatewayRoutes({
-      ...options,
-      directory,
-      balancer,
-      forwarder: new Forwarder(directory, balancer),
-      samples,
-      events,
-      dashboard,
-      startedMs,
-      metrics,
-      refusals: () => server.refusals,
-      traffic,
-      isStopping: () => server.isDraining,
-      certificates,
-    }),
-    { connectionsMax: connections.clients, ...options.limits },
-    { ...(tls === undefined ? {} : { tls: tls.material }), ...(tokens === undefined ? {} : { tokens }) },
-  );
-  const port = await server.listen(options.host, options.port, options.listenOption);
-  directory.start();
-  for (const node of directory.nodes()) follow(node);
-  if (tls !== undefined)
-    certificates.followPort('port for clients', tls, '--', (material) => server.renew(material));
-  if (options.nodeSecurity !== undefined)
-    certificates.followClient('connections to nodes', options.nodeSecurity, (next) => directory.renew(next));
-  return {
-    url: urlOf(server.scheme, reachableHost(options.host), port),
-    directory,
-    events,
-    drain: () => server.drain(),
-    close: async () => {
-      certificates.close();
-      metrics.close();
-      for (const follower of followers.values()) follower.close();
-      await server.close();
-      samples.close();
-      directory.close();
-    },
-  };
+  const gateway = new Gateway(options, await dashboardRoutes(options.dashboardDirectory));
+  try {
+    await gateway.listen();
+  } catch (error) {
+    await gateway.close();
+    throw error;
+  }
+  return gateway;
 }
 
-function createBalancer(
-  options: GatewayOptions,
-  metrics: GatewayMetrics,
-  publish: (event: FeedEvent['event']) => void,
-): ReadBalancer {
-  const ids = options.nodes.map(({ id }) => id);
-  return new ReadBalancer(ids, options.strategy, (event) => {
-    if (event.type === 'ejected') {
-      metrics.countEjection(event.id);
-      publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
+/** A running gateway. */
+export class Gateway {
+  /** URL for clients. */
+  url = '';
+  /** State of the nodes. */
+  readonly directory: NodeDirectory;
+  /** Events of the gateway and of all nodes. */
+  readonly events = new EventFeed(Date.now());
+  readonly #publish = (event: EventDocument['event']): void =>
+    this.events.publish({ node: 'gateway', timeMs: Date.now(), event });
+  readonly #options: GatewayOptions;
+  readonly #startedMs = performance.now();
+  readonly #certificates = new CertificatesInUse(this.#publish);
+  readonly #process = new ProcessMeter();
+  readonly #balancer: NodeBalancer;
+  readonly #samples: ClusterSamples;
+  readonly #proxy: NodeProxy;
+  readonly #server: HttpServer;
+  readonly #stopFollowing: () => void;
+
+  constructor(options: GatewayOptions, pages: readonly HttpRoute[]) {
+    const { nodes, strategy, nodeSecurity, security: { tls, tokens } = {} } = options;
+    const { clients, perNode } = gatewayConnections(nodes.length);
+    const publish = this.#publish;
+    this.#options = options;
+    this.#balancer = new NodeBalancer(strategy, publish);
+    this.directory = new NodeDirectory({
+      nodes,
+      balancer: this.#balancer,
+      publish,
+      connectionsMax: perNode,
+      security: nodeSecurity,
+    });
+    this.#samples = new ClusterSamples(this.directory, () => this.#server.traffic.document());
+    this.#proxy = new NodeProxy(this.directory, this.#balancer, this.#samples);
+    this.#server = new HttpServer(
+      [...pages, ...this.#routes()],
+      { connectionsMax: clients, ...options.limits },
+      { ...(tls && { tls: tls.material }), ...(tokens && { tokens }) },
+    );
+    this.#stopFollowing = followNodes(this.directory, this.events);
+  }
+
+  /** Opens the port. */
+  async listen(): Promise<void> {
+    const { host, port, listenOption, security, nodeSecurity } = this.#options;
+    const server = this.#server;
+    this.url = urlOf(server.scheme, reachableHost(host), await server.listen(host, port, listenOption));
+    if (security?.tls !== undefined)
+      this.#certificates.followPort('port for clients', security.tls, '--', (material) =>
+        server.renew(material),
+      );
+    if (nodeSecurity !== undefined)
+      this.#certificates.followClient('connections to nodes', nodeSecurity, (next) =>
+        this.directory.renew(next),
+      );
+  }
+
+  /** Asks clients to disconnect and completes requests in flight. Takes at most two seconds; then call `close`. */
+  drain(): Promise<void> {
+    return this.#server.drain();
+  }
+
+  /** Stops listening and polling, and closes all connections. */
+  async close(): Promise<void> {
+    this.#certificates.close();
+    this.#process.close();
+    this.#stopFollowing();
+    await this.#server.close();
+    this.#samples.close();
+    this.directory.close();
+  }
+
+  /** The gateway answers only what concerns itself or all nodes together. The last routes pass everything else on. */
+  #routes(): readonly HttpRoute[] {
+    const get = (path: string, handler: HttpHandler): HttpRoute => ({ method: 'GET', path, handler });
+    const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
+    return [
+      get('/v1/health', () => this.#health()),
+      get('/v1/cluster', () => json(this.#cluster(), 200, noStore)),
+      get('/v1/cluster/log', (request, outgoing) => this.#log(request, outgoing)),
+      get('/v1/cluster/samples', ({ query }) => {
+        const sinceMs = parseInteger(Number(query.get('since') ?? 0), 'since', 0);
+        return json({ samples: this.#samples.since(sinceMs) }, 200, noStore);
+      }),
+      get('/v1/cluster/events', (request, outgoing) => {
+        streamClusterEvents(this.directory, this.events, request, outgoing);
+        return 'streamed';
+      }),
+      get('/v1/recording', (request, outgoing) =>
+        streamRecordings(this.directory.nodes(), request, outgoing),
+      ),
+      get('/metrics', () => metricsAnswer(this.#metrics())),
+      explainRoute(() => this.#observe()),
+      { method: 'POST', path: '/v1/balancer', handler: (request) => this.#setStrategy(request) },
+      ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
+      // Requests for keys have their own route only because traces are named after routes.
+      ...['/v1/kv/*', '/*'].flatMap((path) =>
+        (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => ({ method, path, handler: pass })),
+      ),
+    ];
+  }
+
+  #pass(request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
+      checkOrigin(request);
+      if (this.#options.faults !== undefined) checkHost(request, this.#options.host);
     }
-    if (event.type === 'returned') publish({ type: 'nodeReturned', peer: event.id });
-  });
+    const id = request.query.get('node');
+    if (id !== null) return this.#proxy.passTo(this.#node(id), request, outgoing);
+    if (!pathsOfOneNode.includes(request.path)) return this.#proxy.pass(request, outgoing);
+    const message = `${request.path} concerns one node, but this is a gateway: use the URL of the node, or add ?node=NAME`;
+    throw new RestError({ code: 'INVALID_ARGUMENT', message });
+  }
+
+  /** Returns the log of the requested node. Default: the leader, or any healthy node. */
+  #log(request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
+    const { directory } = this;
+    const id = request.query.get('node');
+    const node =
+      id === null ? (directory.leader() ?? directory.nodes().find(({ healthy }) => healthy)) : this.#node(id);
+    if (node !== undefined) return this.#proxy.passTo(node, request, outgoing, `/v1/log?${request.query}`);
+    const message = 'no node can return its log at the moment: try again';
+    throw new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true });
+  }
+
+  #health(): HttpAnswer {
+    const nodes = this.directory.nodes();
+    const leader = this.directory.leader()?.id;
+    const healthyNodes = nodes.filter((node) => node.healthy).length;
+    const healthy = leader !== undefined && healthyNodes > 0 && !this.#server.isDraining;
+    const problems = [
+      ...this.#certificates.problems().map((problem) => ({ node: 'gateway', ...problem })),
+      ...nodes.flatMap(({ id, reachable, status }) =>
+        reachable ? (status?.problems ?? []).map((problem) => ({ node: id, ...problem })) : [],
+      ),
+    ];
+    const document = {
+      healthy,
+      leader,
+      healthyNodes,
+      nodes: nodes.length,
+      ...(problems.length > 0 && { problems }),
+    };
+    return json(document, healthy ? 200 : 503, noStore);
+  }
+
+  #cluster(): ClusterDocument {
+    const { version, faults, processOf } = this.#options;
+    const balances = new Map(this.#balancer.status().map(({ id, state, share }) => [id, { state, share }]));
+    const nodes = this.directory.nodes().map(({ client: _, monitor: __, ...node }) => ({
+      ...node,
+      balance: balances.get(node.id),
+      process: processOf?.(node.id),
+    }));
+    return {
+      cluster: nodes.find(({ status }) => status !== undefined)?.status?.cluster,
+      leader: this.directory.leader()?.id,
+      term: Math.max(0, ...nodes.map(({ status }) => status?.engine?.term ?? 0)),
+      nodes,
+      gateway: {
+        version,
+        pid: process.pid,
+        uptimeMs: Math.round(performance.now() - this.#startedMs),
+        strategy: this.#balancer.strategy,
+        strategies: readStrategies,
+        certificates: this.#certificates.certificates(),
+        faultsEnabled: faults !== undefined,
+        faults: faults?.active(),
+        refusals: this.#server.refusals,
+        requests: { ...this.#proxy.counters },
+      },
+    };
+  }
+
+  #observe(): Observation {
+    const known = this.directory.nodes();
+    const nodes = known.map(({ id, reachable, status, reason }) => ({
+      id,
+      status: reachable ? status : undefined,
+      reason,
+      process: this.#options.processOf?.(id),
+    }));
+    // Like the nodes, the gateway does not show the addresses of clients to users who have not logged in.
+    const hidden = known.some(({ status }) => status?.needsLogin) && { clients: [] };
+    return {
+      observer: 'gateway',
+      timeMs: Date.now(),
+      nodes,
+      gatewayTraffic: { ...this.#server.traffic.document(), ...hidden },
+      etcd: known.some(({ status }) => status?.memberId !== undefined) ? { nameOf: (id) => id } : undefined,
+    };
+  }
+
+  #metrics(): MetricValues {
+    const nodes = this.directory.nodes();
+    return {
+      ...this.#process.values(),
+      ...serverMetrics(this.#server.refusals, this.#certificates.certificates()),
+      synod_gateway_requests_total: Object.entries(this.#proxy.counters),
+      synod_gateway_node_healthy: nodes.map(({ id, healthy }) => [id, healthy]),
+      synod_gateway_picks_total: nodes.map(({ id, picks }) => [id, picks]),
+      synod_gateway_ejections_total: nodes.map(({ id }) => [id, this.#balancer.ejections.get(id) ?? 0]),
+      synod_gateway_requests_pending: nodes.map(({ id, inFlight }) => [id, inFlight]),
+    };
+  }
+
+  async #setStrategy(request: HttpRequest): Promise<HttpAnswer> {
+    checkOrigin(request);
+    const requested = fieldOf(parseJson((await request.body()).toString('utf8')), 'strategy');
+    const strategy = parseStrategy(requested, 'strategy');
+    this.#balancer.setStrategy(strategy);
+    this.#publish({ type: 'strategyChanged', strategy });
+    return json({ strategy }, 200, noStore);
+  }
+
+  #node(id: NodeId): KnownNode {
+    const node = this.directory.node(id);
+    if (node !== undefined) return node;
+    const names = this.directory.nodes().map((known) => known.id);
+    const message = `unknown node ${id.slice(0, 64)}: the nodes are ${names.join(', ')}`;
+    throw new RestError({ code: 'NODE_NOT_FOUND', message });
+  }
 }

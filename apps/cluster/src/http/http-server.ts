@@ -33,7 +33,7 @@ export interface HttpAnswer {
   /** HTTP status. */
   readonly status: number;
   /** Headers, names in lower case. */
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<http.OutgoingHttpHeaders>;
   /** The body. */
   readonly body: string | Uint8Array;
 }

@@ -11,7 +11,7 @@ import { urlOf } from '../addresses.js';
 import { faultsOfNode } from '../faults/node-faults.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
-import type { ReadStrategy } from '../gateway/read-balancer.js';
+import type { ReadStrategy } from '../gateway/node-balancer.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
 import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
 import type { RecordingPolicy } from '../node/recording-files.js';

@@ -7,7 +7,7 @@ import { ClientAccess } from '../http/client-access.js';
 import { bodyLimits } from '../http/http-limits.js';
 import { readTimeoutMs } from '../http/http-request.js';
 import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-server.js';
-import { RestError } from '../rest/rest-errors.js';
+import { RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
@@ -50,7 +50,7 @@ export class ClientPorts {
     const routes = [
       ...this.#etcdRoutes(),
       ...restRoutes.map((route) =>
-        keyPaths.includes(route.path) ? this.#afterStart(route) : this.#forRootOnly(route),
+        keyPaths.includes(route.path) ? this.#afterStart(route) : this.#forRootOnly(this.#withNames(route)),
       ),
     ];
     const { messageBytesMax } = sizeLimits(options.etcd?.settings.requestBytesMax);
@@ -162,6 +162,24 @@ export class ClientPorts {
       if (this.#etcd.isStarting && request.query.get('consistency') === 'stale')
         await this.#etcd.caughtUp(readTimeoutMs(request), false);
       return await route.handler(request, outgoing);
+    };
+    return { ...route, handler };
+  }
+
+  /** Shows the names of the members instead of their ids, unless the request has the parameter `ids`. */
+  #withNames(route: HttpRoute): HttpRoute {
+    const handler: HttpHandler = async (request, outgoing) => {
+      if (request.flag('ids')) return await route.handler(request, outgoing);
+      // The names are read first, because the request may remove a member.
+      const names = this.#etcd.names();
+      try {
+        const reply = await route.handler(request, outgoing);
+        const isJson = typeof reply === 'object' && reply.headers?.['content-type'] === 'application/json';
+        return isJson ? { ...reply, body: names.inJson(String(reply.body)) } : reply;
+      } catch (cause) {
+        const { status, code, message, effect, retryable } = restErrorOf(cause);
+        throw new RestError({ status, code, message: names.inText(message), effect, retryable, cause });
+      }
     };
     return { ...route, handler };
   }

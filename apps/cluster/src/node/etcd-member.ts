@@ -21,7 +21,9 @@ import type { HttpRequest } from '../http/http-request.js';
 import { type ClusterDescription, ClusterMembers, descriptionPath } from '../members/etcd-members.js';
 import type { MemberService } from '../members/member-service.js';
 import type { NodeUrls } from '../members/node-addresses.js';
+import type { NodeStatusDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
+import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 
 /** The components of a node whose replica is open. */
@@ -46,6 +48,7 @@ export interface OpenMember {
  * the cluster-wide `CORRUPT` alarm.
  */
 const plainSettings = { keepsHistory: false, corruptAlarm: false };
+const noNames = new MemberNames([]);
 /** Time between checks for new voters and for the removal of this member, in milliseconds. */
 const maintenanceMs = 250;
 /** Time between attempts to publish this member's name and client URLs, in milliseconds. */
@@ -212,9 +215,28 @@ export class EtcdMember {
     }, maintenanceMs);
   }
 
-  /** Returns an HTTP URL that a member has published for clients. */
-  clientUrlOf(id: NodeId): string | undefined {
-    return this.#open?.members.clientUrlsOf(id).find((url) => url.startsWith('http'));
+  /** Returns the fields of the node's status that come from its role as an etcd member. */
+  status(): Pick<NodeStatusDocument, 'memberId' | 'members' | 'needsLogin'> {
+    const open = this.#open;
+    const members = open?.replica.status().engine.membership.members.map(({ id }) => ({
+      id,
+      clientUrl: open.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
+    }));
+    return {
+      memberId: this.#options.etcd && this.#options.id,
+      members,
+      needsLogin: open?.server.isAuthEnabled,
+    };
+  }
+
+  /** Returns the current names of the members. Only members of `synod etcd` have names that differ from their ids. */
+  names(): MemberNames {
+    const { etcd, id: own } = this.#options;
+    if (etcd === undefined) return noNames;
+    if (this.#open === undefined) return new MemberNames(etcd.initialMembers);
+    const { replica, members } = this.#open;
+    const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
+    return new MemberNames([...ids].map((id) => members.describe(id)));
   }
 
   /** Returns the name of a member; `undefined` until the replica is open. */

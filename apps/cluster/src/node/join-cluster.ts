@@ -129,11 +129,11 @@ async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<Jo
   const endpoint = parseUrl(flags.join, '--join', 'http', 'https');
   const client = new RestClient(endpoint, undefined, readClientSecurity(flags));
   try {
-    const before = await client.members({ type: 'list' });
+    const before = await client.members({ type: 'list' }, true);
     if (stored === undefined && before.members.some((member) => member.id === id && member.role === 'voter'))
       throw voterWithoutDisk(flags);
     await checkJoiningDirectory(id, flags.data, before);
-    const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index });
+    const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index }, true);
     const record = { members, own };
     await writeJsonFile(file, record);
     return record;

@@ -6,7 +6,7 @@ import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
 import { type EventFeed, streamEvents } from '../http/event-feed.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
-import { type HttpAnswer, type HttpHandler, type HttpRoute, json } from '../http/http-server.js';
+import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
 import { metricsAnswer } from '../http/metrics-text.js';
 import { type LogThreshold, logLevelRoutes } from '../log/log-lines.js';
 import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
@@ -17,7 +17,7 @@ import type {
   NodeStatusDocument,
   ResyncDocument,
 } from '../rest/rest-documents.js';
-import { parseJson, RestError, restErrorOf } from '../rest/rest-errors.js';
+import { parseJson, RestError } from '../rest/rest-errors.js';
 import type { OpenMember } from './etcd-member.js';
 import { keyRoutes } from './key-routes.js';
 import type { LogTail } from './log-tail.js';
@@ -63,8 +63,6 @@ export interface NodeParts {
   observe(): Promise<Observation>;
   /** The level of the node's log. */
   readonly logThreshold: LogThreshold;
-  /** Returns the URL of a node's REST interface, if known. */
-  urlOf(id: string): string | undefined;
 }
 
 const noStore = { 'cache-control': 'no-store' };
@@ -75,16 +73,7 @@ const noStore = { 'cache-control': 'no-store' };
  * @param parts - The components that the routes use.
  */
 export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
-  const withHints =
-    (handler: HttpHandler): HttpHandler =>
-    async (request, outgoing) => {
-      try {
-        return await handler(request, outgoing);
-      } catch (error) {
-        throw restErrorOf(error, (id) => parts.urlOf(id));
-      }
-    };
-  const routes: readonly HttpRoute[] = [
+  return [
     ...keyRoutes(parts.id, () => parts.store().server.store),
     {
       method: 'GET',
@@ -132,7 +121,6 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
       },
     },
   ];
-  return routes.map((route) => ({ ...route, handler: withHints(route.handler) }));
 }
 
 async function members(parts: NodeParts, request: HttpRequest, memberRequest: object): Promise<HttpAnswer> {

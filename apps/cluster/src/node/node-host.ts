@@ -166,7 +166,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
       options,
       nodeRoutes({
         id: options.id,
-        status: (withHash) => this.#status(withHash),
+        status: (withHash) => ({ ...this.#status(withHash), ...this.etcd.status() }),
         store: () => this.#openStore(),
         backups: new LiveBackups({ node: options.id, cluster: options.cluster, engine: options.engine }),
         recordings: {
@@ -182,13 +182,13 @@ class Node<Message extends EngineMessage> implements RunningNode {
         }),
         logThreshold,
         events: this.events,
-        urlOf: (id) => this.etcd.clientUrlOf(id),
         metrics: () => ({
           ...this.#metrics.values(this.#status(false), this.#transport?.stats(), this.#storage?.stats()),
           ...this.etcd.metrics.values(this.etcd.server, this.#ports.etcdTraffic),
         }),
         etcdNames: options.etcd !== undefined,
-        members: async (request, timeoutMs) => await this.#openMembers().execute(request, timeoutMs),
+        members: async (request, timeoutMs) =>
+          await this.#openMembers().execute(this.etcd.names().resolve(request), timeoutMs),
       }),
       this.etcd,
       this.#connections.clients,
@@ -586,7 +586,7 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   #emit(event: EventDocument['event']): void {
-    this.events.publish({ node: this.#options.id, timeMs: Date.now(), event });
+    this.events.publish(this.etcd.names().inDocument({ node: this.#options.id, timeMs: Date.now(), event }));
     if (this.#recording === undefined) return;
     const { level, message } = logLineOf(event);
     if (level !== 'debug') this.#recording.note(message);

@@ -9,7 +9,7 @@ import type { SignalsDocument } from './explain-documents.js';
 export interface ErrorDocument {
   /** The error. */
   readonly error: {
-    /** Stable code for programs, such as `NOT_LEADER`. */
+    /** Stable code for programs, such as `NO_LEADER`. */
     readonly code: string;
     /** Text for people: what was wrong and what to do. */
     readonly message: string;
@@ -17,17 +17,7 @@ export interface ErrorDocument {
     readonly effect: 'none' | 'unknown';
     /** Whether the same request can succeed later. */
     readonly retryable: boolean;
-    /** The leader to send the request to, when the code is `NOT_LEADER`. */
-    readonly leader?: LeaderHint;
   };
-}
-
-/** The leader as known to the responding node. */
-export interface LeaderHint {
-  /** The leader. */
-  readonly id: NodeId;
-  /** URL of its REST interface, if known to the responding node. */
-  readonly url?: string;
 }
 
 /** A key with its value and revisions. `key` and `value` are present only when the bytes are well-formed UTF-8. */
@@ -180,6 +170,12 @@ export interface CertificateDocument {
 export interface NodeStatusDocument {
   /** The node. */
   readonly id: NodeId;
+  /** Hexadecimal id of a member of `synod etcd`. All other fields, except for `founders`, use its name. */
+  readonly memberId?: NodeId | undefined;
+  /** The members, with the URLs of their REST interfaces where known. */
+  readonly members?: readonly { readonly id: NodeId; readonly clientUrl?: string | undefined }[] | undefined;
+  /** Whether etcd's authentication is enabled, so that most routes need the token of a user. */
+  readonly needsLogin?: boolean | undefined;
   /** Name of the cluster. */
   readonly cluster: string;
   /** Founding members, which distinguish clusters of the same name; absent until the node knows them. */
@@ -327,10 +323,10 @@ export interface NodeViewDocument {
   readonly url: string;
   /** Whether its last status poll was answered. */
   readonly reachable: boolean;
-  /** Whether reads are sent to it. */
+  /** Whether requests are sent to it. */
   readonly healthy: boolean;
   /** Why it is not reachable or not healthy. */
-  readonly reason?: string;
+  readonly reason?: string | undefined;
   /** Time of its last response in milliseconds since 1970. */
   readonly lastAnswerMs?: number;
   /** Number of requests that the gateway has sent to it. */
@@ -338,14 +334,16 @@ export interface NodeViewDocument {
   /** Number of these requests that are in flight. */
   readonly inFlight: number;
   /** State of the node in the gateway's balancer, and its share of the reads. Absent while it is not a member. */
-  readonly balance?: {
-    readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
-    readonly share: number;
-  };
+  readonly balance?:
+    | {
+        readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
+        readonly share: number;
+      }
+    | undefined;
   /** Its process, if the gateway runs it. */
-  readonly process?: ProcessDocument;
+  readonly process?: ProcessDocument | undefined;
   /** Last status that the node returned. Outdated when the node is not reachable. */
-  readonly status?: NodeStatusDocument;
+  readonly status?: NodeStatusDocument | undefined;
 }
 
 /**
@@ -381,9 +379,9 @@ export interface SampleDocument {
 /** Response to `GET /v1/cluster` of the gateway. */
 export interface ClusterDocument {
   /** Name of the cluster; absent until a node has reported it. */
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
   /** The leader of the highest known term; absent when none is known. */
-  readonly leader?: NodeId;
+  readonly leader?: NodeId | undefined;
   /** The highest known term. */
   readonly term: number;
   /**

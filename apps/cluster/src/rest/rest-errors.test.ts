@@ -1,21 +1,10 @@
 import { InvalidArgumentError, StateMachineError, SynodError } from '@synod/core';
-import { NotLeaderError, OutcomeUnknownError } from '@synod/replica';
+import { OutcomeUnknownError } from '@synod/replica';
 import { describe, expect, it } from 'vitest';
 import { describeError, exitCodeOf } from '../exit-codes.js';
 import { errorDocument, readErrorDocument, restErrorOf } from './rest-errors.js';
 
 describe('errors over REST', () => {
-  it('a leader hint contains the address if it is known', () => {
-    const error = restErrorOf(new NotLeaderError('n1 follows', 'n2'), (id) => `http://${id}:1`);
-    expect(error.status).toBe(421);
-    expect(errorDocument(error).error).toMatchObject({
-      code: 'NOT_LEADER',
-      effect: 'none',
-      retryable: true,
-      leader: { id: 'n2', url: 'http://n2:1' },
-    });
-  });
-
   it('an error can be converted to a document and back', () => {
     const error = restErrorOf(new OutcomeUnknownError('the request timed out'));
     const read = readErrorDocument(error.status, JSON.stringify(errorDocument(error)));

@@ -2,8 +2,8 @@
  * Errors of the REST interface. Every failure becomes a JSON document with a code, a message that says what to do, and
  * whether the operation may have taken effect. Status codes follow RFC 9110.
  */
-import { type Effect, isSynodError, type NodeId, SynodError } from '@synod/core';
-import type { ErrorDocument, LeaderHint } from './rest-documents.js';
+import { type Effect, isSynodError, SynodError } from '@synod/core';
+import type { ErrorDocument } from './rest-documents.js';
 
 /** Constructor options of a {@link RestError}. */
 export interface RestErrorInit {
@@ -17,8 +17,6 @@ export interface RestErrorInit {
   readonly effect?: Effect;
   /** Whether the same request can succeed later. Default `false`. */
   readonly retryable?: boolean;
-  /** The leader to send the request to. */
-  readonly leader?: LeaderHint;
   /** The error that caused this one. */
   readonly cause?: unknown;
 }
@@ -27,14 +25,11 @@ export interface RestErrorInit {
 export class RestError extends SynodError {
   /** HTTP status. */
   readonly status: number;
-  /** The leader to send the request to, when another node leads. */
-  readonly leader: LeaderHint | undefined;
 
   /** @param init - Code, message and optional fields. */
   constructor(init: RestErrorInit) {
     super(init);
     this.status = init.status ?? statusOfCode(init.code);
-    this.leader = init.leader;
   }
 }
 
@@ -62,12 +57,12 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'INCARNATION_LOST',
   ],
   410: ['COMPACTED'],
-  413: ['BODY_TOO_LARGE', 'TOO_LARGE', 'REQUEST_TOO_LARGE', 'KEY_TOO_LARGE', 'VALUE_TOO_LARGE'],
-  421: ['NOT_LEADER'],
+  413: ['BODY_TOO_LARGE', 'TOO_LARGE', 'REQUEST_TOO_LARGE'],
   429: ['OVERLOADED', 'TOO_MANY_STREAMS'],
   431: ['HEADERS_TOO_LARGE'],
   501: ['UNSUPPORTED'],
   503: [
+    'NOT_LEADER',
     'NO_LEADER',
     'NO_HEALTHY_NODE',
     'STARTING',
@@ -102,38 +97,26 @@ function statusOfCode(code: string): number {
  */
 const finalHereOnly: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STORAGE_CLOSED'];
 
-/**
- * Converts any caught value to a {@link RestError}.
- *
- * @param error - The caught value.
- * @param urlOf - Returns the URL of a node's REST interface, for leader hints.
- */
-export function restErrorOf(error: unknown, urlOf?: (id: NodeId) => string | undefined): RestError {
+/** Converts any caught value to a {@link RestError}. */
+export function restErrorOf(error: unknown): RestError {
   if (error instanceof RestError) return error;
   if (!isSynodError(error)) {
     const message = error instanceof Error ? error.message : String(error);
     return new RestError({ code: 'INTERNAL', message, effect: 'unknown', cause: error });
   }
-  const leader = leaderOf(error);
-  const url = leader === undefined ? undefined : urlOf?.(leader);
   return new RestError({
     code: error.code,
     message: error.message,
     effect: error.effect,
     retryable: error.retryable || (error.effect === 'none' && finalHereOnly.includes(error.code)),
     cause: error,
-    ...(leader === undefined ? {} : { leader: url === undefined ? { id: leader } : { id: leader, url } }),
   });
-}
-
-function leaderOf(error: SynodError): NodeId | undefined {
-  return 'leader' in error && typeof error.leader === 'string' ? error.leader : undefined;
 }
 
 /** Converts an error to its JSON document. */
 export function errorDocument(error: RestError): ErrorDocument {
-  const { code, message, effect, retryable, leader } = error;
-  return { error: { code, message, effect, retryable, ...(leader === undefined ? {} : { leader }) } };
+  const { code, message, effect, retryable } = error;
+  return { error: { code, message, effect, retryable } };
 }
 
 /**
@@ -147,7 +130,6 @@ export function readErrorDocument(status: number, text: string): RestError | und
   const code = fieldOf(error, 'code');
   const message = fieldOf(error, 'message');
   if (typeof code !== 'string' || typeof message !== 'string') return undefined;
-  const leader = readLeaderHint(fieldOf(error, 'leader'));
   return new RestError({
     status,
     code,
@@ -156,15 +138,7 @@ export function readErrorDocument(status: number, text: string): RestError | und
     // twice.
     effect: fieldOf(error, 'effect') === 'none' ? 'none' : 'unknown',
     retryable: fieldOf(error, 'retryable') === true,
-    ...(leader === undefined ? {} : { leader }),
   });
-}
-
-function readLeaderHint(hint: unknown): LeaderHint | undefined {
-  const id = fieldOf(hint, 'id');
-  const url = fieldOf(hint, 'url');
-  if (typeof id !== 'string') return undefined;
-  return typeof url === 'string' ? { id, url } : { id };
 }
 
 /**

@@ -4,13 +4,10 @@ import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import type { Replica } from '@synod/replica';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BackupReader } from '../backup/backup-format.js';
-import { download, NodeClient } from '../client/node-client.js';
+import { RestClient } from '../client/rest-client.js';
 import type { DownloadLimits } from '../http/downloads.js';
 import { HttpServer } from '../http/http-server.js';
-import { LiveBackups, type LiveStore } from '../node/node-downloads.js';
-import { RestError } from '../rest/rest-errors.js';
-import { forwardBackup } from './forward-downloads.js';
-import { NodeDirectory } from './node-directory.js';
+import { LiveBackups, type LiveStore } from './node-downloads.js';
 
 const servers: HttpServer[] = [];
 
@@ -66,7 +63,7 @@ describe('a live backup', () => {
     const restore = copy.restore();
     const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;
-    for await (const chunk of download(url, '/v1/backup', 5_000)) {
+    for await (const chunk of new RestClient(url).download('/v1/backup')) {
       reader.write(chunk);
       machine.apply(++index, encodePut({ key: `key-${index % 50}`, value: 'other' }));
     }
@@ -87,7 +84,7 @@ describe('a live backup', () => {
     await closed;
     const read = async (): Promise<number> => {
       let bytes = 0;
-      for await (const chunk of download(url, '/v1/backup', 2_000)) bytes += chunk.length;
+      for await (const chunk of new RestClient(url).download('/v1/backup')) bytes += chunk.length;
       return bytes;
     };
     await expect(read()).rejects.toMatchObject({ code: 'TOO_MANY_STREAMS', retryable: true });
@@ -95,46 +92,5 @@ describe('a live backup', () => {
       .poll(async () => await read().catch(() => 0), { timeout: 5_000 })
       .toBeGreaterThan(20_000_000);
     stalled.destroy();
-  });
-
-  it('through a gateway comes from a node that can create one', async () => {
-    const { store } = bigStore();
-    const available = await serve(store);
-    const starting = new HttpServer([
-      {
-        method: 'GET',
-        path: '/v1/backup',
-        handler: () => {
-          throw new RestError({ code: 'STARTING', message: 'not yet', retryable: true });
-        },
-      },
-    ]);
-    servers.push(starting);
-    const startingUrl = `http://127.0.0.1:${await starting.listen('127.0.0.1', 0)}`;
-    const addresses = [
-      { id: 'n1', url: startingUrl },
-      { id: 'n2', url: available.url },
-    ];
-    const directory = new NodeDirectory(addresses);
-    for (const node of directory.nodes()) node.healthy = true;
-    const gateway = new HttpServer([
-      {
-        method: 'GET',
-        path: '/v1/backup',
-        handler: (request, outgoing) => forwardBackup(directory, request, outgoing),
-      },
-    ]);
-    servers.push(gateway);
-    const url = `http://127.0.0.1:${await gateway.listen('127.0.0.1', 0)}`;
-    const reader = new BackupReader();
-    for await (const chunk of download(url, '/v1/backup', 5_000)) reader.write(chunk);
-    expect(reader.finish().header.keys).toBe(40);
-    for (const node of directory.nodes()) node.healthy = node.id === 'n1';
-    const client = new NodeClient(url);
-    const refused = await client.send({ method: 'GET', target: '/v1/backup', timeoutMs: 5_000 });
-    client.close();
-    expect(refused.status).toBe(503);
-    expect(refused.body.toString()).toContain('not yet');
-    directory.close();
   });
 });

@@ -1,7 +1,7 @@
 /**
- * Selects the node for each read. Unreachable nodes are excluded immediately, nodes with repeated failures are ejected
- * for some time, and nodes that have recovered get a slowly increasing share of the reads. The strategy can be changed
- * at run time.
+ * Selects the node for each request. Unreachable nodes are excluded immediately, nodes with repeated failures are
+ * ejected for some time, and nodes that have recovered get a slowly increasing share. The strategy can be changed at
+ * run time.
  */
 import {
   Balancer,
@@ -15,15 +15,16 @@ import {
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
-  type Strategy,
 } from '@synod/balancer';
-import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { describeValue } from '@synod/core/internal';
+import type { EventDocument } from '../rest/rest-documents.js';
 
-/** A node that was selected for one read. */
-export interface ReadPick {
+/** A node that was selected for one request. */
+export interface NodePick {
   /** The node. */
   readonly id: NodeId;
-  /** Reports the result of the read. Only the first call has an effect. */
+  /** Reports the result of the request. Only the first call has an effect. */
   readonly done: (result: 'success' | 'failure') => void;
 }
 
@@ -37,49 +38,42 @@ const ejectionMs = 2_000;
 const ejectionMostMs = 60_000;
 const checkIntervalMs = 1_000;
 
-/** Names of all strategies. */
-export const readStrategies = [
-  'round-robin',
-  'smooth-weighted-round-robin',
-  'least-request',
-  'power-of-two-choices',
-  'peak-ewma',
-  'ring-hash',
-  'maglev',
-] as const;
-
-/** Name of a balancing strategy. */
-export type ReadStrategy = (typeof readStrategies)[number];
-
 /**
  * Maximum load of a node relative to the average, so that popular keys do not overload their node (Mirrokni, Thorup and
  * Zadimoghaddam, 2016).
  */
 const loadFactor = 1.25;
 
-/** Selects nodes for reads. */
-export class ReadBalancer {
-  readonly #random: Random;
-  readonly #onEvent: (event: HealthEvent) => void;
+const strategies = {
+  'round-robin': () => new RoundRobin(),
+  'smooth-weighted-round-robin': () => new SmoothWeightedRoundRobin(),
+  'least-request': () => new LeastRequest(),
+  'power-of-two-choices': () => new PowerOfChoices(),
+  'peak-ewma': () => new PeakEwma(),
+  'ring-hash': () => new RingHash({ loadFactor }),
+  maglev: () => new Maglev({ loadFactor }),
+};
+
+/** Name of a balancing strategy. */
+export type ReadStrategy = keyof typeof strategies;
+
+/** Names of all strategies. */
+export const readStrategies: readonly string[] = Object.keys(strategies);
+
+/** Selects nodes for requests. */
+export class NodeBalancer {
+  /** Number of times that each node was ejected. */
+  readonly ejections = new Map<NodeId, number>();
+  readonly #publish: (event: EventDocument['event']) => void;
   readonly #healthy = new Set<NodeId>();
-  #members: readonly NodeId[];
+  #members: readonly NodeId[] = [];
   #strategy: ReadStrategy;
   #health: EndpointHealth;
   #balancer: Balancer;
 
-  /**
-   * @param nodes - The nodes. All are unhealthy at first.
-   * @param strategy - The balancing strategy.
-   * @param onEvent - Called when a node's health changes.
-   */
-  constructor(
-    nodes: readonly NodeId[],
-    strategy: ReadStrategy,
-    onEvent: (event: HealthEvent) => void = () => {},
-  ) {
-    this.#random = new Random(`${process.pid} ${Date.now()}`);
-    this.#onEvent = onEvent;
-    this.#members = nodes;
+  /** @param publish - Called when a node is ejected, and when it returns. */
+  constructor(strategy: ReadStrategy, publish: (event: EventDocument['event']) => void) {
+    this.#publish = publish;
     this.#strategy = strategy;
     ({ health: this.#health, balancer: this.#balancer } = this.#createBalancer());
   }
@@ -89,34 +83,22 @@ export class ReadBalancer {
     return this.#strategy;
   }
 
-  /**
-   * Changes the balancing strategy. Health is kept; ejections and latencies are reset.
-   *
-   * @param strategy - The new strategy.
-   */
+  /** Changes the balancing strategy. Health is kept; ejections and latencies are reset. */
   setStrategy(strategy: ReadStrategy): void {
     this.#strategy = strategy;
     ({ health: this.#health, balancer: this.#balancer } = this.#createBalancer());
   }
 
-  /**
-   * Sets the members of the cluster. Reads in flight on removed nodes are not interrupted.
-   *
-   * @param members - All members that the gateway can reach.
-   */
+  /** Sets the nodes. A new one is unhealthy at first. Requests in flight on removed nodes are not interrupted. */
   setMembers(members: readonly NodeId[]): void {
-    if (members.length === this.#members.length && members.every((id) => this.#members.includes(id))) return;
     const added = members.filter((id) => !this.#members.includes(id));
     this.#members = members;
     this.#balancer.update(endpointsOf(members), performance.now());
-    for (const id of added) if (!this.#healthy.has(id)) this.#health.mark(id, false);
+    for (const id of added) this.#healthy.delete(id);
+    for (const id of added) this.#health.mark(id, false);
   }
 
-  /**
-   * Sets whether a node is healthy.
-   *
-   * @param healthy - Whether reads may be sent to it.
-   */
+  /** Sets whether requests may be sent to a node. */
   mark(id: NodeId, healthy: boolean): void {
     if (healthy) this.#healthy.add(id);
     else this.#healthy.delete(id);
@@ -124,13 +106,13 @@ export class ReadBalancer {
   }
 
   /**
-   * Selects a node for a read.
+   * Selects a node for a request.
    *
-   * @param key - Key of the read. Hashing strategies send all reads of a key to the same node.
-   * @param excluded - Nodes that were already tried for this read.
+   * @param key - Hashing strategies send all requests with one key to the same node.
+   * @param excluded - Nodes not to select.
    * @returns The node; `undefined` when none is available.
    */
-  pick(key: string, excluded: readonly NodeId[]): ReadPick | undefined {
+  pick(key: string, excluded: readonly NodeId[]): NodePick | undefined {
     const balancer = this.#balancer;
     const picked = balancer.pick({ nowMs: performance.now(), key, excluded });
     if (picked.type === 'none') return undefined;
@@ -152,12 +134,19 @@ export class ReadBalancer {
       // Disables panic mode. That mode would send reads to unhealthy nodes, but here these nodes are known to be
       // unreachable.
       panicShare: 0,
-      onEvent: this.#onEvent,
+      onEvent: (event) => this.#report(event),
     });
-    const strategy = createStrategy(this.#strategy, this.#random.fork(this.#strategy));
+    const strategy = strategies[this.#strategy]();
     const balancer = new Balancer({ endpoints: endpointsOf(this.#members), strategy, health });
     for (const id of this.#members) if (!this.#healthy.has(id)) health.mark(id, false);
     return { health, balancer };
+  }
+
+  #report(event: HealthEvent): void {
+    if (event.type === 'returned') this.#publish({ type: 'nodeReturned', peer: event.id });
+    if (event.type !== 'ejected') return;
+    this.ejections.set(event.id, (this.ejections.get(event.id) ?? 0) + 1);
+    this.#publish({ type: 'nodeEjected', peer: event.id, reason: event.reason, forMs: event.forMs });
   }
 }
 
@@ -166,40 +155,14 @@ function endpointsOf(ids: readonly NodeId[]): readonly { readonly id: NodeId }[]
 }
 
 /**
- * Creates a strategy.
- *
- * @param random - Source of randomness.
- */
-function createStrategy(name: ReadStrategy, random: Random): Strategy {
-  switch (name) {
-    case 'round-robin':
-      return new RoundRobin({ random });
-    case 'smooth-weighted-round-robin':
-      return new SmoothWeightedRoundRobin({ random });
-    case 'least-request':
-      return new LeastRequest({ random });
-    case 'power-of-two-choices':
-      return new PowerOfChoices({ random });
-    case 'peak-ewma':
-      return new PeakEwma({ random });
-    case 'ring-hash':
-      return new RingHash({ random, loadFactor });
-    case 'maglev':
-      return new Maglev({ random, loadFactor });
-  }
-}
-
-/**
  * Parses the name of a strategy.
  *
- * @param text - The name.
  * @param option - Name of the option, for error messages.
  * @throws {@link InvalidArgumentError} when there is no strategy with this name.
  */
-export function parseStrategy(text: string, option = '--strategy'): ReadStrategy {
-  const strategy = readStrategies.find((name) => name === text);
-  if (strategy !== undefined) return strategy;
-  throw new InvalidArgumentError(`${option} is ${JSON.stringify(text)}: it must be ${strategyNames()}`);
+export function parseStrategy(name: unknown, option = '--strategy'): ReadStrategy {
+  if (readStrategies.some((each) => each === name)) return name as ReadStrategy;
+  throw new InvalidArgumentError(`${option} is ${describeValue(name)}: it must be ${strategyNames()}`);
 }
 
 /** Returns the names of all strategies as text for people. */

@@ -1,0 +1,245 @@
+/**
+ * Passes any request on to a node, with its headers and so with its credentials. Every node serves every request, so
+ * the proxy needs no list of routes. After a failure it tries another node, but only if the request is a read, if the
+ * failed attempt definitely had no effect, or if the client's session makes a repeat harmless.
+ */
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RetryBudget } from '@synod/balancer';
+import type { NodeId } from '@synod/core';
+import { type NodeRequest, type NodeResponse, NodeUnreachableError } from '../client/node-client.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
+import type { HttpReply } from '../http/http-server.js';
+import { RestError, readErrorDocument } from '../rest/rest-errors.js';
+import type { ClusterSamples } from './cluster-samples.js';
+import type { NodeBalancer, NodePick } from './node-balancer.js';
+import type { KnownNode, NodeDirectory } from './node-directory.js';
+
+/** A request to pass on. */
+interface ProxiedRequest extends NodeRequest {
+  /** Time for all attempts together, in milliseconds. */
+  readonly timeoutMs: number;
+  readonly kind: 'read' | 'stale read' | 'write';
+  /** Whether it may be sent again although an attempt may have taken effect. */
+  readonly isRepeatable: boolean;
+  /** Present if the response may take any time, as for a lock or a watch. Aborted when the client disconnects. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The response of a node, and the number of attempts that it took. */
+interface ProxiedResponse extends NodeResponse {
+  readonly node: NodeId;
+  readonly attempts: number;
+}
+
+type Failure = RestError | NodeUnreachableError;
+
+/**
+ * Headers that concern only one connection (RFC 9110 §7.6.1), or that the gateway has already acted on. A node's
+ * `www-authenticate` would make browsers ask for a password that the gateway does not use.
+ */
+const localHeaders =
+  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|host|origin|content-length|www-authenticate)$/;
+/** Statuses after which another node may succeed. Client errors and overload are passed on at once. */
+const nodeFailures: readonly number[] = [500, 503, 504];
+const pauseMs = 25;
+const attemptTimeoutMs = 2_000;
+/**
+ * The node's timeout is this many milliseconds shorter than the gateway's. This margin lets the node's response, which
+ * states the exact outcome, arrive before the gateway times out.
+ */
+const responseGraceMs = 250;
+
+/** Passes requests on to the nodes of a directory. */
+export class NodeProxy {
+  /** Requests from clients, retries, and requests that no node has answered. */
+  readonly counters = { reads: 0, writes: 0, retries: 0, failed: 0 };
+  readonly #directory: NodeDirectory;
+  readonly #balancer: NodeBalancer;
+  readonly #samples: ClusterSamples;
+  readonly #budget = new RetryBudget();
+
+  constructor(directory: NodeDirectory, balancer: NodeBalancer, samples: ClusterSamples) {
+    this.#directory = directory;
+    this.#balancer = balancer;
+    this.#samples = samples;
+  }
+
+  /**
+   * Passes a request on to a suitable node, and returns or streams its response.
+   *
+   * @throws {@link RestError} `NO_HEALTHY_NODE` or `NO_LEADER` when no node accepted it in time, or `OUTCOME_UNKNOWN`
+   * when a write may have taken effect.
+   */
+  async pass(request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
+    const proxied = await proxiedOf(request, outgoing);
+    const kind = proxied.kind === 'write' ? 'write' : 'read';
+    const startMs = performance.now();
+    let response: ProxiedResponse | undefined;
+    this.counters[`${kind}s`] += 1;
+    try {
+      response = await this.#retry(proxied);
+      return replyWith(response, outgoing);
+    } finally {
+      if (response === undefined) this.counters.failed += 1;
+      if (proxied.signal === undefined) this.#samples.record(kind, performance.now() - startMs, response);
+    }
+  }
+
+  /** Passes a request on to one node, without retries. `target` replaces its path and query. */
+  async passTo(
+    node: KnownNode,
+    request: HttpRequest,
+    outgoing: ServerResponse,
+    target = request.target,
+  ): Promise<HttpReply> {
+    const proxied = { ...(await proxiedOf(request, outgoing)), target };
+    const response = await send(node, proxied, proxied.timeoutMs);
+    return replyWith({ node: node.id, attempts: 1, ...response }, outgoing);
+  }
+
+  async #retry(request: ProxiedRequest): Promise<ProxiedResponse> {
+    const deadlineMs = performance.now() + request.timeoutMs;
+    const remainingMs = () => deadlineMs - performance.now();
+    let tried: NodeId[] = [];
+    let last: Failure | undefined;
+    let mayHaveWritten = false;
+    this.#budget.request(performance.now());
+    for (let attempts = 1; ; ) {
+      const picked = this.#pick(request, tried);
+      const node = picked && this.#directory.node(picked.id);
+      if (picked !== undefined && node !== undefined) {
+        const timeoutMs = request.isRepeatable ? Math.min(remainingMs(), attemptTimeoutMs) : remainingMs();
+        const { response, error } = await this.#attempt(node, picked, request, timeoutMs);
+        if (response !== undefined && (error === undefined || !nodeFailures.includes(response.status))) {
+          // An error with the effect `none` describes only this attempt. An earlier attempt may have taken effect.
+          if (mayHaveWritten && error !== undefined) throw outcomeUnknown(error);
+          return { node: node.id, attempts, ...response };
+        }
+        last = error;
+        mayHaveWritten ||= request.kind === 'write' && error?.effect !== 'none';
+        if ((mayHaveWritten && !request.isRepeatable) || request.signal?.aborted) break;
+        tried.push(node.id);
+        attempts += 1;
+        this.counters.retries += 1;
+      } else if (last?.retryable === false && last.effect === 'none') break;
+      else tried = [];
+      if (remainingMs() <= 2 * pauseMs) break;
+      if (node === undefined || !this.#budget.tryRetry(performance.now())) await sleep(pauseMs);
+    }
+    throw mayHaveWritten ? outcomeUnknown(last) : notAccepted(request, last);
+  }
+
+  /** Selects a node that was not tried yet. A node without a leader would let the request wait, so it is avoided. */
+  #pick({ kind, target }: ProxiedRequest, tried: readonly NodeId[]): NodePick | undefined {
+    // A follower would forward the write, so the leader saves a hop.
+    const leader = kind === 'write' ? this.#directory.leader() : undefined;
+    if (leader?.healthy && !tried.includes(leader.id)) return { id: leader.id, done: () => {} };
+    const avoided = kind === 'stale read' ? [] : this.#directory.withoutLeader();
+    const picked = this.#balancer.pick(target, [...tried, ...avoided]);
+    // Some reads, such as the status, need no leader.
+    return picked ?? (kind === 'read' ? this.#balancer.pick(target, tried) : undefined);
+  }
+
+  async #attempt(
+    node: KnownNode,
+    picked: NodePick,
+    request: ProxiedRequest,
+    timeoutMs: number,
+  ): Promise<{ readonly response?: NodeResponse; readonly error: Failure | undefined }> {
+    try {
+      const response = await send(node, request, timeoutMs);
+      const { status, body } = response;
+      const error = status < 400 ? undefined : readErrorDocument(status, body.toString('utf8'));
+      // A node that knows no leader or is overloaded does not count as faulty.
+      picked.done(error !== undefined && status === 500 ? 'failure' : 'success');
+      return { response, error };
+    } catch (error) {
+      const isFaulty = error instanceof NodeUnreachableError && request.signal?.aborted !== true;
+      picked.done(isFaulty ? 'failure' : 'success');
+      if (!(error instanceof NodeUnreachableError)) throw error;
+      if (isFaulty) this.#directory.markUnreachable(node, error.message);
+      return { error };
+    }
+  }
+}
+
+async function proxiedOf(request: HttpRequest, outgoing: ServerResponse): Promise<ProxiedRequest> {
+  const { path, target, headers } = request;
+  const method = request.method === 'HEAD' ? 'GET' : request.method;
+  // etcd's API uses POST for everything, and its calls other than those for keys may wait for any time.
+  const isRead = method === 'GET' || (path.endsWith('/kv/range') && path.startsWith('/v3'));
+  const disconnect = path.startsWith('/v3') && !path.includes('/kv/') ? new AbortController() : undefined;
+  if (disconnect !== undefined) outgoing.once('close', () => outgoing.writableFinished || disconnect.abort());
+  const isInSession = path.startsWith('/v1/kv/') && 'synod-session' in headers && 'synod-sequence' in headers;
+  return {
+    method,
+    target,
+    headers: withoutLocal(headers),
+    timeoutMs: readTimeoutMs(request),
+    kind: !isRead ? 'write' : request.query.get('consistency') === 'stale' ? 'stale read' : 'read',
+    isRepeatable: isRead || isInSession || path === '/v1/sessions',
+    signal: disconnect?.signal,
+    allowsStream: true,
+    body: method === 'GET' ? undefined : await request.body(),
+  };
+}
+
+/** Returns the headers that a proxy passes on. */
+export function withoutLocal(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => !localHeaders.test(name)));
+}
+
+async function send(node: KnownNode, request: ProxiedRequest, timeoutMs: number): Promise<NodeResponse> {
+  const wholeMs = Math.max(1, Math.round(timeoutMs));
+  node.picks += 1;
+  node.inFlight += 1;
+  try {
+    return await node.client.send({
+      ...request,
+      headers: { ...request.headers, 'synod-timeout-ms': String(wholeMs) },
+      timeoutMs: request.signal === undefined ? wholeMs + responseGraceMs : undefined,
+    });
+  } finally {
+    node.inFlight -= 1;
+  }
+}
+
+function replyWith(response: ProxiedResponse, outgoing: ServerResponse): HttpReply {
+  const { status, body, stream, node, attempts } = response;
+  const headers = {
+    'synod-node': node,
+    'synod-attempts': String(attempts),
+    ...withoutLocal(response.headers),
+  };
+  if (stream === undefined) return { status, headers, body };
+  outgoing.writeHead(status, headers).flushHeaders();
+  // When either connection closes, the other one is destroyed, so the client notices a truncated response.
+  pipeline(stream, outgoing).catch(() => {});
+  if (outgoing.req.method === 'HEAD') outgoing.end();
+  return 'streamed';
+}
+
+function notAccepted({ kind }: ProxiedRequest, last: Failure | undefined): RestError {
+  // An error such as a full disk tells the user what to do.
+  if (last instanceof RestError && last.code !== 'NO_LEADER' && last.code !== 'TIMED_OUT') return last;
+  const [code, message] =
+    kind === 'write'
+      ? [
+          'NO_LEADER',
+          `no leader accepted this write in time, so it had no effect (${last?.message ?? 'a majority of the nodes may be down'}): try again`,
+        ]
+      : [
+          'NO_HEALTHY_NODE',
+          `no node responded to this read in time (${last?.message ?? 'no node is healthy'}): run synod explain`,
+        ];
+  return new RestError({ code, message, retryable: true, cause: last });
+}
+
+function outcomeUnknown(last: Failure | undefined): RestError {
+  const message =
+    `the write was sent, but its outcome is unknown (${last?.message ?? 'no response'}): ` +
+    'read the key to find out, or send writes in a session, where they can be retried safely';
+  return new RestError({ code: 'OUTCOME_UNKNOWN', message, effect: 'unknown', cause: last });
+}

@@ -1,0 +1,69 @@
+/** Concatenates the recordings of all nodes into one download. */
+import type { ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import type { NodeId } from '@synod/core';
+import { bodyOf, type NodeResponse } from '../client/node-client.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
+import type { HttpReply } from '../http/http-server.js';
+import { RestError, readErrorDocument } from '../rest/rest-errors.js';
+import type { KnownNode } from './node-directory.js';
+import { withoutLocal } from './proxy.js';
+
+/** Time without data after which a node is skipped. It is shorter than the time after which the client gives up. */
+const stallMs = 15_000;
+
+/**
+ * Streams the recordings. The header `synod-missing-nodes` lists the nodes that did not send one, and the trailer
+ * `synod-incomplete-nodes` those that failed while sending. Readers skip a truncated block, so the rest stays usable.
+ *
+ * @throws {@link RestError} when no node sends a recording. It is a node's own error, or `NO_HEALTHY_NODE`.
+ */
+export async function streamRecordings(
+  nodes: readonly Pick<KnownNode, 'id' | 'client'>[],
+  request: HttpRequest,
+  outgoing: ServerResponse,
+): Promise<HttpReply> {
+  // Allow the nodes only half of the client's timeout, so that the client still gets a response if one node hangs.
+  const timeoutMs = Math.ceil(readTimeoutMs(request) / 2);
+  const headers = { ...withoutLocal(request.headers), 'synod-timeout-ms': String(timeoutMs) };
+  const download = {
+    method: 'GET',
+    target: request.target,
+    headers,
+    timeoutMs: timeoutMs + 1_000,
+    allowsStream: true,
+  };
+  const all = await Promise.all(nodes.map(({ client }) => client.send(download).catch(() => undefined)));
+  const responses = new Map(nodes.flatMap(({ id }, at) => (all[at]?.status === 200 ? [[id, all[at]]] : [])));
+  if (responses.size === 0) {
+    const refusal = all.find((response) => response !== undefined);
+    const message = 'no node responds: copy the files from the --record directories instead';
+    throw (
+      (refusal && readErrorDocument(refusal.status, refusal.body.toString('utf8'))) ??
+      new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true })
+    );
+  }
+  outgoing.writeHead(200, {
+    'content-type': 'application/octet-stream',
+    'cache-control': 'no-store',
+    'synod-missing-nodes': nodes.flatMap(({ id }) => (responses.has(id) ? [] : [id])).join(),
+  });
+  await pipeline(concatenate(responses, outgoing), outgoing).catch(() => undefined);
+  for (const { stream } of responses.values()) stream?.destroy();
+  return 'streamed';
+}
+
+async function* concatenate(
+  responses: ReadonlyMap<NodeId, NodeResponse>,
+  outgoing: ServerResponse,
+): AsyncGenerator<Uint8Array> {
+  const incomplete: NodeId[] = [];
+  for (const [id, response] of responses) {
+    try {
+      yield* bodyOf(response, stallMs);
+    } catch {
+      incomplete.push(id);
+    }
+  }
+  outgoing.addTrailers({ 'synod-incomplete-nodes': incomplete.join() });
+}
