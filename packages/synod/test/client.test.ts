@@ -1,15 +1,16 @@
 /** Clients that are not nodes: commands and views over WebSocket, also after interruptions. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { reservePorts } from '@synod/testing/processes';
 import { Packr } from 'msgpackr';
 import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { connect } from '../src/client.js';
-import { machine, open } from '../src/index.js';
+import { type EventLog, machine, open } from '../src/index.js';
 import { encode } from '../src/state/codec.js';
 
 const config = machine({
@@ -205,6 +206,130 @@ it('idle connections are limited, and do not keep the node from closing', async 
   await once(idle, 'connect');
   await expect(rawSocket()).rejects.toThrow();
   await Promise.all([node.close(), once(idle, 'close')]);
+});
+
+const positive = (value: unknown) =>
+  Promise.resolve(
+    typeof value === 'number' && value >= 0 ? { value } : { issues: [{ message: 'negative' }] },
+  );
+const schema = { '~standard': { version: 1, vendor: 'test', validate: positive } } as const;
+const numbers = machine({
+  initial: { log: { next: 0, events: new Map() } as EventLog<number> },
+  commands: {
+    append: ({ log }, number: number) => void log.events.set(log.next++, number),
+    hang: (_, text: string) => text.length,
+  },
+  schemas: {
+    append: schema,
+    hang: {
+      '~standard': { version: 1, vendor: 'test', validate: () => new Promise<never>(() => undefined) },
+    },
+  },
+  views: { log: (state) => state.log, at: (state, position: number) => state.log.events.get(position) },
+  viewSchemas: { at: schema },
+});
+const offer = { commands: ['append', 'hang'], views: ['log', 'at'] } as const;
+const openNumbers = () => open({ machine: numbers, id: 'n1', directory, serve: { port, ...offer } });
+
+function numbersClient(Socket: typeof WebSocket = WebSocket, path = '') {
+  const client = connect<typeof numbers>(`ws://127.0.0.1:${port}${path}`, { WebSocket: Socket });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+it('many calls keep their order, and a consumer gets each event once, through lost connections', async () => {
+  await using _node = await openNumbers();
+  const client = numbersClient(LosingSocket as typeof WebSocket);
+  const all = Array.from({ length: 1500 }, (_, number) => number);
+  const calls = Promise.all(all.map((number) => client.commands.append(number, { timeoutMs: 60_000 })));
+  const seen: number[] = [];
+  for await (const { position, event } of client.events('log', { from: 0 })) {
+    if (position % 600 === 1) LosingSocket.isLosing = true;
+    if (seen.push(event) === all.length) break;
+  }
+  await calls;
+  expect(seen).toEqual(all);
+  LosingSocket.isLosing = false;
+});
+
+it('views are read and watched with validated inputs', async () => {
+  await using node = await openNumbers();
+  const client = numbersClient();
+  const values = [0, 1].map((input) => client.watch('at', { input }));
+  await node.commands.append(7);
+  expect(await Promise.all(values.map(async (each) => (await each.next()).value))).toEqual([7, undefined]);
+  const value = await client.read('at', { input: 0 });
+  expectTypeOf(value).toEqualTypeOf<number | undefined>();
+  expect(value).toBe(7);
+  // @ts-expect-error The input is required.
+  await expect(client.read('at')).rejects.toMatchObject({ code: 'INVALID_INPUT', effect: 'none' });
+  await expect(client.events('at', { input: 0, from: 0 }).next()).rejects.toThrow(/must have the form/);
+});
+
+it('a watch outlasts the slow timers of a background tab, and throws when no node confirms it', async () => {
+  const node = await openNumbers();
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  let connections = 0;
+  class CountedSocket extends WebSocket {
+    readonly number = ++connections;
+  }
+  const client = numbersClient(CountedSocket as typeof WebSocket);
+  const values = client.watch('at', { input: 0 });
+  await values.next();
+  for (let minute = 0; minute < 10; minute++) {
+    vi.setSystemTime(Date.now() + 60_000);
+    vi.advanceTimersByTime(2000);
+    await client.read('log');
+  }
+  await node.commands.append(7);
+  expect([(await values.next()).value, connections]).toEqual([7, 1]);
+  await node.close();
+  vi.advanceTimersByTime(10_000);
+  const end = values.next().catch(({ code }) => code);
+  await expect.poll(() => [vi.advanceTimersByTime(2000), Promise.race([end, 'open'])][1]).toBe('STALE');
+});
+
+it('the large inputs and slow validations of one client do not hold up another', async () => {
+  await using _node = await openNumbers();
+  const socket = await rawSocket();
+  for (let number = 1; number <= 16; number++)
+    socket.send(encode([number, 'call', 'hang', 'x'.repeat(1.9e6), undefined, 60_000]));
+  expect(String(await once(socket, 'message'))).toContain('OVERLOADED');
+  await numbersClient().commands.append(1);
+});
+
+it('a page with large cookies connects', async () => {
+  await using _node = await openNumbers();
+  await once(new WebSocket(`ws://127.0.0.1:${port}`, { headers: { cookie: 'a'.repeat(100_000) } }), 'open');
+});
+
+// Only Linux has further loopback addresses by default.
+it.runIf(process.platform === 'linux')('one address cannot take all connections', async () => {
+  await using _node = await open({
+    machine: numbers,
+    id: 'n1',
+    directory,
+    serve: { port, ...offer, connectionsMax: 2 },
+  });
+  for (let count = 0; count < 2; count++)
+    await once(new WebSocket(`ws://127.0.0.1:${port}`, { localAddress: '127.0.0.2' }), 'open');
+  await numbersClient().commands.append(1);
+});
+
+it("clients connect under a path of the application's server, beside its own routes and WebSockets", async () => {
+  const server = createServer((_, response) => response.end('page')).listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close().closeAllConnections());
+  new WebSocketServer({ server }).on('connection', (socket) => socket.close(4000));
+  await using _node = await open({
+    machine: numbers,
+    id: 'n1',
+    directory,
+    serve: { server, path: '/state', ...offer },
+  });
+  await numbersClient(WebSocket, '/state').commands.append(1);
+  expect(await (await fetch(`http://127.0.0.1:${port}/state`)).text()).toBe('page');
+  expect((await once(new WebSocket(`ws://127.0.0.1:${port}/chat`), 'close'))[0]).toBe(4000);
 });
 
 /** Loses the connection once, after a call was sent and before its answer arrives. */
