@@ -103,6 +103,9 @@ importers:
       '@synod/kv':
         specifier: workspace:^
         version: link:../../packages/kv
+      '@synod/node':
+        specifier: workspace:^
+        version: link:../../packages/node
       '@synod/paxos':
         specifier: workspace:^
         version: link:../../packages/paxos
@@ -265,6 +268,9 @@ importers:
       '@synod/kv':
         specifier: workspace:*
         version: link:../packages/kv
+      '@synod/node':
+        specifier: workspace:*
+        version: link:../packages/node
       '@synod/paxos':
         specifier: workspace:*
         version: link:../packages/paxos
@@ -334,6 +340,9 @@ importers:
       '@synod/kv':
         specifier: workspace:^
         version: link:../kv
+      '@synod/node':
+        specifier: workspace:^
+        version: link:../node
       '@synod/paxos':
         specifier: workspace:^
         version: link:../paxos
@@ -391,6 +400,31 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+
+  packages/node:
+    dependencies:
+      '@synod/core':
+        specifier: workspace:^
+        version: link:../core
+      '@synod/paxos':
+        specifier: workspace:^
+        version: link:../paxos
+      '@synod/raft':
+        specifier: workspace:^
+        version: link:../raft
+      '@synod/replica':
+        specifier: workspace:^
+        version: link:../replica
+      '@synod/storage-wal':
+        specifier: workspace:^
+        version: link:../storage-wal
+      '@synod/transport-ws':
+        specifier: workspace:^
+        version: link:../transport-ws
+    devDependencies:
+      '@synod/testing':
+        specifier: workspace:^
+        version: link:../testing
 
   packages/paxos:
     dependencies:
@@ -474,6 +508,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/node':
+        specifier: workspace:^
+        version: link:../node
       '@synod/paxos':
         specifier: workspace:^
         version: link:../paxos

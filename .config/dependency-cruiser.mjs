@@ -6,7 +6,7 @@ import { root, workspaces } from './pm.mjs';
 
 const ground = ['core', 'integrity', 'balancer', 'linearizability'];
 /** Libraries that may import packages of the middle layer, as programs do. */
-const composing = ['etcd-server', 'simulator', 'synod', 'telemetry'];
+const composing = ['etcd-server', 'node', 'simulator', 'synod', 'telemetry'];
 const libraries = workspaces().filter(({ directory }) => directory.startsWith('packages/'));
 const tests = ['[.]test[.]tsx?$', '^(packages|apps)/[^/]+/test/', '^docs/'];
 const entryPoints = libraries.flatMap(({ directory, manifest }) =>

@@ -129,14 +129,21 @@ export interface HostEvent {
  */
 export type HostEventListener = (event: HostEvent) => void;
 
-/** Passes events to listeners. Errors thrown by listeners do not affect the replica. */
-export class EventStream {
+type Listener<Event> = (event: Omit<HostEvent, 'event'> & { readonly event: Event }) => void;
+
+/**
+ * Passes events to listeners. Errors thrown by listeners do not affect the replica.
+ *
+ * @internal
+ */
+export class EventStream<Event = HostEvent['event']> {
   readonly #node: NodeId;
   readonly #clock: Clock;
-  readonly #listeners = new Set<HostEventListener>();
+  readonly #listeners = new Set<Listener<Event>>();
   /** Listeners whose errors were already reported. */
-  readonly #reported = new WeakSet<HostEventListener>();
+  readonly #reported = new WeakSet<Listener<Event>>();
 
+  /** Creates the stream of one node. */
   constructor(node: NodeId, clock: Clock) {
     this.#node = node;
     this.#clock = clock;
@@ -148,10 +155,10 @@ export class EventStream {
   }
 
   /** Subscribes to all events, or to those of one group. */
-  subscribe(listener: HostEventListener, group?: GroupId): () => void {
+  subscribe(listener: Listener<Event>, group?: GroupId): () => void {
     parseFunction(listener, 'listener');
     // Create a new function for each subscription, so that the same listener can subscribe twice.
-    const own: HostEventListener = (event) =>
+    const own: Listener<Event> = (event) =>
       group === undefined || event.group === group ? listener(event) : undefined;
     this.#listeners.add(own);
     return () => {
@@ -159,7 +166,8 @@ export class EventStream {
     };
   }
 
-  emit(group: GroupId | undefined, event: EngineEvent | RuntimeEvent): void {
+  /** Passes an event to all listeners. */
+  emit(group: GroupId | undefined, event: Event): void {
     if (this.#listeners.size === 0) return;
     const stamped = { atMs: this.#clock.now(), node: this.#node, group, event };
     for (const listener of this.#listeners) {
@@ -173,7 +181,7 @@ export class EventStream {
   /**
    * Emits a warning for the first error of each listener. Throwing the error in the event loop would end the process.
    */
-  #report(listener: HostEventListener, error: unknown): void {
+  #report(listener: Listener<Event>, error: unknown): void {
     if (this.#reported.has(listener)) return;
     this.#reported.add(listener);
     process.emitWarning(`an event listener of ${this.#node} threw; its later errors are not reported`, {

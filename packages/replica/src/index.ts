@@ -25,7 +25,7 @@ export {
   TimedOutError,
   UnsupportedError,
 } from './errors.js';
-export type { HostEvent, HostEventListener, RuntimeEvent } from './events.js';
+export { EventStream, type HostEvent, type HostEventListener, type RuntimeEvent } from './events.js';
 export type {
   Applied,
   BoundedAnswer,

@@ -14,7 +14,7 @@
  *   },
  * });
  * const peers = { n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000', n3: 'ws://10.0.0.3:7000' };
- * const node = await open({ machine: counter, id: 'n1', directory: 'data', peers });
+ * const node = await open({ machine: counter, id: 'n1', directory: 'data', peers, token });
  * await node.commands.add(5); // 5
  * await node.read((state) => state.total); // 5
  * ```
@@ -22,6 +22,7 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
 export type { ServeOptions } from './clients/client-server.js';
 export {
   CallTimeoutError,
@@ -49,15 +50,7 @@ export {
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
-export type {
-  ClusterMember,
-  EventOptions,
-  MemberOptions,
-  Members,
-  Node,
-  ReadOptions,
-  WatchOptions,
-} from './node/node.js';
-export { type OpenOptions, open } from './open.js';
+export type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './node/node.js';
+export { type OpenOptions, open, type Timing } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';

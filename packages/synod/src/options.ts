@@ -87,18 +87,3 @@ export function parsePosition(from: number): number {
 export function parseEngine(engine: unknown = 'raft'): EngineKind {
   return parseChoice(engine, 'engine', ['raft', 'paxos']);
 }
-
-/** Checks the address of a node, and returns its parts. */
-export function parseAddress(
-  address: unknown,
-  subject: string,
-): { readonly host: string; readonly port: number } {
-  if (typeof address !== 'string' || !/^wss?:\/\/[^/\\?#@\s]+\/?$/.test(address) || !URL.canParse(address))
-    throw new InvalidArgumentError(
-      `${subject} is ${describeValue(address)}: it must have the form ws://host:port`,
-    );
-  const { hostname, port, protocol } = new URL(address);
-  // IPv6 addresses are in brackets in a URL.
-  const host = hostname.replace(/^\[|\]$/g, '');
-  return { host, port: port === '' ? (protocol === 'wss:' ? 443 : 80) : Number(port) };
-}

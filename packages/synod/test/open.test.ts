@@ -64,7 +64,7 @@ it('nodes restart without any address, also after wrong addresses were refused',
     await using first = await openNode('n1', { peers: { n1, n2 } });
     await using second = await openNode('n2', { peers: { n1, n2 } });
     await second.commands.acquire(request);
-    for (const address of ['ws://host:70000', 'ws://host/path'])
+    for (const address of ['ws://host:70000', 'ws://host/?query'])
       await expect(first.members.add('n3', address)).rejects.toThrow(/must have the form/);
   }
   await expect(
@@ -95,7 +95,7 @@ it('a node that is refused, waits or has failed emits a warning', async () => {
   await using _first = await open({ ...options('n1'), peers: { n1, n2 } });
   await warned(/cannot work together.*token/);
   vi.advanceTimersByTime(5000);
-  await warned(/n1 cannot answer calls: .*Start the other nodes/);
+  await warned(/n1 has no leader: .*Start the other nodes/);
   const alone = await open(options('n3'));
   await alone.commands.acquire(request);
   await alone.close();

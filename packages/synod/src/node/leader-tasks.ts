@@ -58,10 +58,10 @@ export class LeaderTasks {
     this.changed();
   }
 
-  /** Proposes a request. Rejects with a SynodError if it is refused. */
-  propose(request: Uint8Array): Promise<unknown> {
-    if (this.#isMigrating) return Promise.reject(migrating);
-    return this.#replica.propose(stampRequest(this.#time.stamp(), request));
+  /** Returns a request as it is proposed. Throws a SynodError if it is refused. */
+  prepare(request: Uint8Array): Uint8Array {
+    if (this.#isMigrating) throw migrating;
+    return stampRequest(this.#time.stamp(), request);
   }
 
   /** Must be called when a command was applied or a snapshot restored. */
@@ -132,8 +132,8 @@ export class LeaderTasks {
     return Math.min(this.#machine.versionOf(members.map(({ id }) => id)), this.#machine.state.newestVersion);
   }
 
-  #submit(request: LogRequest): Promise<unknown> {
-    return this.propose(encodeRequest(request));
+  async #submit(request: LogRequest): Promise<unknown> {
+    return await this.#replica.propose(this.prepare(encodeRequest(request)));
   }
 }
 

@@ -1,7 +1,7 @@
 /** Reads, watches and event streams of one node. */
 import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodError } from '@synod/core';
 import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/internal';
-import { AbortedError, type Replica } from '@synod/replica';
+import type { ClusterNode } from '@synod/node';
 import { StaleError } from '../errors.js';
 import { type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -16,8 +16,6 @@ import {
 import type { EventOptions, ReadOptions, WatchOptions } from './node.js';
 import { type Pace, Queries, Query, type Selected } from './query.js';
 
-/** Time between two attempts to read while there is no leader, in milliseconds. */
-const readAgainMs = 25;
 /**
  * A watch checks this many times per `staleMs` that the state is fresh. The state can be two such periods old when a
  * check begins, and the rest of `staleMs` is the time limit of the check.
@@ -27,7 +25,7 @@ const checksPerStaleMs = 10;
 /** Implements `Node.read`, `Node.watch` and `Node.events`. */
 export class Reads {
   readonly #state: MachineState;
-  readonly #running: () => Replica<unknown>;
+  readonly #running: () => ClusterNode<unknown>;
   readonly #clock: Clock;
   readonly #defer: Defer;
   readonly #queries: Queries;
@@ -38,10 +36,10 @@ export class Reads {
   #failure: SynodError | undefined;
   #isClosed = false;
 
-  /** @param running - Returns the replica. Throws if the node is closed or has failed. */
+  /** @param running - Returns the node. Throws if it is closed or has failed. */
   constructor(
     state: MachineState,
-    running: () => Replica<unknown>,
+    running: () => ClusterNode<unknown>,
     { clock, defer }: { readonly clock: Clock; readonly defer: Defer },
   ) {
     this.#state = state;
@@ -184,8 +182,8 @@ export class Reads {
     const timeoutMs = isLimited ? staleMs - 2 * periodMs : callTimeoutMs;
     const outcome = await this.#read(run, periodMs, timeoutMs, signal).catch((cause: unknown) => {
       if (this.#isClosed || signal?.aborted === true) return undefined;
-      if (!isPassing(cause) && !(isSynodError(cause) && cause.code === 'TIMED_OUT')) throw cause;
-      if (isLimited) throw new StaleError(staleMs, this.#running().status().explanation, cause);
+      if (!isSynodError(cause) || cause.code !== 'TIMED_OUT') throw cause;
+      if (isLimited) throw new StaleError(staleMs, this.#running().replica.status().explanation, cause);
       return undefined;
     });
     return outcome?.();
@@ -224,22 +222,15 @@ export class Reads {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<() => Value> {
-    const clock = this.#clock;
-    const endMs = clock.now() + timeoutMs;
+    const node = this.#running();
     const run = () => outcomeOf(query);
-    for (;;) {
-      const leftMs = Math.max(1, Math.ceil(endMs - clock.now()));
-      const limits = { timeoutMs: leftMs, ...(signal === undefined ? {} : { signal }) };
-      try {
-        const replica = this.#running();
-        if (signal?.aborted === true) throw new AbortedError('the read', signal.reason);
-        if (staleMs === 0) return await replica.read(run, limits);
-        return (await replica.readBounded(run, { ...limits, maxStalenessMs: staleMs })).value;
-      } catch (error) {
-        if (!isPassing(error) || clock.now() + readAgainMs >= endMs) throw error;
-        await new Promise<void>((resolve) => void clock.after(readAgainMs, resolve));
-      }
-    }
+    const abort = signal === undefined ? {} : { signal };
+    const attempt = async (leftMs: number) =>
+      staleMs === 0
+        ? await node.replica.read(run, { timeoutMs: leftMs, ...abort })
+        : (await node.replica.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, ...abort }))
+            .value;
+    return await node.retry(attempt, { timeoutMs, ...abort });
   }
 }
 
@@ -252,9 +243,4 @@ function outcomeOf<Value>(query: () => Value): () => Value {
       throw error;
     };
   }
-}
-
-/** Returns whether an error is transient, such as the absence of a leader. */
-function isPassing(error: unknown): boolean {
-  return isSynodError(error) && error.retryable && !['OVERLOADED', 'TIMED_OUT'].includes(error.code);
 }

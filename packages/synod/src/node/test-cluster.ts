@@ -3,7 +3,7 @@
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseInteger, parseKnown } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { systemClock, systemDefer } from '@synod/replica';
+import { memoryPlatform } from '@synod/node';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { parseEngine } from '../options.js';
 import { MachineNode } from './machine-node.js';
@@ -70,7 +70,7 @@ export interface TestCluster<State, Commands> {
 
 /**
  * Opens a cluster in this process, for tests. It resolves when there is a leader, which takes some milliseconds.
- * Elections after a failure take about a tenth of the usual time.
+ * Elections after a failure take at most about 100 ms.
  *
  * @param options - Number of nodes, and engine.
  * @throws InvalidArgumentError when an option is out of range.
@@ -92,10 +92,10 @@ export async function openCluster<State, Commands>(
   return cluster;
 }
 
-/** Length of a tick in milliseconds, a tenth of the default. */
-const tickMs = 5;
-/** Number of commands between two snapshots. It is small, so that tests also exercise restoring snapshots. */
-const snapshotEntries = 100;
+/** The election timeout is 50 ms. */
+const timing = { tickMs: 5 };
+/** Snapshots are frequent, so that tests also exercise restoring them. */
+const snapshots = { snapshotEntries: 100, retainedEntries: 10 };
 
 class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   readonly #machine: Machine<State, Commands>;
@@ -106,7 +106,6 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   /** Number of storages so far. */
   #disks = 0;
   readonly #nodes = new Map<NodeId, MachineNode<State, Commands>>();
-  #starts = 0;
 
   constructor(machine: Machine<State, Commands>, size: number, engine: EngineKind) {
     this.#machine = machine;
@@ -124,10 +123,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   }
 
   async open(): Promise<void> {
-    const nodes = await Promise.all(this.#ids.map((id) => this.#start(id)));
-    // Without this, the first election would start only after an election timeout.
-    nodes[0]?.campaign();
-    await Promise.all(nodes.map((node) => node.ready()));
+    await Promise.all(this.#ids.map((id) => this.#start(id).then(({ ready }) => ready())));
   }
 
   node(id: NodeId): Node<State, Commands> {
@@ -149,7 +145,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
       throw new InvalidArgumentError(`${id} cannot be started: pass the id of a stopped node`);
     this.#storages.set(id, storage.reopen());
     // The cast is needed because all nodes are kept in one list, although their machine versions have different types.
-    const started: unknown = await this.#start(id, machine as Machine<State, Commands> | undefined);
+    const started: unknown = (await this.#start(id, machine as Machine<State, Commands> | undefined)).node;
     return started as Node<NewState, NewCommands>;
   }
 
@@ -158,7 +154,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     const [member] = this.nodes;
     if (member === undefined) throw new InvalidArgumentError('no node is running: start one first');
     this.#addDisk(id);
-    const node = await this.#start(id);
+    const { node } = await this.#start(id);
     await member.members.add(id);
     return node;
   }
@@ -187,27 +183,25 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     return this.close();
   }
 
-  async #start(id: NodeId, machine = this.#machine): Promise<MachineNode<State, Commands>> {
+  async #start(id: NodeId, machine = this.#machine) {
     const storage = this.#storages.get(id);
     if (storage === undefined) throw new InvalidArgumentError(`there is no node ${id}`);
     const node = new MachineNode({
-      id,
       machine: parseMachine(machine),
-      founders: this.#ids,
-      engine: this.#engine,
-      storage,
-      transport: this.#network.transport(id),
-      clock: systemClock,
-      defer: systemDefer,
       timeOfDay: Date.now,
-      token: `${id}/${++this.#starts}`,
       isChecked: true,
-      tickMs,
-      snapshotEntries,
+      node: {
+        id,
+        platform: memoryPlatform(id, this.#network, storage),
+        founders: this.#ids,
+        engine: this.#engine,
+        timing,
+        snapshots,
+      },
     });
-    await node.open();
+    const opened = await node.open();
     this.#nodes.set(id, node);
-    return node;
+    return { node, ready: () => opened.ready() };
   }
 
   #addDisk(id: NodeId): void {

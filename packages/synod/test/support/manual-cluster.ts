@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EngineKind } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { systemDefer } from '@synod/replica';
+import { memoryPlatform } from '@synod/node';
 import { onTestFinished } from 'vitest';
 import type { Machine } from '../../src/index.js';
 import { MachineNode } from '../../src/node/machine-node.js';
@@ -17,17 +17,10 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
         storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${storages.size + 1}`.padStart(32, '0'));
       storages.set(id, storage);
       const node = new MachineNode({
-        id,
         machine,
-        founders,
-        engine,
-        storage,
-        clock,
-        transport: network.transport(id),
-        defer: systemDefer,
         timeOfDay: () => 1e12 + clock.now(),
-        token: crypto.randomUUID(),
         isChecked: true,
+        node: { id, founders, engine, platform: { ...memoryPlatform(id, network, storage), clock } },
       });
       await node.open();
       onTestFinished(() => node.stop());

@@ -1,0 +1,32 @@
+/**
+ * One node of a cluster, around any state machine. {@link openNode} puts engine, log and transport together, and adds
+ * what every product needs: joining, member changes, addresses, forwarding to the leader, early elections and draining.
+ * All I/O goes through a {@link Platform}, which is real (`@synod/node/system`), in memory or simulated.
+ *
+ * @mergeModuleWith <project>
+ * @packageDocumentation
+ */
+export type { CloseOptions, ClusterNode, NodeState, NodeStatus, SubmitOptions } from './cluster-node.js';
+export { type EngineChoice, formatTerm, withEngine } from './engines.js';
+export { type KnownMembers, type NodeUrls, parseAddress, type SavedMembers } from './members/addresses.js';
+export {
+  type ClusterMember,
+  isMemberList,
+  type JoinRequest,
+  type MemberList,
+  type MemberRequest,
+  parseMemberRequest,
+} from './members/member-request.js';
+export type { MemberOptions, MemberService } from './members/member-service.js';
+export {
+  type NodeEvent,
+  type NodeOptions,
+  type NodeTiming,
+  type SnapshotPolicy,
+  snapshotDefaults,
+  timingDefaults,
+} from './node-options.js';
+export { openNode, PeersMismatchError } from './open-node.js';
+export type { PeerCallHandler, PeerCalls } from './peer-calls.js';
+export { memoryPlatform, type PeerNetwork, type Platform, type PlatformEvent } from './platform.js';
+export type { WaitingEvent } from './waiting-report.js';

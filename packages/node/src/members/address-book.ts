@@ -1,0 +1,167 @@
+/**
+ * Addresses of the nodes. Once the members have changed, the log contains the addresses of all members. A node also
+ * saves them beside the log, because it may stop before it has received that entry. Configured addresses have
+ * precedence, so that an operator can move a node.
+ */
+import type { EngineKind, LogIndex, Membership, NodeId, PeerAddress } from '@synod/core';
+import type { NodeOptions } from '../node-options.js';
+import type { Platform } from '../platform.js';
+import {
+  type KnownMembers,
+  memberFields,
+  type NodeUrls,
+  readAddress,
+  type SavedMembers,
+  writeAddress,
+} from './addresses.js';
+
+/** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
+const removalDelayMs = 5000;
+
+/** Addresses of all nodes that this one knows. Keeps the transport connected to the members. */
+export class AddressBook {
+  readonly #id: NodeId;
+  readonly #engine: EngineKind;
+  readonly #platform: Platform;
+  readonly #configured: ReadonlyMap<NodeId, NodeUrls>;
+  /** `ws:` or `wss:`. Addresses with the other scheme date from before TLS was enabled or disabled. */
+  readonly #scheme: string | undefined;
+  #membership: Membership | undefined;
+  #index: LogIndex = 0;
+  /** Members that were saved before the last restart, given for the first start, or received at the join. */
+  #known: KnownMembers;
+  #connected: readonly PeerAddress[] = [];
+  /** Cancels the disconnection of removed members. */
+  #cancel: (() => void) | undefined;
+  /** Set once saving is allowed. */
+  #founders: readonly NodeId[] | undefined;
+  #savedText: string;
+  #saving = Promise.resolve();
+  #isClosed = false;
+
+  constructor({ id, addresses = {}, initialMembers, platform }: NodeOptions<unknown>, engine: EngineKind) {
+    const { network } = platform;
+    this.#id = id;
+    this.#engine = engine;
+    this.#platform = platform;
+    this.#configured = new Map(Object.entries(addresses));
+    this.#scheme = (addresses[id]?.peer ?? network?.address)?.split('//')[0];
+    this.#known = network?.savedMembers ?? initialMembers ?? { index: 0, members: [] };
+    this.#savedText = JSON.stringify(network?.savedMembers) ?? '';
+    this.#update();
+  }
+
+  /** The addresses under which others reach this node. */
+  get own(): NodeUrls {
+    const { network } = this.#platform;
+    return { ...(network === undefined ? {} : { peer: network.address }), ...this.of(this.#id) };
+  }
+
+  /** Log index of the newest membership that was learned from another source than the log. */
+  get knownIndex(): LogIndex {
+    return this.#known.index;
+  }
+
+  /** Whether the cluster has other addresses of this node than the configured ones, and so cannot reach it. */
+  get hasMoved(): boolean {
+    const [learned, own] = [this.#learned(this.#id), this.of(this.#id)];
+    return learned.peer !== undefined && writeAddress(learned) !== writeAddress(own);
+  }
+
+  /** Returns the addresses of a node. */
+  of(id: NodeId): NodeUrls {
+    return { ...this.#learned(id), ...this.#configured.get(id) };
+  }
+
+  /**
+   * Returns the peers to connect to: the members in the log, including voters that are leaving. While the log is out of
+   * date or does not list this node, also the nodes that are known from other sources.
+   */
+  others(): readonly { readonly id: NodeId; readonly address: string | undefined }[] {
+    const { members = [], outgoingVoters = [] } = this.#membership ?? {};
+    const ids = [...members.map(({ id }) => id), ...outgoingVoters];
+    const isMember = ids.includes(this.#id);
+    if (!isMember) ids.push(...this.#configured.keys());
+    if (!isMember || !this.#isLogNewest) ids.push(...this.#known.members.map(({ id }) => id));
+    return [...new Set(ids)].filter((id) => id !== this.#id).map((id) => ({ id, address: this.of(id).peer }));
+  }
+
+  /** Connects to the members that a join request has returned. */
+  receive(known: KnownMembers): void {
+    this.#known = known;
+    this.#update();
+  }
+
+  /** Connects to the members in the log, and disconnects removed ones after a delay. */
+  setMembership(membership: Membership, index: LogIndex): void {
+    this.#membership = membership;
+    this.#index = index;
+    this.#update();
+  }
+
+  /** Saves the members now and after each change. */
+  startSaving(founders: readonly NodeId[]): void {
+    this.#founders = founders;
+    this.#save();
+  }
+
+  /** Stops the timer, and resolves when no write is in progress. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancel?.();
+    return this.#saving;
+  }
+
+  get #isLogNewest(): boolean {
+    return this.#index >= this.#known.index;
+  }
+
+  #learned(id: NodeId): NodeUrls {
+    const logged = readAddress(this.#membership?.members.find((member) => member.id === id)?.address);
+    const member = this.#known.members.find((each) => each.id === id);
+    const known = readAddress(`${member?.address} ${member?.clientUrl}`);
+    const [older, newer] = (this.#isLogNewest ? [known, logged] : [logged, known]).map(({ peer, ...rest }) =>
+      peer?.startsWith(this.#scheme ?? '') === true ? { peer, ...rest } : rest,
+    );
+    return { ...older, ...newer };
+  }
+
+  #update(): void {
+    const { network, clock } = this.#platform;
+    if (network === undefined || this.#isClosed) return;
+    const peers = this.others().flatMap(({ id, address }) =>
+      address === undefined ? [] : [{ id, address }],
+    );
+    const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));
+    const connect = (connected: readonly PeerAddress[]) => {
+      this.#connected = connected;
+      network.updatePeers(connected);
+    };
+    connect([...peers, ...leaving]);
+    this.#cancel?.();
+    this.#cancel = leaving.length === 0 ? undefined : clock.after(removalDelayMs, () => connect(peers));
+    this.#save();
+  }
+
+  /** Saves in the background. A failed write does not affect the running node, and is repeated at the next change. */
+  #save(): void {
+    const { network, transport } = this.#platform;
+    if (network === undefined || this.#founders === undefined || this.#isClosed) return;
+    const saved: SavedMembers = {
+      id: this.#id,
+      cluster: transport.clusterId ?? '',
+      engine: this.#engine,
+      founders: this.#founders,
+      index: Math.max(this.#index, this.#known.index),
+      members: [{ id: this.#id }, ...this.others()].map(({ id }) => ({ id, ...memberFields(this.of(id)) })),
+    };
+    const text = JSON.stringify(saved);
+    if (text === this.#savedText) return;
+    this.#savedText = text;
+    this.#saving = this.#saving
+      .then(() => network.saveMembers(saved))
+      .catch(() => {
+        this.#savedText = '';
+      });
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * Joins a running cluster. The new node sends a request to the peer address of any member, and is added as a learner.
+ * The platform delivers the request, and checks that its sender has the cluster's credentials.
+ */
+import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
+import { describeThrown, parseArray, parseNodeId } from '@synod/core/internal';
+import type { ClusterNode } from '../cluster-node.js';
+import type { NodeOptions } from '../node-options.js';
+import type { NodeUrls } from './addresses.js';
+import type { JoinRequest, MemberList } from './member-request.js';
+
+/** Time for which a node tries to reach the member, in milliseconds. */
+const joinMs = 15_000;
+/** Time between two attempts, in milliseconds. */
+const againMs = 250;
+/** Time in which a member must add a node, in milliseconds. */
+const addMs = 3000;
+
+/**
+ * Sends the request until the member named in `join` answers it.
+ *
+ * @throws SynodError when there is no answer in time, or the cluster refuses the node.
+ */
+export async function joinCluster(
+  { id, join = '', platform }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'platform'>,
+  engine: EngineKind,
+  urls: NodeUrls,
+): Promise<MemberList> {
+  const { network, storage, transport, clock } = platform;
+  if (network === undefined)
+    throw new InvalidArgumentError(
+      'join needs a platform with addresses: pass founders, and call members.add',
+    );
+  const { own: incarnation, identity } = storage.incarnations;
+  const cluster = transport.clusterId ?? '';
+  const request = {
+    type: 'join',
+    id,
+    incarnation,
+    urls,
+    cluster,
+    engine,
+    founders: identity?.founders,
+  } as const;
+  for (const endMs = clock.now() + joinMs; ; ) {
+    try {
+      return await network.askToJoin(join, request);
+    } catch (error) {
+      // Joining is idempotent, so it is also repeated after an unknown outcome, and when another node joined meanwhile.
+      if (isSynodError(error) && !error.retryable && error.effect === 'none' && error.code !== 'CONFLICT')
+        throw error;
+      if (clock.now() + againMs > endMs)
+        throw new SynodError({
+          code: 'JOIN_FAILED',
+          message: `${id} cannot join at ${join}: ${describeThrown(error)}. Set join to the address of a running member`,
+          retryable: true,
+        });
+    }
+    await new Promise<void>((resolve) => void clock.after(againMs, resolve));
+  }
+}
+
+/**
+ * Answers a request on a member.
+ *
+ * @param request - From the network, so its fields are checked.
+ * @param needsAdd - Whether only members are accepted.
+ */
+export async function answerJoin(
+  { members, platform }: Pick<ClusterNode<unknown>, 'members' | 'platform'>,
+  request: JoinRequest,
+  needsAdd: boolean,
+): Promise<MemberList> {
+  const known = members.known();
+  if (request.type !== 'join') return known;
+  const { id, urls, cluster, engine, incarnation, founders = known.founders } = request;
+  parseNodeId(id, 'id');
+  if (cluster !== known.cluster)
+    throw refused('WRONG_CLUSTER', `this is a member of the cluster ${known.cluster}, not of ${cluster}`);
+  if (engine !== known.engine)
+    throw refused(
+      'WRONG_ENGINE',
+      `the cluster uses ${known.engine}, not ${engine}: set engine to "${known.engine}"`,
+    );
+  const [theirs, ours] = [parseArray(founders, 'founders'), known.founders].map((ids) =>
+    [...ids].sort().join(', '),
+  );
+  if (theirs !== ours)
+    throw refused(
+      'IDENTITY_MISMATCH',
+      `the directory of ${id} belongs to a cluster that was founded with ${theirs}, but this one was founded with ${ours}: join with an empty directory`,
+    );
+  const { incarnations } = platform.storage;
+  const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
+  if (recorded !== undefined && recorded !== incarnation)
+    throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
+  const member = known.members.find((each) => each.id === id);
+  if (needsAdd && member === undefined)
+    throw refused(
+      'NODE_NOT_FOUND',
+      `${id} is not a member: add it with "synod member add" or "etcdctl member add" first`,
+    );
+  if (needsAdd) return known;
+  const answer = await members.execute({ type: 'set', id, urls }, addMs);
+  if (answer.waitsFor === undefined) return answer;
+  throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
+}
+
+function refused(code: string, message: string): SynodError {
+  return new SynodError({ code, message });
+}

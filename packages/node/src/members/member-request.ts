@@ -1,0 +1,130 @@
+/** Requests about members and their answer, as clients and other nodes send them. */
+import {
+  type EngineKind,
+  type Incarnation,
+  InvalidArgumentError,
+  isNodeId,
+  type LogIndex,
+  type Member,
+  type NodeId,
+} from '@synod/core';
+import { describeValue, parseChoice, parseInteger, parseNodeId, parseObject } from '@synod/core/internal';
+import { type NodeUrls, parseUrls } from './addresses.js';
+
+/** A member of the cluster. */
+export interface ClusterMember {
+  /** The node. */
+  readonly id: NodeId;
+  /** `voter` counts in majorities; `learner` has a copy of the state and answers calls, but has no vote. */
+  readonly role: Member['role'];
+  /** Address at which the other nodes reach this member, if it is known. */
+  readonly address?: string;
+  /** URL at which clients and operators reach this member, if it is known. */
+  readonly clientUrl?: string;
+}
+
+/** A cluster and its members. */
+export interface MemberList {
+  /** Name of the cluster. */
+  readonly cluster: string;
+  /** Its consensus protocol. */
+  readonly engine: EngineKind;
+  /** Its founding members. */
+  readonly founders: readonly NodeId[];
+  /** The leader, if the node that answered knows one. */
+  readonly leader?: NodeId;
+  /** Log index of the membership entry; 0 for the founding members. */
+  readonly index: LogIndex;
+  /** The members. */
+  readonly members: readonly ClusterMember[];
+  /** What a change waits for; absent when it is complete. Repeat the request to continue. */
+  readonly waitsFor?: string;
+}
+
+/**
+ * A request about members. With `ifIndex`, a change is refused with `CONFLICT` unless that is still the log index of the
+ * membership.
+ */
+export type MemberRequest =
+  /** Shows the members. */
+  | { readonly type: 'list' }
+  /**
+   * Adds a member, or changes its role or addresses. The default role is that of the replaced member, or the current
+   * one, or `learner`. A new member needs a peer address.
+   */
+  | {
+      readonly type: 'set';
+      readonly id: NodeId;
+      readonly role?: Member['role'] | undefined;
+      readonly urls?: NodeUrls | undefined;
+      /** Member that is removed in the same step. */
+      readonly replaces?: NodeId | undefined;
+      readonly ifIndex?: LogIndex | undefined;
+    }
+  /** Removes a member. */
+  | { readonly type: 'remove'; readonly id: NodeId; readonly ifIndex?: LogIndex | undefined }
+  /** Transfers the leadership. With `from`, nothing happens if that node no longer leads. */
+  | { readonly type: 'transfer'; readonly to?: NodeId | undefined; readonly from?: NodeId | undefined };
+
+/** A request to a member, which answers with the members of its cluster. */
+export type JoinRequest =
+  /** Changes nothing. For a node that does not know the cluster's name or engine, or its own id, yet. */
+  | { readonly type: 'describe'; readonly id?: NodeId | undefined }
+  /** Adds the node as a learner, or changes its addresses. */
+  | {
+      readonly type: 'join';
+      readonly id: NodeId;
+      readonly incarnation: Incarnation;
+      readonly urls: NodeUrls;
+      readonly cluster: string;
+      readonly engine: EngineKind;
+      /** The founding members that the node's storage has recorded, if it was used before. */
+      readonly founders?: readonly NodeId[] | undefined;
+    };
+
+/** The fields of parsed JSON. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * Checks a request from an untrusted source.
+ *
+ * @param value - The request as parsed JSON: `type` and the fields of this type.
+ * @throws InvalidArgumentError naming the invalid field.
+ */
+export function parseMemberRequest(value: unknown): MemberRequest {
+  const fields = parseObject(value as Fields, 'the request');
+  const { type, role } = fields;
+  const optionalId = (name: string) =>
+    fields[name] === undefined ? undefined : parseNodeId(fields[name], name);
+  if (type === 'list') return { type };
+  if (type === 'transfer') return { type, to: optionalId('to'), from: optionalId('from') };
+  if (type !== 'set' && type !== 'remove')
+    throw new InvalidArgumentError(
+      `type is ${describeValue(type)}: it must be list, set, remove or transfer`,
+    );
+  const id = parseNodeId(fields.id, 'id');
+  const ifIndex = fields.ifIndex === undefined ? undefined : parseInteger(fields.ifIndex, 'ifIndex', 0);
+  if (type === 'remove') return { type, id, ifIndex };
+  return {
+    type,
+    id,
+    ifIndex,
+    role: role === undefined ? undefined : parseChoice(role, 'role', ['voter', 'learner'] as const),
+    replaces: optionalId('replaces'),
+    urls: parseUrls(fields.urls ?? {}, id),
+  };
+}
+
+/** Returns whether parsed JSON is a {@link MemberList}. */
+export function isMemberList(value: unknown): value is MemberList {
+  const { cluster, engine, founders, index, members } = (value ?? {}) as Fields;
+  return (
+    typeof cluster === 'string' &&
+    (engine === 'raft' || engine === 'paxos') &&
+    Number.isSafeInteger(index) &&
+    Array.isArray(founders) &&
+    founders.every(isNodeId) &&
+    Array.isArray(members) &&
+    members.every((member: Fields | null) => isNodeId(member?.id))
+  );
+}

@@ -1,0 +1,316 @@
+/**
+ * Lets any node list and change the members. The leader makes a change in steps that it can interrupt, and the node that
+ * was called repeats its request until the change is complete. The change therefore continues if the leader changes.
+ */
+import {
+  decodeUtf8,
+  type EngineKind,
+  encodeUtf8,
+  InvalidArgumentError,
+  isSynodError,
+  type Membership,
+  type NodeId,
+  type PeerHello,
+  SynodError,
+} from '@synod/core';
+import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/internal';
+import {
+  ConflictError,
+  changeMembers,
+  type MemberPlan,
+  NotLeaderError,
+  planMember,
+  planRemoval,
+  type Replica,
+  type ReplicaHost,
+} from '@synod/replica';
+import type { PeerCalls } from '../peer-calls.js';
+import type { Platform } from '../platform.js';
+import type { Retries } from '../retries.js';
+import type { AddressBook } from './address-book.js';
+import { memberFields, type NodeUrls, parseUrls, readAddress, writeAddress } from './addresses.js';
+import {
+  type ClusterMember,
+  type Fields,
+  isMemberList,
+  type MemberList,
+  type MemberRequest,
+  parseMemberRequest,
+} from './member-request.js';
+
+/** Options of a change of members. */
+export interface MemberOptions {
+  /**
+   * Time limit in milliseconds. Default 30 000. A new node may need more time to receive a large state. After an error,
+   * make the same call again to continue.
+   */
+  readonly timeoutMs?: number;
+}
+
+/** The components that the service uses. */
+interface MemberServiceParts {
+  readonly cluster: string;
+  readonly engine: EngineKind;
+  readonly platform: Platform;
+  readonly host: ReplicaHost;
+  readonly replica: Replica<unknown>;
+  readonly peers: PeerCalls;
+  readonly addresses: AddressBook;
+  readonly retries: Retries;
+}
+
+const methods = { request: 'members', urls: 'members.urls', record: 'members.record' } as const;
+const defaultTimeoutMs = 30_000;
+/** Time limit of one attempt within a call that continues until the change is complete, in milliseconds. */
+const attemptMs = 2000;
+/** Time limit of a call that the other node can answer immediately, in milliseconds. */
+const answerMs = 500;
+/** Time between two attempts, in milliseconds. */
+const pauseMs = 50;
+
+/**
+ * The members of the cluster. The methods work on every node. Except for `execute`, they resolve when the change is
+ * complete, and can be repeated safely.
+ */
+export class MemberService {
+  readonly #parts: MemberServiceParts;
+
+  /** @internal */
+  constructor(parts: MemberServiceParts) {
+    this.#parts = parts;
+    const { peers, host, addresses } = parts;
+    peers.handle(methods.urls, () => encode(addresses.own));
+    peers.handle(methods.record, async (payload) => {
+      for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
+        const refusal = await host.recordPeer({ id, incarnation });
+        if (refusal !== undefined) throw new SynodError({ code: refusal.code, message: refusal.reason });
+      }
+      return new Uint8Array();
+    });
+    peers.handle(methods.request, async (payload) => {
+      const { request, timeoutMs } = decode(payload) as Fields;
+      return encode(await this.#lead(parseMemberRequest(request), parseInteger(timeoutMs, 'timeoutMs', 1)));
+    });
+  }
+
+  /** Returns the members, as the leader knows them. */
+  async list(options?: MemberOptions): Promise<readonly ClusterMember[]> {
+    return (await this.#complete({ type: 'list' }, options)).members;
+  }
+
+  /**
+   * Adds a node as a learner, or changes the address of a member. Not needed for nodes that are opened with `join`.
+   *
+   * @param address - Address at which the other nodes reach it, such as `ws://10.0.0.4:7000`.
+   */
+  async add(id: NodeId, address?: string, options?: MemberOptions): Promise<readonly ClusterMember[]> {
+    const urls = address === undefined ? {} : { peer: address };
+    return (await this.#complete({ type: 'set', id, urls }, options)).members;
+  }
+
+  /** Promotes a learner to voter as soon as it has caught up. */
+  async promote(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
+    return (await this.#complete({ type: 'set', id, role: 'voter' }, options)).members;
+  }
+
+  /** Removes a node. The node need not be running. If it is running, close it after the removal. */
+  async remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
+    return (await this.#complete({ type: 'remove', id }, options)).members;
+  }
+
+  /**
+   * Replaces a lost node with a new one. The new node takes over the old node's role after catching up.
+   *
+   * @param lost - The node to remove.
+   * @param id - The new node, opened with `join`.
+   */
+  async replace(lost: NodeId, id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
+    return (await this.#complete({ type: 'set', id, replaces: parseNodeId(lost, 'lost') }, options)).members;
+  }
+
+  /**
+   * Transfers the leadership, and returns the new leader.
+   *
+   * @param to - The new leader. Default: the most suitable voter.
+   */
+  async transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
+    const from = to === undefined ? (await this.#complete({ type: 'list' }, options)).leader : undefined;
+    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#parts.replica.id;
+  }
+
+  /** Returns the members as this node knows them, without asking the leader. */
+  known(): MemberList {
+    const { cluster, engine, host, replica } = this.#parts;
+    const { membership, membershipIndex = 0, leader } = replica.status().engine;
+    return {
+      cluster,
+      engine,
+      founders: host.status().founders ?? [],
+      ...(leader === undefined ? {} : { leader }),
+      index: membershipIndex,
+      members: membership.members.map(({ id, role }) => ({ id, role, ...memberFields(this.#urlsOf(id)) })),
+    };
+  }
+
+  /**
+   * Executes a request on the leader once, for APIs whose clients decide about retries. It waits only for a leader.
+   *
+   * @param timeoutMs - Time limit. If a change is not complete by then, the answer's `waitsFor` says why.
+   * @throws SynodError whose `effect` says whether the members may have changed: `CONFLICT` when they have changed since
+   * `ifIndex`, `NOT_READY` when the change is not possible now, `NODE_NOT_FOUND`, `INVALID_ARGUMENT` or `TIMED_OUT`.
+   */
+  async execute(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
+    const checked = parseMemberRequest(request);
+    const outcome = await this.#parts.retries.run(
+      (leftMs) =>
+        this.#askLeader(checked, leftMs).catch((error: unknown) => {
+          // The leader's refusal is returned, so that it is not retried.
+          if (isSynodError(error) && error.code === 'NOT_READY') return error;
+          throw error;
+        }),
+      timeoutMs,
+    );
+    if (outcome instanceof SynodError) throw outcome;
+    return outcome;
+  }
+
+  /** Repeats a request until the change is complete. */
+  async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
+    const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'options', ['timeoutMs']);
+    const { clock } = this.#parts.platform;
+    const endMs = clock.now() + parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+    let reason = '';
+    let mayHaveEffect = false;
+    for (let next = request; clock.now() < endMs; await this.#parts.retries.pause(pauseMs)) {
+      try {
+        const answer = await this.execute(next, Math.min(endMs - clock.now(), attemptMs));
+        if (answer.waitsFor === undefined) return answer;
+        reason = answer.waitsFor;
+        mayHaveEffect = true;
+      } catch (error) {
+        if (!isSynodError(error)) throw error;
+        // An earlier attempt has removed the member.
+        if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
+          next = { type: 'list' };
+        else if (!error.retryable && error.effect === 'none' && error.code !== 'CONFLICT') throw error;
+        reason = error.message;
+        // A change has several steps, so even a refusal may follow a step that took effect.
+        mayHaveEffect ||= error.effect === 'unknown' || error.code !== 'TIMED_OUT';
+      }
+    }
+    throw new SynodError({
+      code: 'TIMED_OUT',
+      message: `the membership request did not complete within ${timeoutMs} ms: ${reason}. Repeat the request to continue`,
+      effect: mayHaveEffect ? 'unknown' : 'none',
+      retryable: !mayHaveEffect,
+    });
+  }
+
+  async #askLeader(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
+    const { replica, peers } = this.#parts;
+    const { leader } = replica;
+    if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
+    if (leader === replica.id) return await this.#lead(request, timeoutMs);
+    // The leader's time limit is shorter, so that its answer arrives in time and can say what the change waits for.
+    const payload = encode({ request, timeoutMs: Math.ceil(timeoutMs * 0.75) });
+    const answer = await peers.callFor(decode, leader, methods.request, payload, timeoutMs);
+    if (isMemberList(answer)) return answer;
+    const message = `${leader} sent an unknown answer to a membership request: run the same release on all nodes`;
+    throw new SynodError({ code: 'MALFORMED_RESPONSE', message, effect: 'unknown' });
+  }
+
+  /** Executes a request on the leader. */
+  async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
+    const { replica, host, platform } = this.#parts;
+    if (!replica.isLeader) throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);
+    if (request.type === 'list') return this.known();
+    if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
+    const { clock, storage } = platform;
+    const endMs = clock.now() + timeoutMs;
+    const { membership, membershipIndex = 0 } = replica.status().engine;
+    const { ifIndex = membershipIndex } = request;
+    if (ifIndex !== membershipIndex)
+      throw new ConflictError(
+        `the members have changed since index ${ifIndex}: check them with "synod member list" and try again`,
+      );
+    const current = await this.#withAddresses(membership);
+    const plan = request.type === 'remove' ? planRemoval(current, request.id) : this.#plan(current, request);
+    const waitsFor = await changeMembers(replica, plan, {
+      host,
+      incarnations: storage.incarnations,
+      record: (to, peers) => this.#record(to, peers),
+      membershipIndex,
+      timeoutMs: endMs - clock.now(),
+      clock,
+    });
+    return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
+  }
+
+  async #transfer(
+    { to, from }: MemberRequest & { type: 'transfer' },
+    timeoutMs: number,
+  ): Promise<MemberList> {
+    const { replica } = this.#parts;
+    const known = this.known();
+    if (to !== undefined && !known.members.some(({ id, role }) => id === to && role === 'voter'))
+      throw new InvalidArgumentError(`${to} is not a voter: only a voter can become leader`);
+    if (to === replica.id || (from ?? replica.id) !== replica.id) return known;
+    return { ...known, leader: await replica.transferLeadership(to, { timeoutMs }) };
+  }
+
+  #plan(current: Membership, { id, role, urls = {}, replaces }: MemberRequest & { type: 'set' }): MemberPlan {
+    const known = current.members.find((member) => member.id === id);
+    // Either all nodes of a cluster use TLS, or none. In memory, nodes have no addresses.
+    const scheme = this.#parts.addresses.own.peer?.split('//')[0];
+    if (scheme !== undefined && urls.peer === undefined && known === undefined && replaces !== id)
+      throw new InvalidArgumentError(
+        `${id} is not a member yet: start it so that it joins, or add it with its peer address, such as ${id}=${scheme}//HOST:PORT`,
+      );
+    if (scheme !== undefined && urls.peer?.startsWith(`${scheme}//`) === false)
+      throw new InvalidArgumentError(
+        `the peer address of ${id} is ${urls.peer}: in this cluster it must begin with ${scheme}//`,
+      );
+    const address = writeAddress({ ...readAddress(known?.address), ...urls });
+    return planMember(current, { id, role, address, replaces });
+  }
+
+  /** Makes a node record the incarnations of its peers. Returns whether it has done so. */
+  async #record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean> {
+    try {
+      await this.#parts.peers.call(to, methods.record, encode(peers), 2 * answerMs);
+      return true;
+    } catch (error) {
+      if (isSynodError(error) && error.retryable) return false;
+      throw error;
+    }
+  }
+
+  /** Adds the addresses of all members, as the nodes themselves report them, so that the log contains them. */
+  async #withAddresses(membership: Membership): Promise<Membership> {
+    const members = await Promise.all(
+      membership.members.map(async (member) => {
+        const reported = await this.#parts.peers
+          .callFor(decode, member.id, methods.urls, new Uint8Array(), answerMs)
+          .then((urls) => parseUrls(urls, member.id))
+          // The node is down, so the known addresses are used.
+          .catch(() => ({}));
+        const address = writeAddress({ ...this.#urlsOf(member.id), ...reported });
+        return address === undefined ? member : { ...member, address };
+      }),
+    );
+    return { ...membership, members };
+  }
+
+  #urlsOf(id: NodeId): NodeUrls {
+    const { addresses, replica } = this.#parts;
+    return id === replica.id ? addresses.own : addresses.of(id);
+  }
+}
+
+function encode(value: unknown): Uint8Array {
+  return encodeUtf8(JSON.stringify(value));
+}
+
+function decode(bytes: Uint8Array): unknown {
+  return JSON.parse(decodeUtf8(bytes));
+}

@@ -1,0 +1,170 @@
+/** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
+import { FingerprintBuilder, type Membership, type NodeId, SynodError } from '@synod/core';
+import { parseFunctions, parseKnown, parseObject } from '@synod/core/internal';
+import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
+import { ClusterNode } from './cluster-node.js';
+import { withEngine } from './engines.js';
+import { AddressBook } from './members/address-book.js';
+import { answerJoin, joinCluster } from './members/joining.js';
+import {
+  type NodeEvent,
+  type NodeOptions,
+  type NodeSettings,
+  optionNames,
+  parseNodeOptions,
+} from './node-options.js';
+import { PeerCalls } from './peer-calls.js';
+import { PeerProblems } from './waiting-report.js';
+
+/**
+ * The configured nodes are neither the founding nor the current members. The operator probably meant to change the
+ * members by editing the list. Nothing was changed. Code `IDENTITY_MISMATCH`.
+ */
+export class PeersMismatchError extends SynodError {
+  /** The configured nodes, as text. */
+  readonly given: string;
+  /** The founding members, and the current ones if they differ, as text. */
+  readonly recorded: string;
+
+  /** Creates the error from the two lists. */
+  constructor(given: string, recorded: string) {
+    super({
+      code: 'IDENTITY_MISMATCH',
+      message:
+        `peers has the nodes ${given}, but the cluster was founded with ${recorded}: set peers to these nodes, and ` +
+        'change members with node.members. To create another cluster, use an empty directory on each node',
+    });
+    this.given = given;
+    this.recorded = recorded;
+  }
+}
+
+/**
+ * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as
+ * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
+ *
+ * @param options - Id, state machine, platform, and how to find the cluster.
+ * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or {@link PeersMismatchError} when the
+ * storage belongs to another node or cluster; the errors of the transport's start; and a SynodError with the code
+ * `JOIN_FAILED` when the address in `join` does not answer within 15 seconds. The platform is closed in all these cases.
+ *
+ * @example
+ * ```ts
+ * const platform = await openSystemPlatform({ id: 'n1', cluster: 'orders', directory: 'data/n1', listen: { port: 7001 } });
+ * const node = await openNode({ id: 'n1', machine, platform });
+ * await node.retry(() => node.submit(command));
+ * ```
+ */
+export async function openNode<Result>(options: NodeOptions<Result>): Promise<ClusterNode<Result>> {
+  const platform = parseObject(parseKnown(options, 'options', optionNames).platform, 'platform');
+  const storage = parseFunctions(platform.storage, 'platform.storage', ['close']);
+  let opened: { close(): Promise<void> } | undefined;
+  try {
+    const settings = parseNodeOptions(options);
+    const { id, onEvent } = options;
+    const { clock, defer, network } = platform;
+    const events = new EventStream<NodeEvent['event']>(id, clock);
+    if (onEvent !== undefined) events.subscribe(onEvent);
+    const problems = new PeerProblems();
+    platform.onEvent?.((event) => {
+      problems.update(event);
+      events.emit(undefined, event);
+    });
+    const addresses = new AddressBook(options, settings.engine);
+    const founders = await findFounders(options, settings, addresses);
+    const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
+    const host = await openReplicaHost({
+      id,
+      membershipIds: founders,
+      storage,
+      transport: peers.transport,
+      clock,
+      defer,
+      tickMs: settings.timing.tickMs,
+      onEvent: ({ group, event }) => events.emit(group, event),
+    });
+    opened = host;
+    const replica = openGroup(host, founders, options, settings);
+    const node = new ClusterNode({ options, settings, host, replica, peers, addresses, events, problems });
+    opened = { close: () => node.stop() };
+    network?.onJoin((request) => answerJoin(node, request, options.joinNeedsAdd === true));
+    // This node must run first, because the change of its address may need its vote.
+    if (options.join !== undefined && addresses.hasMoved)
+      addresses.receive(await joinCluster(options, settings.engine, addresses.own));
+    // Nothing is saved earlier, so that a start with wrong options leaves no trace.
+    host.admitted.then(
+      () => addresses.startSaving(founders),
+      () => undefined,
+    );
+    return node;
+  } catch (error) {
+    await (opened?.close() ?? Promise.all([platform.transport.close(), storage.close()]));
+    throw error;
+  }
+}
+
+/** Returns the founding members. A node that joins learns them from the cluster. */
+async function findFounders<Result>(
+  options: NodeOptions<Result>,
+  { engine }: NodeSettings,
+  addresses: AddressBook,
+): Promise<readonly NodeId[]> {
+  const { id, join, platform } = options;
+  const recorded = platform.storage.incarnations.identity?.founders;
+  const saved = platform.network?.savedMembers;
+  if (join === undefined) return recorded ?? options.founders ?? saved?.founders ?? [id];
+  // A founder with an address that it does not know may be in the directory of another cluster. If it simply started,
+  // it could acknowledge writes as the leader of that cluster.
+  const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);
+  if (recorded !== undefined && saved !== undefined && isSameCluster) return recorded;
+  const joined = await joinCluster(options, engine, addresses.own);
+  addresses.receive(joined);
+  return joined.founders;
+}
+
+function openGroup<Result>(
+  host: ReplicaHost,
+  founders: readonly NodeId[],
+  options: NodeOptions<Result>,
+  { engine: kind, timing, snapshots }: NodeSettings,
+): Replica<Result> {
+  const { electionTicks, heartbeatTicks } = timing;
+  const { retainedEntries, snapshotEntries } = snapshots;
+  return withEngine(kind, (choice) =>
+    host.openGroup({
+      stateMachine: options.machine,
+      codec: choice.codec,
+      createEngine: (start) => {
+        const engine = choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
+        // A node that joined later may list any nodes that it knows.
+        if (options.founders !== undefined && founders.includes(host.id))
+          checkPeers(options.founders, founders, engine.status().membership);
+        return options.wrapEngine?.(engine, choice, start) ?? engine;
+      },
+      snapshotEveryEntries: snapshotEntries,
+      limits: options.limits ?? {},
+      skipCommands: options.skipCommands ?? [],
+    }),
+  );
+}
+
+function checkPeers(
+  configured: readonly NodeId[],
+  founders: readonly NodeId[],
+  { members }: Membership,
+): void {
+  const [given, founding, current] = [
+    listOf(configured),
+    listOf(founders),
+    listOf(members.map(({ id }) => id)),
+  ];
+  if (given === founding || given === current) return;
+  throw new PeersMismatchError(
+    given,
+    founding === current ? founding : `${founding} and now has the members ${current}`,
+  );
+}
+
+function listOf(ids: readonly NodeId[]): string {
+  return [...ids].sort().join(', ');
+}

@@ -1,0 +1,74 @@
+/** Everything that a node needs from its environment. The node itself uses no global clock, timer, socket or file. */
+import {
+  type Clock,
+  type Defer,
+  type NodeId,
+  type NodeStorage,
+  type PeerAddress,
+  Random,
+  type Transport,
+} from '@synod/core';
+import { parseFunctions } from '@synod/core/internal';
+import type { MemoryNetwork } from '@synod/core/memory';
+import { systemClock, systemDefer } from '@synod/replica';
+import type { WalEvent } from '@synod/storage-wal';
+import type { TransportEvent } from '@synod/transport-ws';
+import type { SavedMembers } from './members/addresses.js';
+import type { JoinRequest, MemberList } from './members/member-request.js';
+
+/** An event of the storage or the transport. */
+export type PlatformEvent = TransportEvent | WalEvent;
+
+/** The environment of one node, from its start until it is closed. The node closes the storage and the transport. */
+export interface Platform {
+  /** Durable storage. */
+  readonly storage: NodeStorage;
+  /** Transport to the other nodes, not started yet. */
+  readonly transport: Transport;
+  /** Monotonic clock and timers. */
+  readonly clock: Clock;
+  /** Runs a function after pending I/O has been processed. */
+  readonly defer: Defer;
+  /** Source of the numbers that tell this start of the node from earlier ones. Must differ at each start. */
+  readonly random: Random;
+  /** Absent if the transport reaches every node by its id alone, as in memory. */
+  readonly network?: PeerNetwork;
+  /** Sets the receiver of the events of storage and transport. It also gets those from before this call. */
+  onEvent?(listener: (event: PlatformEvent) => void): void;
+}
+
+/** The part of a platform that deals with addresses. */
+export interface PeerNetwork {
+  /** Address on which the transport listens. It is used if this node has no configured address. */
+  readonly address: string;
+  /** What {@link PeerNetwork.saveMembers} saved before this start, if anything. */
+  readonly savedMembers: SavedMembers | undefined;
+  /** Replaces the saved members atomically. */
+  saveMembers(members: SavedMembers): Promise<void>;
+  /** Replaces the peers of the transport. */
+  updatePeers(peers: readonly PeerAddress[]): void;
+  /**
+   * Sends a request to the member at an address. The transport need not be started.
+   *
+   * @throws SynodError with the member's answer, or any other error if there was no answer.
+   */
+  askToJoin(address: string, request: JoinRequest): Promise<MemberList>;
+  /** Sets the function that answers the authenticated requests of joining nodes. */
+  onJoin(answer: (request: JoinRequest) => Promise<MemberList>): void;
+}
+
+/**
+ * Returns a platform without files and sockets, for tests. It uses the real clock.
+ *
+ * @param network - The network that all nodes of the cluster share.
+ * @param storage - Usually a `MemoryNodeStorage`. For a restart, pass the result of its `reopen`.
+ */
+export function memoryPlatform(id: NodeId, network: MemoryNetwork, storage: NodeStorage): Platform {
+  return {
+    storage,
+    transport: parseFunctions(network, 'network', ['transport']).transport(id),
+    clock: systemClock,
+    defer: systemDefer,
+    random: new Random(crypto.randomUUID()),
+  };
+}

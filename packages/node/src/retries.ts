@@ -1,0 +1,73 @@
+/** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
+import { type Clock, isSynodError } from '@synod/core';
+import { AbortedError, OverloadedError, TimedOutError } from '@synod/replica';
+
+/** Errors that are marked as retryable, but do not pass within the time of a request, or that a retry would worsen. */
+const lastingCodes: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'STATE_DIVERGED']);
+const delayMsMax = 40;
+/** Maximum number of requests that wait for their next attempt. */
+const waitingMax = 16_384;
+
+/** The requests of one node that wait for their next attempt. */
+export class Retries {
+  readonly #clock: Clock;
+  /** Functions that end a pause. */
+  readonly #waiting = new Set<() => void>();
+  readonly #ended: AbortSignal;
+
+  /** @param ended - Rejects all requests with its reason. */
+  constructor(clock: Clock, ended: AbortSignal) {
+    this.#clock = clock;
+    this.#ended = ended;
+  }
+
+  /** Implements `ClusterNode.retry`. */
+  async run<Value>(
+    attempt: (timeoutMs: number) => Promise<Value>,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Value> {
+    const endMs = this.#clock.now() + timeoutMs;
+    for (let delayMs = 1, leftMs = timeoutMs; ; delayMs = Math.min(2 * delayMs, delayMsMax)) {
+      this.#ended.throwIfAborted();
+      if (signal?.aborted === true) throw new AbortedError('the request', signal.reason);
+      try {
+        return await attempt(Math.max(1, Math.ceil(leftMs)));
+      } catch (error) {
+        if (
+          !isSynodError(error) ||
+          error.effect !== 'none' ||
+          !error.retryable ||
+          lastingCodes.has(error.code)
+        )
+          throw error;
+        if (this.#waiting.size >= waitingMax)
+          throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
+        await this.pause(delayMs);
+        leftMs = endMs - this.#clock.now();
+        if (leftMs > 0) continue;
+        throw error.code === 'TIMED_OUT'
+          ? error
+          : new TimedOutError(`the request timed out (${error.message})`);
+      }
+    }
+  }
+
+  /** Resolves after a time, or earlier when a leader was elected or the node has ended. */
+  pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = () => {
+        cancel();
+        this.#waiting.delete(end);
+        resolve();
+      };
+      const cancel = this.#clock.after(delayMs, end);
+      this.#waiting.add(end);
+    });
+  }
+
+  /** Ends all pauses. */
+  wake(): void {
+    for (const end of this.#waiting) end();
+  }
+}

@@ -1,0 +1,14 @@
+/**
+ * The platform of a real node: a write-ahead log in a directory, and WebSocket connections to the other nodes.
+ *
+ * @module system
+ */
+export { describeCluster, type PeerCredentials } from './system/join-route.js';
+export { readMemberFile, writeMemberFile } from './system/member-file.js';
+export {
+  isLoopback,
+  openSystemPlatform,
+  type SystemPlatform,
+  type SystemPlatformOptions,
+  UnprotectedNodeError,
+} from './system/system-platform.js';

@@ -1,0 +1,193 @@
+/**
+ * The route `POST /join` at a node's peer address, and its client. If the cluster has a token, the member sends a
+ * challenge. The new node signs it with HMAC-SHA-256 (RFC 2104), using the token as the key. The challenge prevents
+ * replay attacks.
+ */
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
+import { request as requestHttps } from 'node:https';
+import { isNodeId, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { describeThrown, parseKnown, parseObject } from '@synod/core/internal';
+import type { Pem, TransportTls } from '@synod/transport-ws';
+import { parseAddress } from '../members/addresses.js';
+import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../members/member-request.js';
+
+/** Token and certificates with which nodes authenticate each other. */
+export interface PeerCredentials {
+  /**
+   * Secret that all nodes of the cluster know, with at least 16 characters. If a list is given, the first token is used
+   * and all are accepted, so that the token can be changed one node after the other.
+   */
+  readonly token?: string | readonly string[] | undefined;
+  /** Certificates for encrypted connections; the addresses then begin with `wss://`. */
+  readonly tls?: TransportTls | undefined;
+}
+
+const path = '/join';
+/** Maximum size of a request or response in bytes. */
+const bytesMax = 1024 * 1024;
+/** Time limit of one request in milliseconds. The member closes the connection after five seconds. */
+const attemptMs = 4500;
+/** Time for which a challenge (nonce) is valid, in milliseconds. */
+const nonceMs = 10_000;
+
+/**
+ * Asks a running member for the name, the engine and the members of its cluster. Changes nothing, and is not repeated.
+ *
+ * @param address - Peer address of the member, such as `ws://10.0.0.1:7000`.
+ * @param options - This node's credentials, and its id if it knows it. With certificates, a node without an id must have
+ * the certificate of a member.
+ * @throws SynodError when the member refuses, or Node's error when it cannot be reached.
+ */
+export async function describeCluster(
+  address: string,
+  options: PeerCredentials & { readonly id?: NodeId } = {},
+): Promise<MemberList> {
+  const { id } = parseKnown(options, 'options', ['token', 'tls', 'id']);
+  parseAddress(address, 'address');
+  return await askToJoin(address, { type: 'describe', id }, options);
+}
+
+/** Sends one request, and answers the member's challenge. */
+export async function askToJoin(
+  address: string,
+  request: JoinRequest,
+  credentials: PeerCredentials,
+): Promise<MemberList> {
+  let answer = await post(address, request, credentials);
+  if (typeof answer.nonce === 'string')
+    answer = await post(address, { ...request, nonce: answer.nonce }, credentials);
+  if (isMemberList(answer)) return answer;
+  const { code, message, effect, retryable } = answer;
+  if (typeof code !== 'string') throw new Error('the answer is not that of a member');
+  throw new SynodError({
+    code,
+    message: String(message),
+    effect: effect === 'unknown' ? 'unknown' : 'none',
+    retryable: retryable === true,
+  });
+}
+
+async function post(address: string, request: object, { token, tls }: PeerCredentials): Promise<Fields> {
+  const url = address.replace(/^ws/, 'http').replace(/\/?$/, path);
+  const body = JSON.stringify(request);
+  const [first] = [token ?? []].flat();
+  const headers = first === undefined ? {} : { authorization: proofOf(first, body) };
+  const options = { method: 'POST', agent: false, signal: AbortSignal.timeout(attemptMs), headers };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const sent = url.startsWith('https')
+      ? requestHttps(url, { ...options, ...(tls === undefined ? {} : tlsOptionsOf(tls)) }, resolve)
+      : requestHttp(url, options, resolve);
+    sent.on('error', reject).end(body);
+  });
+  const text = await textOf(response);
+  if (response.headers['content-type'] === 'application/json')
+    return parseObject(JSON.parse(text), 'the answer');
+  throw new Error(`status ${response.statusCode}, ${JSON.stringify(text.slice(0, 200))}`);
+}
+
+function tlsOptionsOf({ key, cert, ca, minVersion, ciphers, insecureSkipVerify }: TransportTls) {
+  const bytes = (pem: Pem) => Buffer.from(pem);
+  return {
+    key: bytes(key),
+    cert: bytes(cert),
+    ca: [ca].flat().map(bytes),
+    minVersion,
+    ciphers,
+    rejectUnauthorized: insecureSkipVerify !== true,
+    // Any member can answer, so its certificate may name any node. It must be signed by the cluster's authority.
+    checkServerIdentity: () => undefined,
+  };
+}
+
+/** Authenticates the requests of nodes that join. */
+export class JoinRoute {
+  /** Answers an authenticated request; `undefined` until the node is open. */
+  answer: ((request: JoinRequest) => Promise<MemberList>) | undefined;
+  readonly #tokens: readonly string[];
+  readonly #secret = randomBytes(32);
+
+  constructor({ token }: PeerCredentials) {
+    this.#tokens = [token ?? []].flat();
+  }
+
+  /** Answers an HTTP request. `certificateNames` tells whether the sender's certificate was issued for a given node. */
+  async handle(
+    request: IncomingMessage,
+    response: ServerResponse,
+    certificateNames: ((id: NodeId) => boolean) | undefined,
+  ): Promise<void> {
+    const send = (status: number, answer: object) =>
+      void response
+        .writeHead(status, { Connection: 'close', 'Content-Type': 'application/json' })
+        .end(JSON.stringify(answer));
+    if (request.method !== 'POST' || request.url !== path)
+      return send(404, { code: 'NOT_FOUND', message: 'this address is for members, not for clients' });
+    try {
+      send(200, await this.#answerTo(await textOf(request), request.headers.authorization, certificateNames));
+    } catch (error) {
+      const { code, message, effect, retryable } = isSynodError(error)
+        ? error
+        : new SynodError({ code: 'MALFORMED', message: describeThrown(error) });
+      send(400, { code, message, effect, retryable });
+    }
+  }
+
+  async #answerTo(
+    text: string,
+    proof: string | undefined,
+    certificateNames: ((id: NodeId) => boolean) | undefined,
+  ): Promise<object> {
+    const request = parseObject(JSON.parse(text) as JoinRequest & { readonly nonce?: string }, 'the request');
+    const sender = isNodeId(request.id) ? request.id : 'the node';
+    const hasToken = this.#tokens.length > 0;
+    if (hasToken && !this.#nonces().includes(request.nonce ?? '')) return { nonce: this.#nonces()[0] };
+    if (
+      hasToken ? !this.#tokens.some((token) => isEqual(proof, proofOf(token, text))) : proof !== undefined
+    ) {
+      const message = `${sender} does not have the cluster's token: configure the same token on all nodes`;
+      throw new SynodError({ code: 'UNAUTHENTICATED', message });
+    }
+    const { answer } = this;
+    if (answer === undefined)
+      throw new SynodError({ code: 'NOT_READY', message: 'the member is starting', retryable: true });
+    if (certificateNames !== undefined) {
+      // The newest member is checked first, because it most likely sent a request without an id.
+      const { members } = await answer({ type: 'describe' });
+      const ids = request.id === undefined ? members.map(({ id }) => id).reverse() : [sender];
+      if (!ids.some(certificateNames)) {
+        const message = `the certificate of ${sender} does not contain its id: issue a certificate with the node id as a DNS name`;
+        throw new SynodError({ code: 'WRONG_CERTIFICATE', message });
+      }
+    }
+    return await answer(request);
+  }
+
+  /** Returns the current nonce and the previous one. */
+  #nonces(): readonly string[] {
+    const period = Math.floor(performance.now() / nonceMs);
+    return [period, period - 1].map((each) =>
+      createHmac('sha256', this.#secret).update(String(each)).digest('hex'),
+    );
+  }
+}
+
+function proofOf(token: string, body: string): string {
+  return createHmac('sha256', token).update('synod join 1\0').update(body).digest('hex');
+}
+
+function isEqual(proof: string | undefined, expected: string): boolean {
+  const [given, wanted] = [Buffer.from(proof ?? ''), Buffer.from(expected)];
+  return given.length === wanted.length && timingSafeEqual(given, wanted);
+}
+
+async function textOf(message: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of message as AsyncIterable<Buffer>) {
+    length += chunk.length;
+    if (length > bytesMax) throw new RangeError(`more than ${bytesMax} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}

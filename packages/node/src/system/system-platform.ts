@@ -1,0 +1,191 @@
+/** The platform of a real node: the system's clock, a write-ahead log in a directory, and WebSocket connections. */
+import { randomUUID } from 'node:crypto';
+import { BlockList, isIP } from 'node:net';
+import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
+import { describeValue, parseKnown } from '@synod/core/internal';
+import { systemClock, systemDefer } from '@synod/replica';
+import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import {
+  createWebSocketTransport,
+  type ListenOptions,
+  type SharedServerOptions,
+  type TransportLimits,
+  type WebSocketTransport,
+} from '@synod/transport-ws';
+import { parseAddress } from '../members/addresses.js';
+import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
+import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
+import { readMemberFile, writeMemberFile } from './member-file.js';
+
+/** Options of {@link openSystemPlatform}. */
+export interface SystemPlatformOptions extends PeerCredentials {
+  /** Id of this node. */
+  readonly id: NodeId;
+  /** Name of the cluster. Nodes of other clusters are refused. */
+  readonly cluster: string;
+  /** Directory for the data of this node. It is created if it does not exist. */
+  readonly directory: string;
+  /** Address to listen on for peers, or a path on the application's HTTP server. */
+  readonly listen: ListenOptions | SharedServerOptions;
+  /** Address under which the other nodes reach this one, if it differs from `listen`, as behind a proxy. */
+  readonly address?: string | undefined;
+  /**
+   * Allows a node that other machines can reach to run without `token` or client certificates. Anyone who can connect to
+   * it can then join the cluster, read all data and remove all members. Default `false`.
+   */
+  readonly insecureAllowAnyPeer?: boolean | undefined;
+  /** Limits of the transport that differ from its defaults. */
+  readonly limits?: Partial<TransportLimits> | undefined;
+  /** Time between the transport's heartbeats in milliseconds. A peer is considered dead after three. Default 1000. */
+  readonly heartbeatMs?: number | undefined;
+}
+
+/** A platform with the real disk and network. */
+export interface SystemPlatform extends Platform {
+  /** The data directory. */
+  readonly directory: string;
+  /** The write-ahead log. */
+  readonly storage: WalStorage;
+  /** The connections to the other nodes. */
+  readonly transport: WebSocketTransport;
+  /** Addresses and joining. */
+  readonly network: PeerNetwork;
+  /** Whether other machines can reach this node without credentials, as `insecureAllowAnyPeer` allows. */
+  readonly isUnprotected: boolean;
+  /** Returns the address at which the transport expects a peer. */
+  addressOf(peer: NodeId): string | undefined;
+}
+
+/** Other machines could reach the node, but it has neither a token nor certificates. Code `UNPROTECTED`. */
+export class UnprotectedNodeError extends SynodError {
+  /** The host name or address that is not loopback. */
+  readonly host: string;
+
+  /** Creates the error for a host. */
+  constructor(host: string) {
+    super({
+      code: 'UNPROTECTED',
+      message:
+        `other machines can reach this node at ${host}, so anyone could join the cluster, read all data and remove all ` +
+        'members: set token to the same secret on all nodes, or set tls. On a network that you trust completely, set insecureAllowAnyPeer',
+    });
+    this.host = host;
+  }
+}
+
+/**
+ * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer may have to wait this long
+ * until the leader reconnects to it.
+ */
+const reconnectMsMax = 500;
+const optionNames: readonly (keyof SystemPlatformOptions)[] = [
+  'id',
+  'cluster',
+  'directory',
+  'listen',
+  'address',
+  'token',
+  'tls',
+  'insecureAllowAnyPeer',
+  'limits',
+  'heartbeatMs',
+];
+
+/**
+ * Opens and locks the data directory, and prepares the transport. Pass the result to `openNode`, which starts the
+ * transport and later closes both.
+ *
+ * @throws InvalidArgumentError when an option is wrong, {@link UnprotectedNodeError}, and the errors of
+ * `openWalDirectory`, such as StorageLockedError when another process uses the directory.
+ */
+export async function openSystemPlatform(options: SystemPlatformOptions): Promise<SystemPlatform> {
+  const { id, cluster, directory, listen, token, tls, limits, heartbeatMs } = parseKnown(
+    options,
+    'options',
+    optionNames,
+  );
+  if (typeof directory !== 'string' || directory === '')
+    throw new InvalidArgumentError(
+      `directory is ${describeValue(directory)}: set it to this node's data directory`,
+    );
+  // Events are kept until the node listens, because the storage reports what it found while it recovered.
+  const early: PlatformEvent[] = [];
+  let listener = (event: PlatformEvent): void => void early.push(event);
+  const route = new JoinRoute(options);
+  const transport = createWebSocketTransport({
+    clusterId: cluster,
+    id,
+    listen,
+    peers: [],
+    reconnect: { capMs: reconnectMsMax },
+    onRequest: (request, response, certificateNames) =>
+      void route.handle(request, response, certificateNames),
+    onEvent: (event) => listener(event),
+    ...(token === undefined ? {} : { token }),
+    ...(tls === undefined ? {} : { tls }),
+    ...(limits === undefined ? {} : { limits }),
+    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
+  });
+  const exposed = exposedHost(options);
+  if (exposed !== undefined && options.insecureAllowAnyPeer !== true) throw new UnprotectedNodeError(exposed);
+  const storage = await openWalDirectory(directory, { onEvent: (event) => listener(event) });
+  let peers: readonly PeerAddress[] = [];
+  const network: PeerNetwork = {
+    get address() {
+      const url =
+        options.address ?? transport.address?.url ?? `${tls === undefined ? 'ws' : 'wss'}://127.0.0.1:0`;
+      return url.replace('//0.0.0.0', '//127.0.0.1').replace('//[::]', '//[::1]');
+    },
+    savedMembers: await readMemberFile(directory),
+    saveMembers: (members) => writeMemberFile(directory, members),
+    updatePeers: (updated) => {
+      transport.updatePeers(updated);
+      peers = updated;
+    },
+    askToJoin: (address, request) => askToJoin(address, request, options),
+    onJoin: (answer) => {
+      route.answer = answer;
+    },
+  };
+  return {
+    directory,
+    storage,
+    transport,
+    network,
+    clock: systemClock,
+    defer: systemDefer,
+    random: new Random(randomUUID()),
+    isUnprotected: exposed !== undefined,
+    addressOf: (peer) => peers.find(({ id }) => id === peer)?.address,
+    onEvent: (given) => {
+      listener = given;
+      for (const event of early.splice(0)) given(event);
+    },
+  };
+}
+
+/** Returns a host at which other machines could connect without credentials; `undefined` if there is none. */
+function exposedHost({ listen, address, token, tls }: SystemPlatformOptions): string | undefined {
+  const needsCertificate = tls !== undefined && tls.insecureSkipVerify !== true && tls.mutual !== false;
+  if (token !== undefined || needsCertificate) return undefined;
+  const hosts = address === undefined ? [] : [parseAddress(address, 'address').host];
+  if ('server' in listen) {
+    // A server that does not listen yet may listen on any address later.
+    const bound = listen.server.address();
+    hosts.push(typeof bound === 'object' && bound !== null ? bound.address : 'the address of its server');
+  } else {
+    const { host = '127.0.0.1', additional = [] } = listen;
+    hosts.push(host, ...additional.map((each) => each.host));
+  }
+  return hosts.find((host) => !isLoopback(host));
+}
+
+/** Returns whether only this machine can reach a host: `localhost`, 127.0.0.0/8 or ::1. */
+export function isLoopback(host: string): boolean {
+  const family = isIP(host);
+  if (family === 0) return host === 'localhost';
+  const loopback = new BlockList();
+  loopback.addSubnet('127.0.0.0', 8);
+  loopback.addAddress('::1', 'ipv6');
+  return loopback.check(host, family === 4 ? 'ipv4' : 'ipv6');
+}
