@@ -18,7 +18,9 @@ export const exitCodes: Readonly<Record<string, number>> = {
   // A node, or a cluster that fails to start.
   STORAGE_CORRUPT: 10,
   INCARNATION_LOST: 11,
+  DATA_LOST: 11,
   STORAGE_FAILED: 12,
+  STORAGE_LOST: 12,
   STORAGE_LOCKED: 13,
   LISTEN_FAILED: 14,
   INVARIANT_VIOLATION: 15,

@@ -224,10 +224,7 @@ export class EtcdServer {
 
   #handleDivergence(differing: readonly NodeId[]): void {
     const { kv, members, settings } = this.#backend;
-    if (differing.includes(kv.replica.id)) {
-      this.#backend.hasDiverged = true;
-      this.#gate.endStreams(etcdError('corrupt'));
-    }
+    if (differing.includes(kv.replica.id)) this.#gate.endStreams(etcdError('corrupt'));
     if (!settings.corruptAlarm) return;
     // If raising the alarm fails, the next comparison of the replicas' states tries again.
     for (const node of differing) this.#backend.raiseAlarm('CORRUPT', members.idOf(node)).catch(() => {});

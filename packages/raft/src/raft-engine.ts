@@ -168,7 +168,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
       case 'applied':
         return applied(state, input.through);
       case 'snapshotSaved':
-        return snapshotSaved(state, input.meta);
+        return snapshotSaved(state, input.meta, input.retainsNothing);
       case 'snapshotSent':
         return receiveSnapshotSent(state, input.peer, input.delivered);
       case 'changeMembership':
@@ -270,12 +270,13 @@ function applied(state: RaftState, through: number): void {
 /**
  * Discards log entries that this node's own snapshot covers, except some that are kept for slightly lagging followers.
  */
-function snapshotSaved(state: RaftState, meta: SnapshotMeta): void {
+function snapshotSaved(state: RaftState, meta: SnapshotMeta, retainsNothing = false): void {
   invariant(
     meta.index <= state.emittedIndex,
     `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
   );
-  if (state.snapshot !== undefined && meta.index <= state.snapshot.index) return;
+  const newest = state.snapshot?.index ?? -1;
+  if (meta.index < newest || (meta.index === newest && !retainsNothing)) return;
   const effective = state.memberships.at(meta.index);
   invariant(
     effective === undefined || sameMembership(effective, meta.membership),
@@ -285,7 +286,7 @@ function snapshotSaved(state: RaftState, meta: SnapshotMeta): void {
   state.memberships.forgetBefore(meta.index);
   const { retainedEntries, retainedBytes } = state.settings;
   const through = state.log.discardThrough(
-    state.log.retainedAfter(meta.index, retainedEntries, retainedBytes),
+    state.log.retainedAfter(meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
   );
   if (through !== undefined) report(state, { type: 'logDiscarded', through });
 }

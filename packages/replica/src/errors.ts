@@ -5,6 +5,7 @@
 import {
   type Effect,
   type EngineKind,
+  type GroupId,
   InvalidArgumentError,
   type LogIndex,
   type NodeId,
@@ -160,10 +161,53 @@ export class IncarnationLostError extends SynodError {
       message:
         `${peer} has recorded another incarnation of ${id}: the disk of ${id} was replaced or wiped, so ` +
         'its votes are lost and it must not vote again. Restore its original directory (not an older copy, ' +
-        'which also lacks votes), or remove it from the cluster and add it again with a new id',
+        'which also lacks votes), or ' +
+        replacement(id),
     });
     this.peer = peer;
     this.reason = reason;
+  }
+}
+
+/**
+ * The disk of this node lacks data that the node had acknowledged, most likely because an older copy of its directory
+ * was restored. Its votes may be lost too, so it never runs on this storage again. Code `DATA_LOST`.
+ */
+export class DataLostError extends SynodError {
+  /** @param reason - What is missing. */
+  constructor(id: NodeId, reason: string) {
+    super({
+      code: 'DATA_LOST',
+      message: `${id} must not run on this storage again, because ${reason}. To repair this, ${replacement(id)}`,
+    });
+  }
+}
+
+function replacement(id: NodeId): string {
+  return `remove it from the cluster and add a node with a new id and an empty directory ("synod member replace ${id} NEW")`;
+}
+
+/**
+ * `skipCommands` names a command that the stored snapshot already covers, and that was not listed when the snapshot was
+ * stored. The state may therefore contain its effect. Code `SKIP_TOO_LATE`. Nothing was changed.
+ */
+export class SkipTooLateError extends SynodError {
+  /** The group of the command. */
+  readonly group: GroupId;
+  /** Index of the command. */
+  readonly index: LogIndex;
+
+  /** @param snapshotIndex - Last index that the snapshot covers. */
+  constructor(group: GroupId, index: LogIndex, snapshotIndex: LogIndex) {
+    super({
+      code: 'SKIP_TOO_LATE',
+      message:
+        `the command at index ${index} cannot be skipped, because the snapshot of this node already covers all commands ` +
+        `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-command). If its state ` +
+        'then differs from that of the other nodes, repair it with "synod resync" or "synod member replace"',
+    });
+    this.group = group;
+    this.index = index;
   }
 }
 
@@ -183,16 +227,10 @@ export class ReplicaFailedError extends SynodError {
   }
 }
 
-const divergedRemedies: Readonly<Record<EngineKind, string>> = {
-  raft: 'request a snapshot from the leader to replace its state',
-  paxos:
-    'restart the node, which rebuilds its state; if the state differs again, ' +
-    'replace the node with one that has a new id and an empty storage',
-};
-
 /**
- * The state of this replica differs from that of the other replicas at the same index, so it answers no reads and takes
- * no snapshots. With Raft, `requestSnapshot` replaces the state by the leader's. Until then, use another node.
+ * The state of this replica differs from that of the other replicas at the same index. The replica refuses reads and
+ * proposals, takes and sends no snapshots, and gives up the leadership, also after a restart. This ends when its state
+ * equals that of a majority again, or when a peer's snapshot has replaced it. Until then, use another node.
  */
 export class StateDivergedError extends SynodError {
   /** Index at which the states were compared. */
@@ -203,11 +241,13 @@ export class StateDivergedError extends SynodError {
    * @param engine - Engine of the group. The recommended remedy depends on it.
    */
   constructor(id: NodeId, index: LogIndex, engine: EngineKind) {
+    const resync = 'run "synod resync" for it (requestSnapshot() of its replica), or ';
     super({
       code: 'STATE_DIVERGED',
       message:
-        `the state of ${id} at index ${index} differs from that of the other replicas, so it does not answer: ` +
-        `${divergedRemedies[engine]}. Possible causes are a nondeterministic state machine and faulty memory`,
+        `the state of ${id} at index ${index} differs from that of the other replicas, so it does not answer. ` +
+        'Possible causes are different or nondeterministic state machines and faulty memory. Fix the cause and restart ' +
+        `the node. If its state still differs, ${engine === 'raft' ? resync : ''}${replacement(id)}`,
       retryable: true,
     });
     this.index = index;

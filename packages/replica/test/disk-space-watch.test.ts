@@ -23,6 +23,7 @@ async function transferTimes(...groups: readonly ((second: number) => boolean)[]
       this.times.push(second);
       return 'n2';
     },
+    snapshotBytesNeeded: 0,
     shortenLog: () => undefined,
     spaceAvailable: () => undefined,
   }));

@@ -2,7 +2,7 @@
 import type { ConsensusEngine, EngineMessage, EngineStart, MessageCodec } from '@synod/core';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import type { Replica, ReplicaHost } from '../src/index.js';
+import type { GroupOptions, Replica, ReplicaHost } from '../src/index.js';
 import { type Count, Counter } from './counter.js';
 
 /** Options that both engines have. */
@@ -12,6 +12,9 @@ export interface EngineLimits {
   readonly lease?: { readonly driftTicks: number };
 }
 
+/** Options of a group that tests change. */
+export type GroupSettings = Pick<GroupOptions<never, never>, 'snapshotEveryEntries' | 'skipCommands'>;
+
 /** An engine with its codec. */
 export interface EngineUnderTest {
   /** Opens a replica with this engine. */
@@ -19,7 +22,7 @@ export interface EngineUnderTest {
     host: ReplicaHost,
     limits?: EngineLimits,
     counter?: Counter,
-    group?: { readonly snapshotEveryEntries?: number },
+    group?: GroupSettings,
   ): { readonly replica: Replica<Count>; readonly counter: Counter };
 }
 

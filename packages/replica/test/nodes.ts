@@ -4,7 +4,7 @@ import { isSynodError, type NodeId } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type HostOptions, openReplicaHost } from '../src/index.js';
 import type { Counter } from './counter.js';
-import { type EngineLimits, type engineNames, engines } from './engines.js';
+import { type EngineLimits, type engineNames, engines, type GroupSettings } from './engines.js';
 import { settled } from './scripted-engine.js';
 
 /** The default node ids. */
@@ -23,12 +23,16 @@ export class Nodes {
 
   async start(
     id: NodeId,
-    options: Partial<HostOptions> & { readonly limits?: EngineLimits; readonly counter?: Counter } = {},
+    options: Partial<HostOptions> & {
+      readonly limits?: EngineLimits;
+      readonly counter?: Counter;
+      readonly group?: GroupSettings;
+    } = {},
   ) {
     const position = this.storages.size + 1;
     const storage = this.storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${position}`.repeat(32));
     this.storages.set(id, storage);
-    const { limits = {}, counter, ...rest } = options;
+    const { limits = {}, counter, group, ...rest } = options;
     const transport = options.transport ?? this.network.transport(id);
     try {
       const host = await openReplicaHost({
@@ -40,7 +44,7 @@ export class Nodes {
         tickMs: 10,
         ...rest,
       });
-      return { id, host, ...engines[this.#engine].open(host, limits, counter) };
+      return { id, host, ...engines[this.#engine].open(host, limits, counter, group) };
     } catch (error) {
       await transport.close();
       throw error;

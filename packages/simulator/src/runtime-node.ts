@@ -13,7 +13,13 @@ import {
   type StateMachine,
   type Transport,
 } from '@synod/core';
-import { type HostEvent, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
+import {
+  type HostEvent,
+  openReplicaHost,
+  type Replica,
+  type ReplicaHost,
+  type SkipTooLateError,
+} from '@synod/replica';
 import { pick } from '@synod/testing/simulation';
 import {
   AppliedCommands,
@@ -93,6 +99,8 @@ export class RuntimeNode {
   isMisconfigured = false;
   /** Command that an operator has mistakenly told this node to skip. */
   #wrongSkip: { readonly group: GroupId; readonly at: LogPosition } | undefined;
+  /** Commands that the operator does not list for this node, because its snapshot covered them first. */
+  readonly #unlisted: SkipTooLateError[] = [];
   #timing: ClusterTiming | undefined;
   /** Whether the node's disk will be briefly full when the next snapshot arrives. */
   #isFullAtSnapshot = false;
@@ -312,7 +320,9 @@ export class RuntimeNode {
       throwsAt: (index) => throwing.throwsAt(group, index, this.id),
       fail: (rule, message) => world.fail(rule, `group ${group}: ${message}`),
     };
-    const skips = throwing.skipsOf(group);
+    const skips = throwing
+      .skipsOf(group)
+      .filter(({ index }) => !this.#unlisted.some((late) => late.group === group && late.index === index));
     const timing = options.timing;
     const replica = host.openGroup<Other, unknown>({
       ...drawGroupOptions(random, options.network.payloadBytesMax),
@@ -385,6 +395,10 @@ export class RuntimeNode {
     // A misconfigured node must fail with `IDENTITY_MISMATCH`, because only this error tells the operator which option
     // is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
+    if (isSkipTooLate(error)) {
+      this.#unlisted.push(error);
+      return this.#restartSoon();
+    }
     const isFull = code === 'STORAGE_FULL';
     if (code === 'STATE_MACHINE_FAILED') return world.fail('state machine contract', String(error));
     if (!this.machine.disk.mayFail && !isFull)
@@ -541,6 +555,10 @@ function thrownAt(error: unknown): LogPosition | undefined {
   if (!isSynodError(cause) || cause.code !== 'STATE_MACHINE_FAILED' || !('at' in cause)) return undefined;
   const { at } = cause;
   return isPosition(at) ? at : undefined;
+}
+
+function isSkipTooLate(error: unknown): error is SkipTooLateError {
+  return isSynodError(error) && error.code === 'SKIP_TOO_LATE';
 }
 
 function isPosition(value: unknown): value is LogPosition {

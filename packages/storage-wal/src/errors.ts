@@ -98,6 +98,27 @@ export class StorageFailedError extends SynodError {
 }
 
 /**
+ * Files of an open storage were deleted, moved or replaced by another program. Code `STORAGE_LOST`. The storage accepts
+ * nothing more, and the node must stop.
+ */
+export class StorageLostError extends SynodError {
+  /**
+   * @param directory - Directory of the storage.
+   * @param what - What happened to which file.
+   */
+  constructor(directory: string, what: string) {
+    super({
+      code: 'STORAGE_LOST',
+      message:
+        `${directory} was changed while the node was running: ${what}. If the original files still exist, put them ` +
+        'back and restart the node; never use an older copy. Otherwise replace the node ("synod member replace"), or ' +
+        'restore a backup ("synod restore") if it was the only member',
+      effect: 'unknown',
+    });
+  }
+}
+
+/**
  * Returns whether an error means that the disk or a quota is full.
  *
  * @param error - Any rejection reason of a file system.

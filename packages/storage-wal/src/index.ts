@@ -30,6 +30,7 @@ export {
   StorageCorruptError,
   StorageFailedError,
   StorageLockedError,
+  StorageLostError,
   StorageRetiredError,
   StorageVersionError,
 } from './errors.js';

@@ -7,10 +7,16 @@
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { isOutOfSpace, StorageCorruptError } from './errors.js';
-import { readWhole, replaceFile, rootDirectory, temporarySuffix } from './files/file-operations.js';
+import {
+  listIfExists,
+  readWhole,
+  replaceFile,
+  rootDirectory,
+  temporarySuffix,
+} from './files/file-operations.js';
 import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './files/identity-file.js';
+import { checkNotRetired, readMarks } from './files/marks.js';
 import { Reserve, reservePath } from './files/reserve.js';
-import { checkNotRetired } from './files/retired-mark.js';
 import { closedMarkPath } from './log/closed-mark.js';
 import { listSegments, type RecoveredLog, recoverLog } from './log/recovery.js';
 import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './log/segment.js';
@@ -67,6 +73,7 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   const names = await fileSystem.list(rootDirectory);
   await checkNotRetired(fileSystem, names);
   const identity = (await readIdentity(fileSystem, names)) ?? (await createIdentity(fileSystem, first));
+  const marks = await readMarks(fileSystem, names);
   const log = await recoverLog(fileSystem, identity.own, limits.sectorBytes);
   const snapshots = await recoverSnapshots(fileSystem);
   for (const { log: group } of log.groups.values()) {
@@ -80,7 +87,16 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   const reserve = new Reserve(fileSystem, limits.reserveBytes);
   if (!(await reserve.restore()))
     limits.emit({ type: 'full', left: reserve.left > 0 ? 'reserve' : 'nothing' });
-  return new NodeWal({ fileSystem, limits, identity, log, snapshots: snapshots.newest, chain, reserve });
+  return new NodeWal({
+    fileSystem,
+    limits,
+    identity,
+    marks,
+    log,
+    snapshots: snapshots.newest,
+    chain,
+    reserve,
+  });
 }
 
 /**
@@ -122,11 +138,12 @@ async function createIdentity(fileSystem: FileSystem, incarnation: Incarnation):
  * segment, which is empty.
  *
  * @returns `undefined` when there is no log either.
- * @throws {@link StorageCorruptError} when the log is not empty, because then the identity file must have existed.
+ * @throws {@link StorageCorruptError} when there are entries or snapshots, because then the identity file must have existed.
  */
 export async function readInterruptedCreation(fileSystem: FileSystem): Promise<Incarnation | undefined> {
   const segments = await listSegments(fileSystem);
-  if (segments.length === 0) return undefined;
+  const snapshots = await listIfExists(fileSystem, snapshotsDirectory);
+  if (segments.length === 0 && snapshots.length === 0) return undefined;
   const file = segmentPath(1);
   if (segments.length === 1 && segments[0] === 1) {
     const bytes = await readWhole(fileSystem, file);
@@ -135,7 +152,7 @@ export async function readInterruptedCreation(fileSystem: FileSystem): Promise<I
   throw new StorageCorruptError({
     file: identityPath,
     offset: 0,
-    expected: `an identity file, because the storage has a log of ${segments.length} segments`,
+    expected: `an identity file, because the storage has ${segments.length > 0 ? `a log of ${segments.length} segments` : 'snapshots'}`,
     found: 'no such file',
   });
 }

@@ -62,6 +62,8 @@ export interface NodeWalInit {
   readonly limits: WalLimits;
   /** Content of the identity file. */
   readonly identity: Identity;
+  /** Content of the marks, by name. */
+  readonly marks: Map<string, string>;
   /** The recovered log. */
   readonly log: RecoveredLog;
   /** The newest snapshot of each group. */
@@ -101,7 +103,7 @@ export class NodeWal implements WalStorage {
       limits,
     });
     this.#commit = new GroupCommit(chain, compactor, limits, init.reserve);
-    this.#incarnations = new IncarnationFile(fileSystem, identity, this.#commit);
+    this.#incarnations = new IncarnationFile(fileSystem, identity, init.marks, this.#commit);
     const groups = [...new Set([...log.groups.keys(), ...init.snapshots.keys()])].sort(
       (left, right) => left - right,
     );
@@ -173,6 +175,7 @@ export class NodeWal implements WalStorage {
       await this.#chain.close();
       await this.#markClosed();
     } catch (error) {
+      await this.#chain.close().catch(() => undefined);
       // If the `closed` file cannot be written, the next open recovers the log as it would after a crash. No data is
       // lost.
       if (isOutOfSpace(error)) return;

@@ -1,8 +1,10 @@
-import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { existsSync, utimesSync } from 'node:fs';
+import { cp, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { lockDirectory } from '../src/disk/directory-lock.js';
 import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
 import { entryOf, indexesOf, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
@@ -191,7 +193,7 @@ describe('the lock of a directory', () => {
     const { lockDirectory } = await import('../src/disk/directory-lock.js');
     await expect(lockDirectory(directory)).rejects.toThrow(/another thread of this process/);
     await storage.close();
-    await (await lockDirectory(directory))();
+    await (await lockDirectory(directory)).release();
   });
 
   it('is taken over if the process id of the holder was reused', async () => {
@@ -208,22 +210,99 @@ describe('the lock of a directory', () => {
     await (await openWalDirectory(directory)).close();
   });
 
-  it('is not taken over from another host, or if its content is invalid', async () => {
-    await writeFile(join(directory, 'lock'), JSON.stringify({ pid: 1, host: 'elsewhere', started: '' }));
-    expect(String(await rejectionOf(openWalDirectory(directory)))).toContain('on host elsewhere');
-    await writeFile(join(directory, 'lock'), 'what?');
-    expect(String(await rejectionOf(openWalDirectory(directory)))).toContain('does not name the process');
+  it('is taken over from a container that has ended, whatever its host name and process id', async () => {
+    const lock = await lockDirectory(directory);
+    const owner = JSON.parse(await readFile(join(directory, 'lock'), 'utf8'));
+    await lock.release();
+    const container = { ...owner, host: 'elsewhere', namespace: 'other', pid: process.ppid, started: '' };
+    await writeFile(join(directory, 'lock'), JSON.stringify(container));
+    // With the lock of the kernel, the start does not wait.
+    await (await lockDirectory(directory, owner.hasKernelLock ? 1e9 : 100)).release();
   });
 
-  it('of an ended process is taken over by only one process at a time', async () => {
-    const ended = JSON.stringify({ pid: 2 ** 22 + 1, host: hostname(), started: '' });
-    await writeFile(join(directory, 'lock'), ended);
-    await writeFile(join(directory, 'lock.takeover'), ended);
-    expect(String(await rejectionOf(openWalDirectory(directory)))).toContain(
-      'another process is taking over',
+  it('of another machine is respected while it is renewed, and taken over afterwards', async () => {
+    const path = join(directory, 'lock');
+    await writeFile(path, JSON.stringify({ pid: 1, host: hostname(), started: '', kernel: 'other' }));
+    let time = 1;
+    const renewal = setInterval(() => utimesSync(path, ++time, time), 5);
+    await expect(lockDirectory(directory).finally(() => clearInterval(renewal))).rejects.toThrow(
+      'open in process 1 on host',
     );
-    await rm(join(directory, 'lock.takeover'));
-    await (await openWalDirectory(directory)).close();
-    expect((await readdir(directory)).filter((name) => name.startsWith('lock'))).toEqual([]);
+    await (await lockDirectory(directory, 100)).release();
+  });
+
+  it.each(['with', 'without'])(
+    'is taken by one of several contenders after a crash, %s the program flock',
+    async (mode) => {
+      if (mode === 'without') vi.stubEnv('PATH', directory);
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const ended = JSON.stringify({ pid: 2 ** 22 + 1, host: hostname(), started: '' });
+      await writeFile(join(directory, 'lock'), `${ended}\n{"pid":`);
+      const attempts = await Promise.allSettled([1, 2, 3].map(() => lockDirectory(directory)));
+      const locks = attempts.flatMap((attempt) => (attempt.status === 'fulfilled' ? [attempt.value] : []));
+      expect(locks.map((lock) => lock.isHeld())).toEqual([true]);
+      await locks[0]?.release();
+      expect(await readdir(directory)).toEqual([]);
+    },
+  );
+});
+
+describe('an open storage whose files are changed by another program', () => {
+  const inside = (...names: string[]) => join(directory, 'node', ...names);
+  const log = () => inside('wal', '00000001.log');
+  const older = (...names: string[]) => join(directory, 'older', ...names);
+  const changes: Record<string, () => Promise<unknown>> = {
+    'the directory is deleted': () => rm(inside(), { recursive: true }),
+    'the directory is moved': () => rename(inside(), join(directory, 'moved')),
+    'the directory is replaced by an older copy': () =>
+      rm(inside(), { recursive: true }).then(() => rename(older(), inside())),
+    'the log is deleted': () => rm(log()),
+    'the log is truncated': () => truncate(log(), 100),
+    'the log is overwritten with an older copy': async () =>
+      writeFile(log(), await readFile(older('wal', '00000001.log'))),
+    'the snapshot is deleted': () => rm(inside('snapshots'), { recursive: true }),
+    'the identity is deleted': () => rm(inside('identity')),
+    'the lock is deleted': () => rm(inside('lock')),
+  };
+
+  async function openWithOlderCopy() {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const storage = await openWalDirectory(inside(), { reserveBytes: 1000, preallocateBytes: 10_000 });
+    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storeSnapshot(storage.group(0), 1, Uint8Array.of(1));
+    await cp(inside(), older(), { recursive: true });
+    await storage.group(0).save(writeOf([entryOf(2)]));
+    return storage;
+  }
+
+  it.each(Object.keys(changes))('fails within a second when %s', async (change) => {
+    const storage = await openWithOlderCopy();
+    await changes[change]?.();
+    vi.advanceTimersByTime(1000);
+    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await expect(storage.group(0).save(writeOf([entryOf(3)]))).rejects.toMatchObject({
+      code: 'STORAGE_LOST',
+    });
+    await storage.close();
+    expect(existsSync(inside('wal', 'closed'))).toBe(false);
+  });
+
+  it('acknowledges no write to a deleted log, but survives the deletion of its reserve', async () => {
+    const storage = await openWithOlderCopy();
+    await rm(inside('reserve'));
+    vi.advanceTimersByTime(1000);
+    await storage.group(0).save(writeOf([entryOf(3)]));
+    await rm(log());
+    await expect(storage.group(0).save(writeOf([entryOf(4)]))).rejects.toMatchObject({
+      code: 'STORAGE_LOST',
+    });
+    await storage.close();
+  });
+
+  it('is not taken for a new one when only its snapshots are left', async () => {
+    await (await openWithOlderCopy()).close();
+    for (const name of ['wal', 'identity']) await rm(inside(name), { recursive: true });
+    await expect(openWalDirectory(inside())).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 });

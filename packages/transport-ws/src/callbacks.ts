@@ -72,7 +72,15 @@ export class Callbacks {
   }
 }
 
-const callbackNames = ['onMessage', 'admit', 'onPeerUp', 'onPeerDown', 'onRefused', 'onPayload'] as const;
+const callbackNames = [
+  'onMessage',
+  'admit',
+  'onPeerUp',
+  'onPeerDown',
+  'onRefused',
+  'onPayload',
+  'incarnationOf',
+] as const;
 
 /**
  * Guards the callbacks given to `start`, and adds defaults for those that are missing.
@@ -91,6 +99,7 @@ export function completeHandler(given: TransportCallbacks, guard: CallbackGuard)
     onPeerUp: (peer) => given.onPeerUp?.(peer),
     onPeerDown: (peer, reason) => given.onPeerDown?.(peer, reason),
     onRefused: (peer, refusal) => given.onRefused?.(peer, refusal),
+    incarnationOf: (peer) => given.incarnationOf?.(peer),
     onPayload(from, group, payload) {
       if (given.onMessage !== undefined)
         guard.run('onMessage', () => given.onMessage?.(from, new Uint8Array(payload)));

@@ -231,6 +231,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       }
       const link = new PeerLink(peer, address, this.#settings, {
         dial: (dialing, target) => this.#dial(dialing, target),
+        probe: (probing, target) => this.#probe(probing, target),
         admit: (hello) => this.#askHandler(hello),
       });
       this.#links.set(peer, link);
@@ -379,11 +380,20 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     );
   }
 
+  #probe(link: PeerLink, address: string): Connection | undefined {
+    const recorded = this.#running?.handler.incarnationOf?.(link.peer);
+    if (!isIncarnation(recorded)) return undefined;
+    const socket = this.#platform.dial(address, link.peer, () => undefined);
+    const end = { tcp: undefined, remote: address, certificateNames: undefined };
+    return this.#connect('dialer', socket, end, link, recorded);
+  }
+
   #connect(
     role: HandshakeRole,
     socket: PeerSocket,
     { tcp, remote, certificateNames }: RemoteEnd,
     link: PeerLink | undefined,
+    recorded?: Incarnation,
   ): Connection {
     const handshake = new Handshake({
       role,
@@ -395,6 +405,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
         frameBytesMax: this.#settings.limits.frameBytesMax,
       },
       ...(link === undefined ? {} : { wantedId: link.peer }),
+      recorded,
       isKnown: (peer) => this.#links.has(peer),
       ...(certificateNames === undefined ? {} : { certificateNames: certificateNames }),
       ...(this.#platform.authenticate === undefined ? {} : { authentication: this.#platform.authenticate() }),
@@ -411,7 +422,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       handlers: this.#handlers,
       counters: this.#counters,
     });
-    this.#connections.set(connection, link);
+    // The end of a probe must not affect the link.
+    this.#connections.set(connection, recorded === undefined ? link : undefined);
     return connection;
   }
 
@@ -461,15 +473,22 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     refusal: HelloRefusal,
   ): void {
     this.#refused.add(connection);
+    const link = this.#connections.get(connection);
+    // A refused probe is not reported, because the ordinary connection attempts fail for the same reason.
+    if (connection.role === 'dialer' && link === undefined) return;
     if (by === 'us') this.#refusals.count(refusal.code);
     else this.#counters.refusedByPeers++;
     this.#settings.onEvent({ type: 'refused', by, peer, remote: connection.remote, refusal });
     // Ignore refusals sent by unauthenticated clients, which could claim to be a peer. Pass a refusal on only if the
     // other end sent a valid hello, or if this node opened the connection.
-    const link = this.#connections.get(connection);
     if (by === 'peer' && link !== undefined && this.#closing === undefined) {
       this.#running?.handler.onRefused(link.peer, refusal);
     }
+  }
+
+  onProbed(connection: Connection, peer: NodeId, refusal: HelloRefusal | undefined): void {
+    this.#refused.add(connection);
+    if (refusal !== undefined && this.#closing === undefined) this.#running?.handler.onRefused(peer, refusal);
   }
 
   onDamaged(peer: NodeId, reason: string): void {

@@ -39,7 +39,7 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   'random.state': false,
   'random.visitFields': false,
 };
-const handlerCallbacks: Readonly<Record<keyof TransportHandler, true>> = {
+const handlerCallbacks: Readonly<Record<Exclude<keyof TransportHandler, 'incarnationOf'>, true>> = {
   admit: true,
   onPeerUp: true,
   onPeerDown: true,

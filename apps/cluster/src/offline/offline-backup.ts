@@ -106,13 +106,16 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
  * node was never admitted. The vote of such a disk proves nothing about acknowledged writes.
  */
 function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, string>): Disk {
-  const { identity, retired } = disk.contents;
+  const { identity, retired, marks } = disk.contents;
   const witness = disks.find(({ contents }) => {
     const known = contents.identity.peers.get(disk.id);
     return known !== undefined && known !== identity.own;
   });
   let reason: string | undefined;
   if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
+  else if (marks.has('lost') || marks.has('wiped'))
+    reason = 'the node has found that its disk lacks acknowledged data';
+  else if (marks.has(`diverged-${group}`)) reason = 'the state of the node has diverged';
   else if (!identity.admitted) reason = 'the node was never admitted';
   else if (witness !== undefined)
     reason = `${witness.id} has recorded a different incarnation of this node, so the disk was wiped or replaced`;
@@ -162,6 +165,10 @@ async function backupOf(disks: readonly Disk[], parts: BackupParts): Promise<Off
   const log = committedLog(disks, kind, founders);
   const disk = disks.find(({ id }) => id === log.id);
   if (disk === undefined) throw new InvalidArgumentError(`the disk of ${log.id} is not available`);
+  if (disk.contents.marks.has(`diverged-${group}`)) {
+    const message = `the state of ${disk.id} differs from that of the other nodes: back up the directory of another node`;
+    throw new SynodError({ code: 'STATE_DIVERGED', message });
+  }
   const machine = await stateOf(disk, log);
   const last = log.entries.at(-1) ?? log.snapshot;
   if (last === undefined)

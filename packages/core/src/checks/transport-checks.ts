@@ -89,7 +89,10 @@ export function guardHandler(handler: TransportHandler, guard: CallbackGuard): T
       void guard.run('onPayload', () => handler.onPayload(from, group, payload)),
   };
   parseFunctions(handler, 'handler', Object.keys(guarded));
-  return guarded;
+  return {
+    ...guarded,
+    incarnationOf: (peer) => guard.run('incarnationOf', () => handler.incarnationOf?.(peer)),
+  };
 }
 
 /**

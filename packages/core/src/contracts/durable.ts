@@ -193,6 +193,18 @@ export interface IncarnationRegister {
    * @param identity - Identity of the node. Replaces the recorded one, so the caller must first check that they match.
    */
   admit(identity: NodeIdentity): Promise<void>;
+  /**
+   * What the node has found out about its own data, such as a diverged state, as texts by name. Durable. A storage
+   * without marks forgets these findings when the node restarts.
+   */
+  readonly marks?: ReadonlyMap<string, string>;
+  /**
+   * Sets or removes a mark. Resolves when the change is durable; changes become durable in the order of the calls.
+   *
+   * @param name - 1 to 64 lower-case letters, digits or hyphens.
+   * @param text - The content; `undefined` removes the mark.
+   */
+  mark?(name: string, text: string | undefined): Promise<void>;
 }
 
 /**
@@ -213,6 +225,13 @@ export interface StorageSpace {
    * Rejects if the storage has failed.
    */
   retry(): Promise<void>;
+  /**
+   * Makes the disk count as full as soon as the next snapshots would no longer fit. Without a new snapshot, deleting
+   * data frees no space.
+   *
+   * @param neededBytes - Returns the space that these snapshots still need, in bytes.
+   */
+  keepFree?(neededBytes: () => number): void;
 }
 
 /** Durable state of one node: its incarnation register and the logs of its groups. */
@@ -228,6 +247,11 @@ export interface NodeStorage {
    * `entryBytes` over its entries, plus its hard state, plus 64 bytes. Absent in a storage without this limit.
    */
   readonly writeBytesMax?: number;
+  /**
+   * Never resolves. Rejects when the storage finds by itself that its data is lost, for example because its directory
+   * was deleted. The node must stop then. Absent in a storage that reports failures only to its callers.
+   */
+  readonly failed?: Promise<never>;
   /** Completes pending writes and closes the files. */
   close(): Promise<void>;
 }

@@ -78,4 +78,6 @@ export interface FileSystem {
    * @param path - The directory.
    */
   syncDirectory(path: string): Promise<void>;
+  /** Returns the free space in bytes. Absent in a file system that cannot tell. */
+  freeBytes?(): Promise<number>;
 }

@@ -87,6 +87,12 @@ export interface TransportHandler {
    */
   onRefused(peer: NodeId, refusal: HelloRefusal): void;
   /**
+   * Returns the recorded incarnation of a peer, if any. A node that has lost its disk may no longer know its peers and
+   * never connect to them. So while a peer is not connected, the transport sends this incarnation to it from time to
+   * time. If it is not the peer's own, the peer's transport calls `onRefused` with the code `INCARNATION_LOST`.
+   */
+  incarnationOf?(peer: NodeId): Incarnation | undefined;
+  /**
    * Called for each payload that arrives.
    *
    * @param from - The peer, as authenticated by its hello.

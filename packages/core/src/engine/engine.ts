@@ -106,8 +106,12 @@ export type EngineInput<Message extends EngineMessage> =
   | { readonly type: 'saved'; readonly receipt: SaveReceipt }
   /** The state machine has applied all entries up to and including this index. */
   | { readonly type: 'applied'; readonly through: LogIndex }
-  /** This node has durably stored a snapshot of its own state machine. The entries that it covers may be discarded. */
-  | { readonly type: 'snapshotSaved'; readonly meta: SnapshotMeta }
+  /**
+   * This node has durably stored a snapshot of its own state machine. The entries that it covers may be discarded. With
+   * `retainsNothing`, none of them are kept for lagging peers, because the disk is full. The input may then
+   * repeat the newest snapshot.
+   */
+  | { readonly type: 'snapshotSaved'; readonly meta: SnapshotMeta; readonly retainsNothing?: boolean }
   /** A transfer requested by a `send` effect has ended. `delivered` tells whether the peer stored the snapshot. */
   | { readonly type: 'snapshotSent'; readonly peer: NodeId; readonly delivered: boolean }
   /** Changes the members of the group. */

@@ -89,9 +89,9 @@ export type EngineEvent =
   | { readonly type: 'logDiscarded'; readonly through: LogPosition }
   /**
    * This node found that its disk was rolled back to an older state or contradicts committed entries: it stops taking
-   * part.
+   * part. With `isMisconfigured`, its options contradict the log instead, and a restart with other options repairs it.
    */
-  | { readonly type: 'dataLossFound'; readonly reason: string }
+  | { readonly type: 'dataLossFound'; readonly reason: string; readonly isMisconfigured?: boolean }
   /**
    * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not
    * (Raft §6). If there are outgoing voters, the change is still in progress. If the index is lower than in the

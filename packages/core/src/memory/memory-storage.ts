@@ -50,6 +50,7 @@ interface Disk {
   admitted: boolean;
   identity: NodeIdentity | undefined;
   readonly peers: Map<NodeId, Incarnation>;
+  readonly marks: Map<string, string>;
   readonly groups: Map<GroupId, GroupDisk>;
 }
 
@@ -96,6 +97,7 @@ export class MemoryNodeStorage implements NodeStorage {
       admitted: false,
       identity: undefined,
       peers: new Map(),
+      marks: new Map(),
       groups: new Map(),
     };
     this.#defer = options.defer ?? deferMicrotask;
@@ -262,6 +264,17 @@ class MemoryIncarnationRegister implements IncarnationRegister {
     return this.#syncer.submit(() => {
       this.#disk.admitted = true;
       this.#disk.identity = identity;
+    });
+  }
+
+  get marks(): ReadonlyMap<string, string> {
+    return this.#disk.marks;
+  }
+
+  mark(name: string, text: string | undefined): Promise<void> {
+    return this.#syncer.submit(() => {
+      if (text === undefined) this.#disk.marks.delete(name);
+      else this.#disk.marks.set(name, text);
     });
   }
 }

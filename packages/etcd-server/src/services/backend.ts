@@ -56,8 +56,6 @@ export class Backend {
   readonly pacer = new ReadPacer();
   /** The current term or ballot. */
   term: number;
-  /** Whether the local state has ever diverged from the other nodes. */
-  hasDiverged = false;
   /** Whether the disk of this node is full. */
   isDiskFull = false;
   readonly #memberId: bigint;
@@ -119,7 +117,7 @@ export class Backend {
       throw new CommandRefusedError('REQUEST_TOO_LARGE', reason);
     }
     // A diverged node must refuse writes too, because even a forwarded command gets its result from the local state.
-    if (this.hasDiverged) await this.kv.readable();
+    if (this.kv.replica.divergence !== undefined) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
     if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
       // Catch up before refusing the write: this node may not yet have applied a compaction that freed space.

@@ -34,7 +34,7 @@ export function applySnapshotMembership(
 function updateMembership(state: PaxosState, index: LogIndex, reason: string): void {
   const problem = findRuleProblem(state.memberships.latest.membership, state.settings.quorums);
   if (problem !== undefined)
-    return haltForDataLoss(state, `its quorum rule differs from that of the group: ${problem}`);
+    return haltForDataLoss(state, `its quorum rule differs from that of the group: ${problem}`, true);
   Object.assign(state, membershipInEffect(state));
   state.votersKnow = false;
   const { membership } = state;

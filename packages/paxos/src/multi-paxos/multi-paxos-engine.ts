@@ -162,7 +162,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
       case 'applied':
         return applied(state, input.through);
       case 'snapshotSaved':
-        return snapshotSaved(state, input.meta);
+        return snapshotSaved(state, input.meta, input.retainsNothing);
       case 'snapshotSent':
         return receiveSnapshotSent(state, input.peer, input.delivered);
       case 'changeMembership':

@@ -95,10 +95,10 @@ export function ignore(state: PaxosState, message: MultiPaxosMessage, reason: st
  * Stops this node's participation: its disk has lost data that it had acknowledged, most likely because an older copy
  * of its directory was restored. Promises may be lost as well, so the node must neither promise nor vote again.
  */
-export function haltForDataLoss(state: PaxosState, reason: string): void {
+export function haltForDataLoss(state: PaxosState, reason: string, isMisconfigured = false): void {
   if (state.dataLoss !== undefined) return;
   state.dataLoss = reason;
-  report(state, { type: 'dataLossFound', reason });
+  report(state, { type: 'dataLossFound', reason, ...(isMisconfigured ? { isMisconfigured } : {}) });
   becomeFollower(state, undefined, reason);
 }
 

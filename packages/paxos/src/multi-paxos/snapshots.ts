@@ -76,12 +76,13 @@ export function receiveInstallSnapshot(state: PaxosState, message: InstallSnapsh
 }
 
 /** Discards slots that this node's own snapshot covers, except some that are kept for slightly lagging nodes. */
-export function snapshotSaved(state: PaxosState, meta: SnapshotMeta): void {
+export function snapshotSaved(state: PaxosState, meta: SnapshotMeta, retainsNothing = false): void {
   invariant(
     meta.index <= state.emittedIndex,
     `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
   );
-  if (state.snapshot !== undefined && meta.index <= state.snapshot.index) return;
+  const newest = state.snapshot?.index ?? -1;
+  if (meta.index < newest || (meta.index === newest && !retainsNothing)) return;
   const membershipInEffect = state.memberships.at(meta.index);
   invariant(
     membershipInEffect === undefined || sameMembership(membershipInEffect, meta.membership),
@@ -94,7 +95,7 @@ export function snapshotSaved(state: PaxosState, meta: SnapshotMeta): void {
   state.hardStateChanged = true;
   const { retainedEntries, retainedBytes } = state.settings;
   const through = state.slots.discardThrough(
-    state.slots.retainedAfter(meta.index, retainedEntries, retainedBytes),
+    state.slots.retainedAfter(meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
   );
   if (through !== undefined) report(state, { type: 'logDiscarded', through });
 }

@@ -150,6 +150,15 @@ export class ApplyLoop<Result> {
     return this.#entriesSinceSnapshot >= times * entries || this.#bytesSinceSnapshot >= times * bytes;
   }
 
+  /**
+   * Returns the bytes of the commands that the stored snapshot does not cover.
+   *
+   * @param isTaking - Whether the most recently started snapshot is still being written.
+   */
+  uncoveredBytes(isTaking: boolean): number {
+    return this.#bytesSinceSnapshot + (isTaking ? this.#bytesInSnapshot : 0);
+  }
+
   /** Records that a snapshot of the current state has been started. */
   snapshotBegun(): void {
     this.#entriesInSnapshot = this.#entriesSinceSnapshot;

@@ -21,6 +21,7 @@ import {
   type SnapshotMeta,
   type StorageSpace,
   type Transport,
+  votersOf,
 } from '@synod/core';
 import { type CheckedStateMachine, describeValue } from '@synod/core/internal';
 import { LeaderWatch } from '../calls/leader-watch.js';
@@ -35,6 +36,7 @@ import {
 } from '../errors.js';
 import type { EventStream, HostEventListener, RuntimeEvent } from '../events.js';
 import type { StateMessage } from '../host/host-payload.js';
+import type { Marks } from '../host/marks.js';
 import type { ReplicaSettings } from '../limits.js';
 import { copyMembership } from '../members/member-plan.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
@@ -73,6 +75,7 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly membership: Membership;
   readonly snapshots: SnapshotStore;
   readonly storage: GroupStorage;
+  readonly marks: Marks;
   /** Identity that the first save adds to the storage. */
   readonly identityToRecord: GroupIdentity | undefined;
   /** State of the disk space; `undefined` if the storage does not report it. */
@@ -98,6 +101,8 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly admissionGap: () => string;
   /** Called when the replica has stopped because of an error. A `storage` error affects the whole node. */
   readonly stopped: (what: 'storage' | 'replica', error: ReplicaFailedError) => void;
+  /** Called when the engine has found that the disk lacks acknowledged data. */
+  readonly dataLost: (reason: string) => void;
   /** Sends a state comparison message to the replica on another node. */
   readonly sendState: (to: NodeId, message: StateMessage) => void;
   /** Called when the replica stops taking part. */
@@ -117,6 +122,9 @@ export interface CurrentMembership {
  * reach this multiple of the snapshot interval.
  */
 const overdueFactorMax = 10;
+
+/** Factor on the estimated size of the next snapshot, for commands that were accepted but are not applied yet. */
+const snapshotMargin = 9 / 8;
 
 /** Interval in ticks at which a diverged leader retries transferring its leadership. */
 const transferRetryTicks = 20;
@@ -142,6 +150,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #state: ReplicaState = 'waitingForAdmission';
   #currentMembership: CurrentMembership;
   #diverged: StateDivergedError | undefined;
+  /** Index of the snapshot that was stored when this replica was opened. A newer one to restore comes from a peer. */
+  readonly #recoveredIndex: LogIndex;
   /** Number of ticks for which this replica has been a diverged leader. */
   #divergedLeaderTicks = 0;
   #isAdmitted = false;
@@ -154,6 +164,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     const { id, group, engine, codec, settings, tickMs, transport, snapshots, stateMachine, clock } = parts;
     this.#parts = parts;
     this.#ticksToWait = parts.ticksToWait;
+    this.#recoveredIndex = snapshots.newestIndex;
     this.id = id;
     this.group = group;
     this.failed = new Promise((_, reject) => (this.#rejectFailed = reject));
@@ -179,20 +190,9 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       lastIndex: () => engine.status().lastIndex,
       sendState: parts.sendState,
       found: (difference) => this.#stateDiffers(difference),
-      confirmed: () => (this.#diverged = undefined),
+      confirmed: () => this.#repaired(),
     });
-    const hooks: ApplyHooks = {
-      restore: (meta) => this.#restore(meta),
-      snapshotBytes: () => this.#taker.lastBytes,
-      beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
-      applied: (from, to) => this.#applied(from, to),
-      skipAt: (index) => this.#skips.termAt(index),
-      requestSkip: (at, membership) => this.#skips.ask(at, membership),
-      skipped: ({ index, term, data }) =>
-        emit({ type: 'commandSkipped', at: { index, term }, bytes: data.length }),
-      resumed: () => this.#driver.schedule(),
-      failed,
-    };
+    const hooks = this.#applyHooks();
     this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, parts.membership, settings, clock, hooks);
     this.#skips = new SkipAgreement({
       applied: this.#applyLoop,
@@ -201,13 +201,15 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         this.#applyLoop.skipAgreed(index);
         this.#driver.schedule();
       },
+      missed: (index) => this.#suspect(index),
+      hasDigest: parts.digest !== undefined,
       failed,
     });
     this.#taker = new SnapshotTaker(stateMachine, snapshots, clock, {
       emit,
       begun: () => this.#applyLoop.snapshotBegun(),
       notStored: () => this.#applyLoop.snapshotNotStored(),
-      saved: (meta) => this.#driver.step({ type: 'snapshotSaved', meta }),
+      saved: (meta) => this.#snapshotSaved(meta),
       failed,
     });
     this.#sender = new SnapshotSender(group, codec, transport, snapshots, settings, parts.rate, {
@@ -228,6 +230,12 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       skips: this.#skips,
       dropped: (peer, reason) => emit({ type: 'payloadDropped', peer, reason }),
     });
+    const mark = parts.marks.get(`diverged-${group}`);
+    if (mark !== undefined) void this.#suspect(Number(mark) || 0);
+  }
+
+  get divergence(): StateDivergedError | undefined {
+    return this.#diverged;
   }
 
   get leader(): NodeId | undefined {
@@ -282,7 +290,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   campaign(): void {
-    this.#driver.step({ type: 'campaign' });
+    if (this.#diverged === undefined) this.#driver.step({ type: 'campaign' });
   }
 
   forgetLeader(): void {
@@ -387,9 +395,20 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#driver.tick();
   }
 
-  /** Takes a snapshot now, if that is possible and there are new entries to cover. */
+  /** Assumes that the state has grown by the size of all commands since the last snapshot. */
+  get snapshotBytesNeeded(): number {
+    const { lastBytes, writtenBytes } = this.#taker;
+    const bytes = lastBytes + this.#applyLoop.uncoveredBytes(writtenBytes !== undefined);
+    return snapshotMargin * bytes - (writtenBytes ?? 0);
+  }
+
+  /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
   shortenLog(): void {
-    if (this.#state === 'running' && this.#diverged === undefined) this.#taker.takeNewest(this.#applyLoop);
+    if (this.#state !== 'running' || this.#diverged !== undefined) return;
+    const { state } = this.#applyLoop;
+    const { snapshot, firstIndex } = this.#parts.engine.status();
+    if (snapshot.index !== state.index) this.#taker.takeNewest(this.#applyLoop);
+    else if (firstIndex <= state.index) this.#snapshotSaved(state);
   }
 
   /**
@@ -438,6 +457,28 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     return call();
   }
 
+  #applyHooks(): ApplyHooks {
+    return {
+      restore: (meta) => this.#restore(meta),
+      snapshotBytes: () => this.#taker.lastBytes,
+      beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
+      applied: (from, to) => this.#applied(from, to),
+      skipAt: (index) => this.#skips.termAt(index),
+      requestSkip: (at, membership) => this.#skips.ask(at, membership),
+      skipped: ({ index, term, data }) => {
+        this.#parts.events.emit(this.group, {
+          type: 'commandSkipped',
+          at: { index, term },
+          bytes: data.length,
+        });
+        // Without a digest, no comparison can confirm a state that diverged because this command was applied.
+        if (this.#parts.digest === undefined && this.#diverged?.index === index) this.#repaired();
+      },
+      resumed: () => this.#driver.schedule(),
+      failed: (cause) => this.#fail('replica', cause),
+    };
+  }
+
   #turnHooks(): TurnHooks<Message> {
     return {
       submit: () => {
@@ -469,6 +510,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     for (const event of events) {
       if (event.type === 'leaderChanged') this.#leader.changed(event.leader);
       else if (event.type === 'membershipChanged') this.#currentMembership = event;
+      else if (event.type === 'dataLossFound' && event.isMisconfigured !== true)
+        this.#parts.dataLost(event.reason);
       else if (event.type === 'snapshotWanted' && this.#diverged === undefined)
         this.#taker.takeThrough(event.index, this.#applyLoop);
       this.#parts.events.emit(this.group, event);
@@ -490,34 +533,73 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#snapshotIfDue();
   }
 
-  /** Restores the state from a snapshot. This also ends a divergence from the other replicas. */
+  /** Restores the state from a snapshot. A peer's snapshot also ends a divergence from the other replicas. */
   async #restore(meta: SnapshotMeta): Promise<SnapshotMeta> {
     this.#check.restoring();
     const restored = await this.#taker.restore(meta, () => this.#driver.isRunning);
     this.#check.restored(restored.index);
-    this.#diverged = undefined;
+    if (restored.index > this.#recoveredIndex && this.#driver.isRunning) this.#repaired();
     return restored;
   }
 
-  /**
-   * Handles a difference between the states of members. If this replica is one that has diverged, it must neither
-   * answer reads, nor lead, nor send snapshots.
-   */
+  /** On a full disk, the entries that are normally kept for lagging peers are discarded too. */
+  #snapshotSaved(meta: SnapshotMeta): void {
+    const isFull = this.#parts.space?.isFull === true;
+    this.#driver.step({ type: 'snapshotSaved', meta, ...(isFull ? { retainsNothing: true } : {}) });
+  }
+
+  /** Handles a difference between the states of members. */
   #stateDiffers({ index, differing, isOwn }: StateDifference): void {
-    this.#parts.events.emit(this.group, { type: 'stateDiverged', index, differing });
-    if (!isOwn || this.#diverged !== undefined) return;
-    this.#diverged = new StateDivergedError(this.id, index, this.#parts.engine.kind);
+    const emit = () => this.#parts.events.emit(this.group, { type: 'stateDiverged', index, differing });
+    if (!isOwn) return emit();
+    // A listener may end the process, so the mark must be durable first.
+    void this.#diverge(index).then(() => this.#diverged !== undefined && emit());
+  }
+
+  /** Counts this replica as diverged until a comparison, which it asks for now, has confirmed its state. */
+  #suspect(index: LogIndex): Promise<void> {
+    this.#check.needsResult = true;
+    return this.#diverge(index);
+  }
+
+  /** Stops answering, leading, and taking and sending snapshots. Resolves when this is recorded. */
+  #diverge(index: LogIndex): Promise<void> {
+    this.#diverged ??= new StateDivergedError(this.id, index, this.#parts.engine.kind);
+    this.#check.isDiverged = true;
     this.#reads.endAll(this.#diverged);
+    // Their results would come from the wrong state.
+    this.#proposals.endAll(this.#diverged);
+    void this.#taker.abandon('the state has diverged');
+    return this.#parts.marks.set(`diverged-${this.group}`, String(this.#diverged.index));
+  }
+
+  #repaired(): void {
+    if (this.#diverged === undefined) return;
+    this.#diverged = undefined;
+    this.#check.isDiverged = false;
+    this.#check.needsResult = false;
+    void this.#parts.marks.set(`diverged-${this.group}`, undefined);
+    this.#parts.events.emit(this.group, { type: 'stateRepaired' });
   }
 
   /**
-   * Transfers the leadership away from a diverged replica. Such a replica can still win elections, and as leader it
-   * would refuse all writes of the group.
+   * Transfers the leadership away from a diverged replica, which as leader refuses all writes of the group. It must be
+   * able to win elections, because it may be the only running voter that has all committed entries.
    */
   #transferIfDiverged(): void {
-    if (this.#diverged === undefined || !this.isLeader) this.#divergedLeaderTicks = 0;
-    else if (this.#divergedLeaderTicks++ % transferRetryTicks === 0)
-      this.#driver.step({ type: 'transferLeadership' });
+    if (this.#diverged === undefined || !this.isLeader) {
+      this.#divergedLeaderTicks = 0;
+      return;
+    }
+    if (this.#divergedLeaderTicks++ % transferRetryTicks !== 0) return;
+    const { membership, peers } = this.#parts.engine.status();
+    const [target] = peers
+      .filter(
+        ({ id }) =>
+          id !== this.id && votersOf(membership).includes(id) && !this.#check.divergedMembers.has(id),
+      )
+      .sort((left, right) => left.silentTicks - right.silentTicks);
+    if (target !== undefined) this.#driver.step({ type: 'transferLeadership', to: target.id });
   }
 
   #snapshotIfDue(): void {

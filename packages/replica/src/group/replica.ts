@@ -16,6 +16,7 @@ import type {
   StateMachine,
   Term,
 } from '@synod/core';
+import type { StateDivergedError } from '../errors.js';
 import type { HostEventListener } from '../events.js';
 import type { ReplicaLimits } from '../limits.js';
 
@@ -48,9 +49,9 @@ export interface GroupOptions<Message extends EngineMessage, Result> {
   readonly limits?: ReplicaLimits;
   /**
    * Commands that are not passed to the state machine because its `apply` throws on them. Use the index and term from
-   * the error. Give the same list to all nodes. List a command only if every node stopped at it: if one node applies a
-   * command and another skips it, their states diverge. Keep each command in the list until the stored snapshots of all
-   * nodes cover its index. If the log has a different entry at this index, the replica stops before that entry.
+   * the error. Give the same list to all nodes. List a command only if every node stopped at it. Keep each
+   * command in the list until the stored snapshots of all nodes cover its index. A command that the stored snapshot
+   * already covers cannot be added to the list. If the log has a different entry at this index, the replica stops before that entry.
    */
   readonly skipCommands?: readonly LogPosition[];
 }
@@ -152,8 +153,7 @@ export interface ReplicaStatus {
    */
   readonly applied: SnapshotMeta | undefined;
   /**
-   * Whether the state was found to differ from the other replicas. The replica then answers no reads until a snapshot
-   * has replaced its state.
+   * Whether the state was found to differ from the other replicas; see {@link Replica.divergence}.
    */
   readonly diverged: boolean;
   /** Why the latest snapshot failed, if it did. */
@@ -235,6 +235,12 @@ export interface Replica<Result> {
   readonly leader: NodeId | undefined;
   /** Whether this node is the leader, as far as it knows. */
   readonly isLeader: boolean;
+  /**
+   * The error with which calls are refused because the state differs from that of the other replicas; otherwise
+   * `undefined`. It survives restarts. While it is set, nothing may be answered from the state machine directly, such as
+   * the result of a forwarded command. The event `stateRepaired` ends it.
+   */
+  readonly divergence: StateDivergedError | undefined;
   /** Never resolves. Rejects with a {@link ReplicaFailedError} when the replica stops because of an error. */
   readonly failed: Promise<never>;
 

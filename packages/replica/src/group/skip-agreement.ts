@@ -2,9 +2,9 @@
  * Ensures that a command is skipped on all nodes or on none. An operator lists the commands that make the state machine
  * throw on every node. A node that reaches such a command asks the others before it skips it:
  *
- * - A node agrees if the command is on its own list, even if its snapshot covers the command. Otherwise a node that was
- *   down while the others skipped could never continue. A snapshot does not record which commands were skipped, so the
- *   states diverge if the operator lists a command that the snapshot has applied.
+ * - A node agrees if it has listed the command before its snapshot covered it, even if the snapshot covers it now.
+ *   Otherwise a node that was down while the others skipped could never continue. A snapshot does not record which
+ *   commands were skipped, so the list is stored as a mark. A command that is listed too late is refused.
  * - A node disagrees if it has applied the command. The state of the asking node would diverge, so the asking node
  *   stops instead of skipping.
  * - A node whose restored snapshot covers the command cannot tell whether it was applied. If so many nodes give this
@@ -13,7 +13,7 @@
  *
  * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered.
  * If one of them has applied the command in the meantime, that node stops, because its state differs from that of the
- * majority.
+ * majority. A node that cannot tell does not answer calls until its state has been compared.
  */
 import {
   type ByteReader,
@@ -29,6 +29,8 @@ import {
   type Term,
   type Transport,
 } from '@synod/core';
+import { SkipTooLateError } from '../errors.js';
+import type { Marks } from '../host/marks.js';
 import type { ApplyLoop } from './apply-loop.js';
 import { payloadKinds } from './payload.js';
 
@@ -50,6 +52,10 @@ export interface SkipParts {
   readonly applied: Pick<ApplyLoop<unknown>, 'index' | 'hasApplied'>;
   /** Called when a command may be skipped. */
   readonly agreed: (index: LogIndex) => void;
+  /** Called when a majority skips a command that this node has applied, or that it may have applied. */
+  readonly missed: (index: LogIndex) => Promise<void>;
+  /** Whether the state can be confirmed by a comparison. */
+  readonly hasDigest: boolean;
   /** Called when the states of the nodes would diverge. */
   readonly failed: (cause: unknown) => void;
 }
@@ -63,11 +69,39 @@ interface Question {
   isDecided: boolean;
 }
 
+/**
+ * Checks and records the commands that a group skips.
+ *
+ * @param listed - The option `skipCommands`.
+ * @param snapshotIndex - Last index that the stored snapshot covers.
+ * @returns The listed commands, with those that were skipped in the snapshot, and a promise that resolves when they are
+ * recorded. No snapshot may be stored before that.
+ * @throws {@link SkipTooLateError} when the snapshot covers a command that was not listed before.
+ */
+export function recordSkips(
+  marks: Marks,
+  group: GroupId,
+  listed: readonly LogPosition[],
+  snapshotIndex: LogIndex,
+): { readonly skips: readonly LogPosition[]; readonly recorded: Promise<void> } {
+  const name = `skipped-${group}`;
+  const covered = [...(marks.get(name) ?? '').matchAll(/(\d+)@(\d+)/g)]
+    .map(([, index, term]) => ({ index: Number(index), term: Number(term) }))
+    .filter(({ index }) => index <= snapshotIndex);
+  const skips = [...covered, ...listed.filter(({ index }) => index > snapshotIndex)];
+  const late = listed.find(({ index }) => !skips.some((skip) => skip.index === index));
+  if (late !== undefined) throw new SkipTooLateError(group, late.index, snapshotIndex);
+  const text = skips.map(({ index, term }) => `${index}@${term}`).join(' ');
+  return { skips, recorded: marks.set(name, text === '' ? undefined : text) };
+}
+
 /** Commands that one replica skips. */
 export class SkipAgreement {
   readonly #parts: SkipParts;
   readonly #terms: ReadonlyMap<LogIndex, Term>;
   readonly #questions = new Map<LogIndex, Question>();
+  /** Indexes of the commands that a majority skips, and that were reported as missed. */
+  readonly #missed = new Set<LogIndex>();
   #ticks = 0;
 
   constructor(parts: SkipParts) {
@@ -103,8 +137,8 @@ export class SkipAgreement {
       isDecided: false,
     };
     this.#questions.set(at.index, question);
-    this.#count(question);
     this.#send(question);
+    this.#count(question);
   }
 
   /** Advances the time by one tick. */
@@ -118,16 +152,19 @@ export class SkipAgreement {
     const at = { index: reader.varint(), term: reader.varint() };
     const isDecided = reader.boolean();
     reader.end();
-    const { applied, failed } = this.#parts;
+    const { applied, failed, missed, hasDigest } = this.#parts;
     if (this.#terms.get(at.index) === at.term) return this.#answer(from, at, answers.agrees);
     if (applied.index < at.index) return;
     const hasApplied = applied.hasApplied(at.index);
     if (!isDecided) return this.#answer(from, at, hasApplied ? answers.applied : answers.inSnapshot);
+    if (this.#missed.has(at.index) || !(hasApplied || hasDigest)) return;
+    this.#missed.add(at.index);
+    const recorded = missed(at.index);
     if (!hasApplied) return;
     const message =
       `${from} and a majority skip the command at index ${at.index} (term ${at.term}), but this node has applied it: ` +
       'restart this node with the same skipCommands only if its snapshot is older than this index. Otherwise replace the node';
-    failed(new InvalidArgumentError(message));
+    void recorded.then(() => failed(new InvalidArgumentError(message)));
   }
 
   /** Processes an answer from a peer. */
@@ -164,6 +201,7 @@ export class SkipAgreement {
     }
     if (vote !== 'won') return;
     question.isDecided = true;
+    this.#send(question);
     this.#parts.agreed(at.index);
   }
 

@@ -4,6 +4,10 @@
  * majority, or from the leader if there is no majority, must stop serving requests. A bug, damaged memory or a
  * nondeterministic state machine has changed that replica's state, so neither its reads nor its snapshots can be
  * trusted.
+ *
+ * Without a majority, one member must remain in service, or no state would be left to repair the others from. So a
+ * leader that has diverged is not the reference: the first voter that has not diverged is. If all voters have diverged,
+ * the state of the first one is declared correct.
  */
 import type { LogIndex, NodeId } from '@synod/core';
 import type { StateMessage } from '../host/host-payload.js';
@@ -13,6 +17,9 @@ const compareEveryMs = 10_000;
 
 /** Number of ticks after which a comparison is evaluated even if members have not answered. */
 const answerTicksMax = 20;
+
+/** Number of ticks between two requests for a comparison. */
+const verifyTicks = 5;
 
 /**
  * Number of log entries in a window. The digest of the commands is reset at the start of each window, so that a replica
@@ -57,6 +64,8 @@ export interface StateCheckParts {
 interface Round {
   readonly index: LogIndex;
   readonly digests: Map<NodeId, string>;
+  /** Members that counted as diverged when they sent their digest. */
+  readonly diverged: Set<NodeId>;
   isTaken: boolean;
   ticks: number;
   isEvaluated: boolean;
@@ -74,6 +83,12 @@ export class StateCheck {
   #window = 0;
   /** Digest of the commands since the start of the window; `undefined` if some of them were not applied here. */
   #log: number | undefined = 0;
+  /** Whether this replica counts as diverged. Set by the replica. */
+  isDiverged = false;
+  /** Whether to ask for comparisons until one has either confirmed or rejected this replica's state. */
+  needsResult = false;
+  /** Members that counted as diverged after their last comparison. */
+  readonly divergedMembers = new Set<NodeId>();
 
   constructor(parts: StateCheckParts) {
     this.#parts = parts;
@@ -115,18 +130,15 @@ export class StateCheck {
       if (isOver || round.ticks >= answerTicksMax) this.#compareDigests(round, true);
       if (isOver) this.#round = undefined;
     }
-    if (++this.#ticks < this.#everyTicks) return;
-    this.#ticks = 0;
-    const { id, leader, lastIndex, members, sendState } = this.#parts;
-    if (leader() !== id) return;
-    const index = lastIndex();
-    if (index === 0 || index === this.#round?.index) return;
-    for (const member of members()) if (member.id !== id) sendState(member.id, { type: 'compare', index });
-    this.#begin(index);
+    if (++this.#ticks % this.#everyTicks === 0) this.#announce();
+    if (!this.needsResult || this.#ticks % verifyTicks !== 0 || this.#parts.digest === undefined) return;
+    this.#broadcast({ type: 'verify' });
+    if (this.#round?.isEvaluated !== false) this.#announce();
   }
 
   /** Processes a message from another member. */
   receive(from: NodeId, message: StateMessage): void {
+    if (message.type === 'verify') return this.#answerRequest(from);
     if (message.type === 'compare') {
       if (from === this.#parts.leader()) this.#begin(message.index);
       return;
@@ -135,13 +147,45 @@ export class StateCheck {
     const round = this.#round;
     if (round?.index !== message.index) return;
     round.digests.set(from, message.digest);
+    if (message.isDiverged === true) round.diverged.add(from);
     this.#compareDigests(round, false);
+  }
+
+  /** Starts a comparison if this replica is the leader. */
+  #announce(): void {
+    const { id, leader, lastIndex } = this.#parts;
+    if (leader() !== id) return;
+    const index = lastIndex();
+    if (index === 0 || index === this.#round?.index) return;
+    this.#broadcast({ type: 'compare', index });
+    this.#begin(index);
+  }
+
+  /** In an idle group no comparison starts while the last one is recent, so its digest is sent again. */
+  #answerRequest(from: NodeId): void {
+    if (this.#round?.isEvaluated !== false) this.#announce();
+    const round = this.#round;
+    const digest = round?.digests.get(this.#parts.id);
+    if (round === undefined || digest === undefined) return;
+    this.#parts.sendState(from, { type: 'digest', index: round.index, digest, isDiverged: this.isDiverged });
+  }
+
+  #broadcast(message: StateMessage): void {
+    const { id, members, sendState } = this.#parts;
+    for (const member of members()) if (member.id !== id) sendState(member.id, message);
   }
 
   #begin(index: LogIndex): void {
     // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
     if (index < this.#applied || this.#round?.index === index) return;
-    this.#round = { index, digests: new Map(), isTaken: false, ticks: 0, isEvaluated: false };
+    this.#round = {
+      index,
+      digests: new Map(),
+      diverged: new Set(),
+      isTaken: false,
+      ticks: 0,
+      isEvaluated: false,
+    };
     if (index === this.#applied) this.#take(this.#round);
   }
 
@@ -163,13 +207,17 @@ export class StateCheck {
 
   #take(round: Round): void {
     round.isTaken = true;
-    const { id, members, sendState } = this.#parts;
+    const { id } = this.#parts;
     const digest = this.#parts.digest === undefined ? this.#log : this.#parts.digest();
     if (digest === undefined) return;
     round.digests.set(id, String(digest));
-    for (const member of members())
-      if (member.id !== id)
-        sendState(member.id, { type: 'digest', index: round.index, digest: String(digest) });
+    if (this.isDiverged) round.diverged.add(id);
+    this.#broadcast({
+      type: 'digest',
+      index: round.index,
+      digest: String(digest),
+      isDiverged: this.isDiverged,
+    });
     this.#compareDigests(round, false);
   }
 
@@ -177,23 +225,44 @@ export class StateCheck {
     const { id, members, leader, found } = this.#parts;
     const own = round.digests.get(id);
     if (own === undefined || round.isEvaluated) return;
-    const voters = members().filter(({ role }) => role === 'voter');
-    const counts = new Map<string, number>();
-    for (const voter of voters) {
-      const digest = round.digests.get(voter.id);
-      if (digest !== undefined) counts.set(digest, (counts.get(digest) ?? 0) + 1);
-    }
-    const isComplete = members().every((member) => round.digests.has(member.id));
-    if (!isComplete && !isLate) return;
+    if (!isLate && !members().every((member) => round.digests.has(member.id))) return;
     round.isEvaluated = true;
-    const common = [...counts].find(([, count]) => count * 2 > voters.length)?.[0];
+    const voters = members()
+      .flatMap((member) => (member.role === 'voter' ? [member.id] : []))
+      .sort();
+    const decided = decidedDigest(round, voters);
+    const right = decided ?? referenceDigest(round, voters, leader() ?? id) ?? own;
+    const differing = [...round.digests.keys()]
+      .filter((member) => round.digests.get(member) !== right)
+      .sort();
+    for (const member of round.digests.keys()) {
+      const staysDiverged = decided === undefined && round.diverged.has(member);
+      if (staysDiverged || differing.includes(member)) this.divergedMembers.add(member);
+      else this.divergedMembers.delete(member);
+    }
     // Only a digest of the state itself can confirm the state. The digest of the commands covers just the current
     // window.
-    if (own === common && this.#parts.digest !== undefined) this.#parts.confirmed();
-    const right = common ?? round.digests.get(leader() ?? id) ?? own;
-    const differing = [...round.digests]
-      .flatMap(([member, digest]) => (digest === right ? [] : [member]))
-      .sort();
-    if (differing.length > 0) found({ index: round.index, differing, isOwn: differing.includes(id) });
+    if (own === decided && this.#parts.digest !== undefined) this.#parts.confirmed();
+    if (own !== right) this.needsResult = false;
+    if (differing.length > 0) found({ index: round.index, differing, isOwn: own !== right });
   }
+}
+
+/** Returns the digest that confirms a state: that of a majority, or of the first voter if all have diverged. */
+function decidedDigest({ digests, diverged }: Round, voters: readonly NodeId[]): string | undefined {
+  const ofVoters = voters.flatMap((voter) => digests.get(voter) ?? []);
+  const common = ofVoters.find(
+    (digest) => ofVoters.filter((other) => other === digest).length * 2 > voters.length,
+  );
+  return common ?? (voters.every((voter) => diverged.has(voter)) ? ofVoters[0] : undefined);
+}
+
+/** Returns the digest that the members are compared with when no majority agrees. */
+function referenceDigest(
+  { digests, diverged }: Round,
+  voters: readonly NodeId[],
+  leader: NodeId,
+): string | undefined {
+  if (!diverged.has(leader)) return digests.get(leader);
+  return voters.flatMap((voter) => (diverged.has(voter) ? [] : (digests.get(voter) ?? [])))[0];
 }

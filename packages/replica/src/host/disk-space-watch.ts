@@ -22,9 +22,11 @@ const transferPauseMax = 640;
 export interface DiskSpaceUser {
   readonly group: GroupId;
   readonly isLeader: boolean;
+  /** Estimated disk space that the next snapshot still needs, in bytes. */
+  readonly snapshotBytesNeeded: number;
   /** Transfers the leadership to another voter. */
   transferLeadership(): Promise<NodeId>;
-  /** Takes a snapshot, if there are new entries to cover. */
+  /** Takes a snapshot, if there are new entries to cover, and discards all entries that it covers. */
   shortenLog(): void;
   /** Called when the disk is no longer full. */
   spaceAvailable(): void;
@@ -60,6 +62,9 @@ export class DiskSpaceWatch {
     this.#emit = emit;
     this.#failed = failed;
     this.#retryTicks = Math.max(1, Math.round(retryMs / tickMs));
+    storage.space?.keepFree?.(() =>
+      [...users.values()].reduce((sum, user) => sum + user.snapshotBytesNeeded, 0),
+    );
   }
 
   /** Advances the time by one tick. */

@@ -27,8 +27,15 @@ export type SharedSettings = Readonly<Record<string, string>>;
 export type StateMessage =
   /** The leader asks all members to compute the digest of their states at an index. */
   | { readonly type: 'compare'; readonly index: LogIndex }
-  /** Digest of a member's state at an index. */
-  | { readonly type: 'digest'; readonly index: LogIndex; readonly digest: string };
+  /** Digest of a member's state at an index, and whether that member counts as diverged. */
+  | {
+      readonly type: 'digest';
+      readonly index: LogIndex;
+      readonly digest: string;
+      readonly isDiverged?: boolean;
+    }
+  /** The sender does not answer calls until its state has been compared, so it asks for a comparison now. */
+  | { readonly type: 'verify' };
 
 /** A message that helps to correct a wrong record of an incarnation (see admission.ts). */
 export type IncarnationMessage =
@@ -99,11 +106,17 @@ export function writeHostMessage(writer: ByteWriter, message: HostMessage): void
       return writer.string(message.incarnation);
     case 'state':
       writer.varint(message.group);
-      writer.varint(message.content.index);
-      return writer.string(message.content.type === 'digest' ? message.content.digest : '');
+      return writeStateMessage(writer, message.content);
     default:
       return unreachable(message);
   }
+}
+
+function writeStateMessage(writer: ByteWriter, message: StateMessage): void {
+  // No comparison has the index 0, and no digest is empty.
+  writer.varint(message.type === 'verify' ? 0 : message.index);
+  writer.string(message.type === 'digest' ? message.digest : '');
+  writer.boolean(message.type === 'digest' && message.isDiverged === true);
 }
 
 function writeIds(writer: ByteWriter, ids: readonly NodeId[]): void {
@@ -174,7 +187,9 @@ function readHostMessage(reader: ByteReader): HostMessage {
 function readStateMessage(reader: ByteReader): StateMessage {
   const index = reader.varint();
   const digest = reader.string();
-  return digest === '' ? { type: 'compare', index } : { type: 'digest', index, digest };
+  const isDiverged = reader.boolean();
+  if (index === 0) return { type: 'verify' };
+  return digest === '' ? { type: 'compare', index } : { type: 'digest', index, digest, isDiverged };
 }
 
 function readGroups(reader: ByteReader): HostMessage {

@@ -101,8 +101,8 @@ export interface ReplicaHost {
    */
   readonly admitted: Promise<void>;
   /**
-   * Never resolves. Rejects with an {@link IncarnationLostError} or {@link ReplicaFailedError} when an error stops the
-   * host or any of its groups.
+   * Never resolves. Rejects with an {@link IncarnationLostError}, a {@link DataLostError}, a
+   * {@link ReplicaFailedError} or an error of the storage when an error stops the host or any of its groups.
    */
   readonly failed: Promise<never>;
 
@@ -113,6 +113,7 @@ export interface ReplicaHost {
    * @param options - Engine, codec and state machine.
    * @throws InvalidArgumentError when the group is open already or an option is out of range.
    * @throws {@link IdentityMismatchError} when another engine wrote the group's log.
+   * @throws {@link SkipTooLateError} when the stored snapshot already covers a command that was added to `skipCommands`.
    * @throws {@link NotAdmittedError} before {@link ReplicaHost.founders} has resolved.
    * @throws {@link ClosedError} or {@link ReplicaFailedError} when the host is closed or failed.
    */

@@ -12,6 +12,7 @@ import {
   FingerprintBuilder,
   type GroupId,
   type HelloRefusal,
+  type Incarnation,
   InvalidArgumentError,
   isSynodError,
   type LogIndex,
@@ -38,6 +39,7 @@ import {
 } from '@synod/core/internal';
 import {
   ClosedError,
+  DataLostError,
   IdentityMismatchError,
   IncarnationLostError,
   NotAdmittedError,
@@ -47,6 +49,7 @@ import { EventStream, type HostEventListener, type RuntimeEvent } from '../event
 import { type CurrentMembership, GroupReplica } from '../group/group-replica.js';
 import { PayloadWriters } from '../group/payload.js';
 import type { GroupOptions, Replica } from '../group/replica.js';
+import { recordSkips } from '../group/skip-agreement.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from '../limits.js';
 import { sharedTurns, systemClock, systemDefer, Ticker } from '../scheduling.js';
 import { SendRate } from '../snapshots/snapshot-sender.js';
@@ -71,6 +74,7 @@ import {
   type SharedSettings,
   type StateMessage,
 } from './host-payload.js';
+import { Marks } from './marks.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
 import { ReopenableStorage } from './reopenable-storage.js';
 
@@ -78,8 +82,10 @@ import { ReopenableStorage } from './reopenable-storage.js';
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
  *
  * @param options - Id, storage, transport and other options.
+ * @throws {@link DataLostError} or {@link IncarnationLostError} when an earlier run has found that the storage lacks
+ * acknowledged data.
  * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with the
- * transport's error. In both cases the caller must close storage and transport.
+ * transport's error. In all cases the caller must close storage and transport.
  *
  * @example
  * ```ts
@@ -126,6 +132,7 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #tickMs: number;
   readonly #seed: number | string;
   readonly #events: EventStream;
+  readonly #marks: Marks;
   readonly #admission: Admission;
   readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
@@ -187,6 +194,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#seed = options.seed ?? storage.incarnations.own;
     this.#events = new EventStream(this.id, this.#clock);
     if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
+    this.#marks = new Marks(storage.incarnations, (cause) => this.#fail(cause));
     this.#admission = new Admission(this.id, founders, storage.incarnations.admitted);
     this.#corrections = new IncarnationCorrections(storage.incarnations, transport);
     this.#identities = new PeerIdentities({
@@ -218,8 +226,11 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   async open(): Promise<void> {
+    const loss = this.#recordedLoss();
+    if (loss !== undefined) throw loss;
     await this.#adoptStorage();
     await this.#transport.start(this, this.#storage.incarnations.own);
+    this.#storage.failed?.catch((cause: unknown) => this.#fail(cause));
     this.#ticker.start();
     if (this.#admission.admitted) this.#resolveAdmitted();
     else this.#admitIfAccepted();
@@ -245,7 +256,6 @@ class Host implements ReplicaHost, TransportHandler {
     const recovered = storage.recover();
     checkEngine(recovered.identity, options.codec.kind);
     const longestRecovered = checkRecoveredEntries(limits, recovered, membership);
-    const snapshots = new SnapshotStore(storage, recovered.snapshot, this.#defer);
     const seed = `${this.#seed}/${group}`;
     const engine = options.createEngine({ id: this.id, group, membership, recovered, seed, limits });
     checkEngine(recovered.identity, engine.kind);
@@ -254,6 +264,8 @@ class Host implements ReplicaHost, TransportHandler {
     const sizes = sharedSizes(limits, settings, longestRecovered);
     const shared = this.#shared(sharedSettings(engine.status(), this.#tickMs, options.stateMachine, sizes));
     checkSettingsFit(shared, externalLimits.payloadBytesMax);
+    const listed = checkSkips(options.skipCommands ?? []);
+    const { skips, recorded } = recordSkips(this.#marks, group, listed, recovered.snapshot?.index ?? 0);
     const replica: GroupReplica<Message, Result> = new GroupReplica({
       id: this.id,
       group,
@@ -262,15 +274,16 @@ class Host implements ReplicaHost, TransportHandler {
       stateMachine,
       digest: digestOf(options.stateMachine),
       membership,
-      snapshots,
+      snapshots: new SnapshotStore(storage, recovered.snapshot, this.#defer, recorded),
       storage,
+      marks: this.#marks,
       identityToRecord: identityToRecord(recovered.identity, identity),
       ticksToWait: ticksToWait(recovered.identity, identity, this.#tickMs),
       space: this.#storage.space,
       transport: this.#transport,
       settings,
       ...resolveSnapshotInterval(options),
-      skips: checkSkips(options.skipCommands ?? []),
+      skips,
       clock: this.#clock,
       writers: this.#writers,
       rate: this.#rate,
@@ -279,6 +292,7 @@ class Host implements ReplicaHost, TransportHandler {
       events: this.#events,
       admissionGap: () => this.#admissionGap(),
       stopped: (what, error) => this.#replicaStopped(what, error),
+      dataLost: (reason) => this.#recordLoss('lost', reason),
       sendState: (to, content) => {
         this.#outbox.add(to, { type: 'state', group, content });
         this.#outbox.flush();
@@ -371,11 +385,21 @@ class Host implements ReplicaHost, TransportHandler {
   onRefused(peer: NodeId, refusal: HelloRefusal): void {
     if (this.#state !== 'running') return;
     this.#emit({ type: 'refusedByPeer', peer, refusal });
-    if (this.#admission.refusedBy(peer, refusal) === 'lost') {
-      this.#fail(new IncarnationLostError(this.id, peer, refusal.reason));
+    // The voters are known only once a group has read its log.
+    const voters = this.#groups.size === 0 ? undefined : this.#voters().ids.length;
+    if (this.#admission.refusedBy(peer, refusal, voters) === 'lost') {
+      // A node that is not admitted needs no mark: it cannot take part after a restart either.
+      if (this.#admission.admitted) return this.#recordLoss('wiped', peer);
+      return this.#fail(new IncarnationLostError(this.id, peer, refusal.reason));
     }
     if (refusal.code === 'INCARNATION_LOST' && this.#admission.admitted)
       this.#corrections.reportRefusal(peer);
+  }
+
+  incarnationOf(peer: NodeId): Incarnation | undefined {
+    // The records of a node that is not admitted, or that has failed, may be wrong.
+    const isTrusted = this.#state === 'running' && this.#admission.admitted;
+    return isTrusted ? this.#storage.incarnations.known(peer) : undefined;
   }
 
   onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
@@ -388,6 +412,7 @@ class Host implements ReplicaHost, TransportHandler {
 
   #tick(): void {
     this.#rate.tick();
+    this.#marks.tick();
     this.#diskSpaceWatch.tick();
     this.#admitIfAccepted();
     this.#identities.tick();
@@ -526,8 +551,24 @@ class Host implements ReplicaHost, TransportHandler {
   #replicaStopped(what: 'storage' | 'replica', error: ReplicaFailedError): void {
     this.#rejectFailed(error);
     // Writing or reading a snapshot can also reveal that the storage, which all groups share, has failed.
-    if (what === 'storage' || (isSynodError(error.cause) && error.cause.code === 'STORAGE_FAILED'))
+    if (
+      what === 'storage' ||
+      (isSynodError(error.cause) && ['STORAGE_FAILED', 'STORAGE_LOST'].includes(error.cause.code))
+    )
       this.#fail(error);
+  }
+
+  /** Stops the host for good. The mark is stored first, because the process may end as soon as the host has failed. */
+  #recordLoss(name: 'lost' | 'wiped', text: string): void {
+    if (this.#recordedLoss() !== undefined) return;
+    void this.#marks.set(name, text).then(() => this.#fail(this.#recordedLoss()));
+  }
+
+  #recordedLoss(): SynodError | undefined {
+    const [reason, peer] = [this.#marks.get('lost'), this.#marks.get('wiped')];
+    if (reason !== undefined) return new DataLostError(this.id, reason);
+    if (peer === undefined) return undefined;
+    return new IncarnationLostError(this.id, peer, `${peer} has recorded another incarnation of ${this.id}`);
   }
 
   /** Stops the whole host, because the node has lost its storage or may not take part. */

@@ -20,10 +20,19 @@ export class SnapshotStore {
   readonly #storage: GroupStorage;
   readonly #defer: Defer;
   #newestIndex: LogIndex;
-  #commits: Promise<unknown> = Promise.resolve();
+  #commits: Promise<unknown>;
 
-  /** @param newest - The snapshot that the storage recovered, if any. */
-  constructor(storage: GroupStorage, newest: SnapshotMeta | undefined, defer: Defer) {
+  /**
+   * @param newest - The snapshot that the storage recovered, if any.
+   * @param ready - No snapshot is committed before this promise has resolved.
+   */
+  constructor(
+    storage: GroupStorage,
+    newest: SnapshotMeta | undefined,
+    defer: Defer,
+    ready = Promise.resolve(),
+  ) {
+    this.#commits = ready;
     this.#storage = storage;
     this.#newestIndex = newest?.index ?? 0;
     this.#defer = defer;

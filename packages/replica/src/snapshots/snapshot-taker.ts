@@ -62,6 +62,8 @@ export class SnapshotTaker {
   saved = 0;
   /** Size of the last snapshot that was saved or restored. */
   lastBytes = 0;
+  /** Number of bytes of the snapshot in progress that are on disk; `undefined` while none is being written. */
+  writtenBytes: number | undefined;
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
@@ -85,12 +87,14 @@ export class SnapshotTaker {
    */
   take(meta: SnapshotMeta): void {
     this.#abandoned = undefined;
+    this.writtenBytes = 0;
     this.#hooks.begun();
     this.#hooks.emit({ type: 'snapshotStarted', at: { index: meta.index, term: meta.term } });
     this.#inProgress = this.#write(meta)
       .catch((cause: unknown) => this.#notStored(meta, cause))
       .finally(() => {
         this.#inProgress = undefined;
+        this.writtenBytes = undefined;
       });
   }
 
@@ -195,6 +199,7 @@ export class SnapshotTaker {
       if (slice.length === 0) return;
       bytes += slice.length;
       await writer.write(slice.view());
+      this.writtenBytes = bytes;
       slice.clear();
       await this.#store.yieldToEventLoop();
     };

@@ -1,180 +1,201 @@
 /**
- * Ensures that only one process uses a directory. Node.js has no flock, so a file `lock` names the owner. The file is
- * created exclusively, and deleted when the storage is closed. After a crash the file remains; the next process takes
- * the lock over if the owner has certainly ended.
+ * Ensures that only one process uses a directory: a live owner always blocks another process, and a dead one never
+ * does. The file `lock` names the owner. Whether the owner lives is decided by the first of these that applies:
  *
- * Limitation: the lock cannot check an owner that runs on another host, or in another process
- * namespace with the same host name (two containers that share a directory). In the first case the lock is refused. In
- * the second case the owner would be considered dead, so a directory must be used by one container only.
+ * 1. The kernel's lock (flock(2)), which works across containers and ends with the process. Node.js cannot call it, so
+ *    the program `flock` locks a descriptor that it inherits. The lock stays with the descriptor after `flock` exits.
+ * 2. The process table, if the owner ran in the same process namespace.
+ * 3. The modification time of the file, which the owner renews every second. This works across machines.
+ *
+ * To take the lock, a process appends one line to the file. The line contains the length that the file had when the
+ * process examined it, and is valid only if it starts there. So only one of several processes succeeds, and a crash at
+ * any step leaves nothing that blocks the next one.
  */
-
-import { readdirSync, readFileSync } from 'node:fs';
-import { link, open, readFile, realpath, rm } from 'node:fs/promises';
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { type FileHandle, open, readFile, readlink, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { threadId } from 'node:worker_threads';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode, StorageLockedError } from '../errors.js';
 
-const lockName = 'lock';
-const takeoverName = 'lock.takeover';
-/** Error codes of file systems without hard links. */
-const linkUnsupportedCodes = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
+/** Time between two renewals of a lock, in milliseconds. */
+const renewEveryMs = 1000;
 
-interface Holder {
+/** One line of the file. */
+interface Owner {
   readonly pid: number;
   readonly host: string;
   /** Start time of the process, in a unit of the platform; empty where it is not available. */
   readonly started: string;
+  /** Offset at which the line must start. */
+  readonly offset?: number;
+  /** Random id of this attempt to take the lock. */
+  readonly token?: string;
   /** `performance.timeOrigin` of the process, which all its threads share. */
   readonly origin?: number;
+  /** On Linux, the ids of the running kernel and of the process namespace. */
+  readonly kernel?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly hasKernelLock?: boolean;
 }
 
-/**
- * Directories that this process has locked. The process id in the file is not sufficient for this, because a restarted
- * container often reuses the same process id.
- */
-const lockedHere = new Set<string>();
+/** The lock of a directory. */
+export interface DirectoryLock {
+  /** Returns whether the directory still contains the file of this lock, and no other process has taken it over. */
+  isHeld(): boolean;
+  /** Releases the lock. */
+  release(): Promise<void>;
+}
 
 /**
  * Locks a directory for this process.
  *
  * @param directory - An existing directory.
- * @returns Function that releases the lock.
+ * @param silenceMs - Time without a renewal after which an owner that cannot be checked otherwise counts as dead.
  * @throws {@link StorageLockedError} when the directory is locked by another process or by another storage in this
  * process.
  */
-export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
-  const folder = await realpath(directory);
-  if (lockedHere.has(folder)) {
-    throw new StorageLockedError(
-      `${directory} is already open in this process: close the open storage first`,
-    );
-  }
-  lockedHere.add(folder);
-  const path = join(folder, lockName);
+export async function lockDirectory(directory: string, silenceMs = 5 * renewEveryMs): Promise<DirectoryLock> {
+  const path = join(directory, 'lock');
+  const folder = process.platform === 'linux' ? await open(directory, 'r') : undefined;
+  let file: FileHandle | undefined;
   try {
-    if (!(await create(path))) await takeOver(folder, directory);
+    const kernelLock = folder === undefined ? 'unsupported' : await lockInKernel(folder);
+    if (kernelLock === 'busy')
+      throw lockedBy(ownerOf(await readFile(path, 'latin1').catch(() => '')), directory);
+    file = await open(path, 'a+');
+    const content = await file.readFile('latin1');
+    const own = await describeProcess(content.length, kernelLock === 'taken');
+    const owner = ownerOf(content);
+    if (owner !== undefined && (isRunning(owner, own) ?? (await isRenewed(path, silenceMs))))
+      throw lockedBy(owner, directory);
+    await file.write(`\n${JSON.stringify(own)}`);
+    const { ino } = await file.stat();
+    if (!isOwnedBy(path, ino, own)) throw lockedBy(undefined, directory);
+    return hold(path, file, folder, () => isOwnedBy(path, ino, own));
   } catch (error) {
-    lockedHere.delete(folder);
+    await Promise.all([file?.close(), folder?.close()]);
     throw error;
   }
-  return async () => {
-    if (!lockedHere.delete(folder)) return;
-    await rm(path, { force: true });
-  };
 }
 
-/**
- * Replaces the lock file of a dead owner. A second lock file prevents two processes from doing this at the same time.
- */
-async function takeOver(folder: string, directory: string): Promise<void> {
-  const path = join(folder, lockName);
-  checkHolderEnded(await readHolder(path), directory);
-  const takeover = join(folder, takeoverName);
-  if (!(await create(takeover))) {
-    throw new StorageLockedError(
-      `another process is taking over ${directory}: try again; if none is running, remove ${takeover}`,
-    );
-  }
-  try {
-    // Check again: another process may have taken the lock over since the first check.
-    checkHolderEnded(await readHolder(path), directory);
-    await rm(path, { force: true });
-    if (!(await create(path)))
-      throw new StorageLockedError(`${directory} was opened by another process just now`);
-  } finally {
-    await rm(takeover, { force: true });
-  }
+function lockInKernel(folder: FileHandle): Promise<'taken' | 'busy' | 'unsupported'> {
+  return new Promise<'taken' | 'busy' | 'unsupported'>((resolve, reject) => {
+    const child = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', folder.fd] });
+    // Only the message distinguishes an error from a lock that is in use.
+    let hasFailed = false;
+    child.stderr?.on('data', () => (hasFailed = true));
+    child.on('error', reject);
+    child.on('close', (code) => {
+      if (code === 0) resolve('taken');
+      else resolve(code === 1 && !hasFailed ? 'busy' : 'unsupported');
+    });
+  }).catch(() => 'unsupported');
 }
 
-function checkHolderEnded(holder: Holder | 'gone' | 'unknown', directory: string): void {
-  if (holder === 'gone') return;
-  if (holder === 'unknown') {
-    throw new StorageLockedError(
-      `${directory} is locked, but its file ${lockName} does not name the process: if you are certain that no process uses the directory, remove the file`,
-    );
-  }
-  const { pid, host, started, origin } = holder;
-  if (host !== hostname()) {
-    throw new StorageLockedError(
-      `${directory} is locked by process ${pid} on host ${host}, but this host is ${hostname()}: if you are certain that the process has ended, remove the file ${lockName} in the directory`,
-    );
-  }
-  if (pid === process.pid && origin === performance.timeOrigin) {
-    throw new StorageLockedError(
-      `${directory} is open in another thread of this process, or in another copy of this package: close that storage first. If its thread has ended, remove the file ${lockName} in the directory`,
-    );
-  }
-  if (pid === process.pid || !isAlive(pid) || isZombie(pid)) return;
-  const startedNow = startOf(pid);
-  if (started !== '' && startedNow !== '' && started !== startedNow) return;
-  throw new StorageLockedError(
-    `${directory} is open in process ${pid}: stop that process first, or use another directory`,
-  );
-}
-
-/**
- * Creates a lock file that names this process. Returns `false` if the file exists. If the file system supports hard
- * links, other processes never see a partly written file.
- */
-async function create(path: string): Promise<boolean> {
-  const holder: Holder = {
+async function describeProcess(offset: number, hasKernelLock: boolean): Promise<Owner> {
+  return {
     pid: process.pid,
     host: hostname(),
     started: startOf(process.pid),
+    offset,
+    token: randomUUID(),
     origin: performance.timeOrigin,
+    kernel: await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => undefined),
+    namespace: await readlink('/proc/self/ns/pid').catch(() => undefined),
+    hasKernelLock,
   };
-  const temporaryPath = `${path}.${process.pid}.${threadId}`;
-  await rm(temporaryPath, { force: true });
-  await writeSynced(temporaryPath, holder);
+}
+
+/** Returns the last valid line of the file. Each line starts with its line break. */
+function ownerOf(content: string): Owner | undefined {
+  let owner: Owner | undefined;
+  for (const { 0: line, index } of content.matchAll(/\n?.+/g)) {
+    try {
+      const parsed: Owner = JSON.parse(line);
+      if (typeof parsed.pid === 'number' && (parsed.offset ?? 0) === index) owner = parsed;
+    } catch {
+      // A crash or a full disk left an incomplete line.
+    }
+  }
+  return owner;
+}
+
+/** Returns whether the owner's process runs; `undefined` if this process cannot see it. */
+function isRunning(owner: Owner, own: Owner): boolean | undefined {
+  const isSameKernel = owner.kernel === undefined ? owner.host === own.host : owner.kernel === own.kernel;
+  if (!isSameKernel) return undefined;
+  if (owner.hasKernelLock && own.hasKernelLock) return false;
+  if (owner.namespace !== undefined && owner.namespace !== own.namespace) return undefined;
+  const { pid, started, origin } = owner;
+  if (pid === own.pid) return origin === own.origin;
+  if (!isAlive(pid) || isZombie(pid)) return false;
+  const startedNow = startOf(pid);
+  return started === '' || startedNow === '' || started === startedNow;
+}
+
+/** Waits until the owner renews its lock, or for `silenceMs`. No clocks of different machines are compared. */
+async function isRenewed(path: string, silenceMs: number): Promise<boolean> {
+  const before = await modifiedAt(path);
+  const polls = 20;
+  for (let poll = 0; poll < polls; poll++) {
+    await sleep(silenceMs / polls);
+    if ((await modifiedAt(path)) !== before) return true;
+  }
+  return false;
+}
+
+/** Opens the file, because a network file system may otherwise return a cached time. */
+async function modifiedAt(path: string): Promise<number | undefined> {
+  const file = await open(path, 'r').catch(() => undefined);
   try {
-    await link(temporaryPath, path);
-    return true;
-  } catch (error) {
-    if (hasCode(error, 'EEXIST')) return false;
-    if (!hasCode(error, ...linkUnsupportedCodes)) throw error;
-    return await createDirectly(path, holder);
+    return (await file?.stat())?.mtimeMs;
   } finally {
-    await rm(temporaryPath, { force: true });
+    await file?.close();
   }
 }
 
-async function createDirectly(path: string, holder: Holder): Promise<boolean> {
+function lockedBy(owner: Owner | undefined, directory: string): StorageLockedError {
+  if (owner?.pid === process.pid && owner.origin === performance.timeOrigin) {
+    return new StorageLockedError(
+      `${directory} is already open in this process, or in another thread of this process: close that storage first`,
+    );
+  }
+  const who = owner === undefined ? 'another process' : `process ${owner.pid} on host ${owner.host}`;
+  return new StorageLockedError(
+    `${directory} is open in ${who}: stop that process first, or use another directory`,
+  );
+}
+
+function isOwnedBy(path: string, inode: number, own: Owner): boolean {
   try {
-    await writeSynced(path, holder);
-    return true;
+    return statSync(path).ino === inode && ownerOf(readFileSync(path, 'latin1'))?.token === own.token;
   } catch (error) {
-    if (hasCode(error, 'EEXIST')) return false;
-    throw error;
+    // Other errors, such as a lack of file descriptors, say nothing about the lock.
+    return !hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE');
   }
 }
 
-async function writeSynced(path: string, holder: Holder): Promise<void> {
-  const file = await open(path, 'wx');
-  try {
-    await file.writeFile(`${JSON.stringify(holder)}\n`);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-/** Reads the owner of a lock: `gone` if there is no file, `unknown` if its content is invalid. */
-async function readHolder(path: string): Promise<Holder | 'gone' | 'unknown'> {
-  try {
-    const holder: unknown = JSON.parse(await readFile(path, 'utf8'));
-    return isHolder(holder) ? holder : 'unknown';
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return 'gone';
-    if (error instanceof SyntaxError) return 'unknown';
-    throw error;
-  }
-}
-
-function isHolder(value: unknown): value is Holder {
-  if (typeof value !== 'object' || value === null) return false;
-  if (!('pid' in value) || !('host' in value) || !('started' in value)) return false;
-  return typeof value.pid === 'number' && typeof value.host === 'string' && typeof value.started === 'string';
+function hold(
+  path: string,
+  file: FileHandle,
+  folder: FileHandle | undefined,
+  isHeld: () => boolean,
+): DirectoryLock {
+  const renew = () => file.utimes(new Date(), new Date()).catch(() => undefined);
+  const timer = setInterval(() => void renew(), renewEveryMs).unref();
+  const release = async () => {
+    clearInterval(timer);
+    try {
+      if (isHeld()) await rm(path, { force: true });
+    } finally {
+      await Promise.all([file.close(), folder?.close()]);
+    }
+  };
+  let released: Promise<void> | undefined;
+  return { isHeld, release: () => (released ??= release()) };
 }
 
 function isAlive(pid: number): boolean {

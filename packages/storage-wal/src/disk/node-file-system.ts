@@ -1,6 +1,14 @@
 /** Implements {@link FileSystem} for a directory of the real disk, with `node:fs`. */
-
-import { mkdir, type FileHandle as NodeFile, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import {
+  mkdir,
+  type FileHandle as NodeFile,
+  open,
+  readdir,
+  rename,
+  rm,
+  stat,
+  statfs,
+} from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseString } from '@synod/core/internal';
@@ -62,6 +70,12 @@ class DiskFileSystem implements FileSystem {
     } finally {
       await folder.close();
     }
+  }
+
+  async freeBytes(): Promise<number> {
+    const stats = await statfs(this.#root).catch(() => undefined);
+    // Some network file systems report no size.
+    return stats === undefined || stats.blocks === 0 ? Number.POSITIVE_INFINITY : stats.bavail * stats.bsize;
   }
 
   #locate(path: string): string {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseKnown, parseString } from '@synod/core/internal';
 import { isOutOfSpace } from '../errors.js';
@@ -11,15 +11,17 @@ import { openWal } from '../open-wal.js';
 import type { WalSettings } from '../wal-options.js';
 import { walSettingNames } from '../wal-options.js';
 import type { WalStorage } from '../wal-storage.js';
-import { lockDirectory } from './directory-lock.js';
+import { type DirectoryLock, lockDirectory } from './directory-lock.js';
 import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
+import { WatchedDirectory } from './watched-directory.js';
 
 /**
  * Opens the storage in a directory, creating both if they do not exist.
  *
  * @param directory - The directory. A file `lock` in it ensures that only one process has it open.
  * @param settings - Limits and event listener.
- * @returns The storage. Closing it releases the lock.
+ * @returns The storage. Closing it releases the lock. If its files are deleted, moved or replaced while it is open,
+ * saves and `failed` reject with a {@link StorageLostError}.
  * @throws {@link StorageLockedError} when another process has it open.
  * @throws {@link StorageCorruptError} and {@link StorageVersionError}, like {@link openWal}.
  *
@@ -34,29 +36,37 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
   parseKnown(settings, 'settings', walSettingNames);
   parseString(directory, 'directory');
   await createDirectory(directory);
-  const unlock = await lockDirectory(directory).catch(async (error: unknown) => {
+  const root = resolve(directory);
+  const lock = await lockDirectory(root).catch(async (error: unknown) => {
     if (!isOutOfSpace(error)) throw error;
-    await rm(join(directory, reservePath), { force: true });
-    return lockDirectory(directory);
+    await rm(join(root, reservePath), { force: true });
+    return lockDirectory(root);
   });
+  const fileSystem = new WatchedDirectory(root, lock);
   try {
     const incarnation = randomBytes(16).toString('hex');
-    const storage = await openWal({ ...settings, fileSystem: nodeFileSystem(directory), incarnation });
-    return new LockedStorage(storage, unlock);
+    return new LockedStorage(await openWal({ ...settings, fileSystem, incarnation }), fileSystem, lock);
   } catch (error) {
-    await unlock();
+    fileSystem.stop();
+    await lock.release();
     throw error;
   }
 }
 
-/** A storage that releases the lock of its directory when it is closed. */
+/** A storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
 class LockedStorage implements WalStorage {
   readonly #storage: WalStorage;
-  readonly #unlock: () => Promise<void>;
+  readonly #directory: WatchedDirectory;
+  readonly #lock: DirectoryLock;
 
-  constructor(storage: WalStorage, unlock: () => Promise<void>) {
+  constructor(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock) {
     this.#storage = storage;
-    this.#unlock = unlock;
+    this.#directory = directory;
+    this.#lock = lock;
+  }
+
+  get failed(): Promise<never> {
+    return this.#directory.lost;
   }
 
   get recovery(): WalStorage['recovery'] {
@@ -84,10 +94,14 @@ class LockedStorage implements WalStorage {
   }
 
   async close(): Promise<void> {
+    this.#directory.stop();
+    const isReported = this.#directory.isLost;
     try {
       await this.#storage.close();
+    } catch (error) {
+      if (!isReported) throw error;
     } finally {
-      await this.#unlock();
+      await this.#lock.release();
     }
   }
 }
@@ -112,10 +126,10 @@ export async function useWalDirectory<Value>(
 ): Promise<Value> {
   if (!(await isDirectory(directory)))
     throw new InvalidArgumentError(`${directory} is not a directory: pass the directory of a node`);
-  const unlock = await lockDirectory(directory);
+  const lock = await lockDirectory(resolve(directory));
   try {
     return await use(nodeFileSystem(directory));
   } finally {
-    await unlock();
+    await lock.release();
   }
 }

@@ -33,6 +33,7 @@ import {
 import { parseNodeId, readNodeId } from '@synod/core/internal';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
 import { replaceFile } from './file-operations.js';
+import { writeMark } from './marks.js';
 import {
   type FileFormat,
   openHeaderFile,
@@ -130,6 +131,7 @@ interface OwningStorage {
 export class IncarnationFile implements IncarnationRegister {
   readonly #fileSystem: FileSystem;
   readonly #storage: OwningStorage;
+  readonly #marks: Map<string, string>;
   #identity: Identity;
   /** Settles when all changes so far are done. Changes run one after another, because each replaces the whole file. */
   #changes: Promise<void> = Promise.resolve();
@@ -138,10 +140,17 @@ export class IncarnationFile implements IncarnationRegister {
   /**
    * @param fileSystem - File system of the storage.
    * @param identity - Current content of the file.
+   * @param marks - Current content of the marks.
    * @param storage - The storage that owns this file. Changes are refused once the storage has failed. Conversely, the
    * storage fails if this file cannot be written.
    */
-  constructor(fileSystem: FileSystem, identity: Identity, storage: OwningStorage) {
+  constructor(
+    fileSystem: FileSystem,
+    identity: Identity,
+    marks: Map<string, string>,
+    storage: OwningStorage,
+  ) {
+    this.#marks = marks;
     this.#fileSystem = fileSystem;
     this.#identity = identity;
     this.#storage = storage;
@@ -194,6 +203,25 @@ export class IncarnationFile implements IncarnationRegister {
     await this.#change((identity) => ({ ...identity, admitted: true, node }));
   }
 
+  /** See {@link IncarnationRegister.marks}. */
+  get marks(): ReadonlyMap<string, string> {
+    return this.#marks;
+  }
+
+  /** See {@link IncarnationRegister.mark}. */
+  async mark(name: string, text: string | undefined): Promise<void> {
+    if (!/^[a-z0-9-]{1,64}$/.test(name)) {
+      throw new InvalidArgumentError(
+        `the name of the mark is ${JSON.stringify(name)}: it must be 1 to 64 lower-case letters, digits or hyphens`,
+      );
+    }
+    await this.#inOrder(async () => {
+      await this.#write(text?.length ?? 0, () => writeMark(this.#fileSystem, name, text));
+      if (text === undefined) this.#marks.delete(name);
+      else this.#marks.set(name, text);
+    });
+  }
+
   /** Refuses new changes and waits for the pending ones. */
   async close(): Promise<void> {
     this.#closed = true;
@@ -201,35 +229,38 @@ export class IncarnationFile implements IncarnationRegister {
   }
 
   #change(alter: (identity: Identity) => Identity): Promise<void> {
-    if (this.#closed) return Promise.reject(new StorageClosedError('a change to the incarnation register'));
-    const change = this.#changes.then(() => this.#write(alter));
-    this.#changes = change.catch(() => undefined);
-    return change;
+    return this.#inOrder(async () => {
+      const next = alter(this.#identity);
+      if (next === this.#identity) return;
+      const contents = encodeIdentity(next);
+      await this.#write(contents.length, () => replaceFile(this.#fileSystem, identityPath, contents));
+      this.#identity = next;
+    });
   }
 
-  async #write(alter: (identity: Identity) => Identity): Promise<void> {
-    if (this.#storage.failure !== undefined) throw this.#storage.failure;
-    const next = alter(this.#identity);
-    if (next === this.#identity) return;
+  #inOrder(change: () => Promise<void>): Promise<void> {
+    if (this.#closed) return Promise.reject(new StorageClosedError('a change to the incarnation register'));
+    const changed = this.#changes.then(() => {
+      if (this.#storage.failure !== undefined) throw this.#storage.failure;
+      return change();
+    });
+    this.#changes = changed.catch(() => undefined);
+    return changed;
+  }
+
+  async #write(bytes: number, replace: () => Promise<void>): Promise<void> {
     try {
-      await this.#replace(encodeIdentity(next));
+      await replace().catch(async (error: unknown) => {
+        // The incomplete temporary file is deleted and written again, so its content does not matter.
+        if (!isOutOfSpace(error) || !(await this.#storage.releaseReserve(bytes))) throw error;
+        await replace();
+      });
     } catch (error) {
       // A full disk is not fatal: the incomplete file is discarded, and the change was never acknowledged.
       if (isOutOfSpace(error)) throw new StorageFullError('the incarnation register', error);
       const failure = new StorageFailedError('writing the incarnation register', error);
       this.#storage.fail(failure);
       throw failure;
-    }
-    this.#identity = next;
-  }
-
-  async #replace(contents: Uint8Array): Promise<void> {
-    try {
-      await replaceFile(this.#fileSystem, identityPath, contents);
-    } catch (error) {
-      // The incomplete temporary file is deleted and written again, so its content does not matter.
-      if (!isOutOfSpace(error) || !(await this.#storage.releaseReserve(contents.length))) throw error;
-      await replaceFile(this.#fileSystem, identityPath, contents);
     }
   }
 }

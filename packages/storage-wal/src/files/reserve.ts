@@ -3,9 +3,12 @@
  * often filled by other programs. Even then, the node must store votes, pending saves, and the snapshot that allows the
  * log to shrink. The space is released in steps, so that other programs cannot take all of it at once. The file grows
  * back as soon as the disk has free space. Once the file has its full size again, the disk no longer counts as full.
+ *
+ * A large snapshot does not fit into the reserve. So the disk also counts as full while its free space is less than the
+ * next snapshots need. Other programs can still take that space.
  */
 import type { FileHandle, FileSystem } from '@synod/core';
-import { isOutOfSpace } from '../errors.js';
+import { hasCode, isOutOfSpace } from '../errors.js';
 
 /** Path of the file. */
 export const reservePath = 'reserve';
@@ -14,6 +17,8 @@ export const reservePath = 'reserve';
 const logShare = 1 / 2;
 /** Minimum number of bytes released at a time for the log. */
 const stepBytes = 1 << 18;
+/** Range of the number of bytes that are written between two measurements of the free space. */
+const measureBytes = { min: 1 << 16, max: 1 << 24 };
 const zeros = new Uint8Array(1 << 16);
 
 /** Disk space that can be released. Calls that restore or release it must not overlap. */
@@ -22,6 +27,11 @@ export class Reserve {
   readonly #bytes: number;
   /** Current length of the file. */
   #length = 0;
+  #bytesUntilMeasuring = 0;
+  /** Returns the space that the next snapshots need, in bytes. */
+  snapshotBytes: (() => number) | undefined;
+  /** Whether the next snapshots did not fit into the free space at the last measurement. */
+  lacksSnapshotSpace = false;
 
   /**
    * @param fileSystem - File system of the storage.
@@ -40,6 +50,21 @@ export class Reserve {
   /** Remaining share of the reserve, from 0 to 1. */
   get left(): number {
     return this.#bytes === 0 ? 0 : this.#length / this.#bytes;
+  }
+
+  /** Counts bytes that were written to the log, and returns whether the free space must be measured again. */
+  isMeasuringDue(bytes: number): boolean {
+    this.#bytesUntilMeasuring -= bytes;
+    return this.#bytesUntilMeasuring <= 0 && this.#fileSystem.freeBytes !== undefined;
+  }
+
+  /** Compares the free space with what the next snapshots need. */
+  async measure(): Promise<void> {
+    const freeBytes = (await this.#fileSystem.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
+    const spareBytes = freeBytes - (this.snapshotBytes?.() ?? 0);
+    this.lacksSnapshotSpace = spareBytes < 0;
+    // Each written byte takes space in the log and then in the snapshot.
+    this.#bytesUntilMeasuring = Math.min(Math.max(spareBytes / 4, measureBytes.min), measureBytes.max);
   }
 
   /**
@@ -91,11 +116,13 @@ export class Reserve {
       await this.#fileSystem.remove(reservePath);
       return true;
     }
-    const file = await this.#fileSystem.open(reservePath, 'existing');
     try {
-      await file.truncate(this.#length);
-    } finally {
-      await file.close();
+      const file = await this.#fileSystem.open(reservePath, 'existing');
+      await file.truncate(this.#length).finally(() => file.close());
+    } catch (error) {
+      // Someone has deleted the file to free space. `restore` creates it again.
+      if (!hasCode(error, 'ENOENT')) throw error;
+      this.#length = 0;
     }
     return true;
   }

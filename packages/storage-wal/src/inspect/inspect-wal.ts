@@ -14,7 +14,7 @@ import { parseObject } from '@synod/core/internal';
 import { type Corruption, StorageCorruptError } from '../errors.js';
 import { listIfExists, readWhole, rootDirectory, temporarySuffix } from '../files/file-operations.js';
 import { decodeIdentity, type Identity, identityPath } from '../files/identity-file.js';
-import { readRetired, retiredPath } from '../files/retired-mark.js';
+import { readRetired, retiredPath } from '../files/marks.js';
 import { closedMarkPath } from '../log/closed-mark.js';
 import { RecoveredEntries } from '../log/recovered-entries.js';
 import { listSegments, type RecoveredLog, recoverLog, type TornTail } from '../log/recovery.js';

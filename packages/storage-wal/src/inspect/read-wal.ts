@@ -8,7 +8,7 @@ import { parseObject } from '@synod/core/internal';
 import { StorageCorruptError } from '../errors.js';
 import { listIfExists, rootDirectory } from '../files/file-operations.js';
 import { identityPath } from '../files/identity-file.js';
-import { readRetired } from '../files/retired-mark.js';
+import { readMarks, readRetired } from '../files/marks.js';
 import { recoverLog } from '../log/recovery.js';
 import { readIdentity } from '../open-wal.js';
 import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
@@ -26,6 +26,8 @@ export interface WalContents {
   readonly identity: InspectedIdentity;
   /** Reason why the storage was retired; `undefined` if it was not. A retired storage lacks some acknowledged data. */
   readonly retired: string | undefined;
+  /** Marks of the runtime, such as `lost` or `diverged-0`, by name. */
+  readonly marks: ReadonlyMap<string, string>;
   /** Each group's durable state, as an engine would recover it. */
   readonly groups: ReadonlyMap<GroupId, RecoveredState>;
   /**
@@ -77,7 +79,8 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
     const meta = newest.get(group);
     return meta === undefined ? undefined : await openAt(fileSystem, snapshotPath(group, meta));
   };
-  return { identity, retired: await readRetired(fileSystem, names), groups, openSnapshot };
+  const marks = await readMarks(fileSystem, names);
+  return { identity, retired: await readRetired(fileSystem, names), marks, groups, openSnapshot };
 }
 
 async function newestSnapshots(fileSystem: FileSystem): Promise<ReadonlyMap<GroupId, SnapshotMeta>> {

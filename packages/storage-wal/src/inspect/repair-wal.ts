@@ -8,7 +8,7 @@ import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } 
 import { parseKnown, parseObject } from '@synod/core/internal';
 import { directoryOf, listIfExists, replaceFile, rootDirectory } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
-import { retire } from '../files/retired-mark.js';
+import { retire } from '../files/marks.js';
 import { closedMarkPath } from '../log/closed-mark.js';
 import { segmentHeaderBytes, segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
 import { snapshotsDirectory } from '../snapshots/snapshot-format.js';

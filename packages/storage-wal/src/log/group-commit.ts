@@ -104,7 +104,7 @@ export class GroupCommit {
 
   /** See {@link StorageSpace.isFull}. */
   get isFull(): boolean {
-    return this.#isWaitingForSpace || !this.#reserve.isComplete;
+    return this.#isWaitingForSpace || !this.#reserve.isComplete || this.#reserve.lacksSnapshotSpace;
   }
 
   /** See {@link StorageSpace.reserveLeft}. */
@@ -120,6 +120,11 @@ export class GroupCommit {
       await this.#flushing;
     }
     if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** See {@link StorageSpace.keepFree}. */
+  keepFree(neededBytes: () => number): void {
+    this.#reserve.snapshotBytes = neededBytes;
   }
 
   /**
@@ -276,12 +281,14 @@ export class GroupCommit {
 
   async #reclaimSpace(): Promise<void> {
     this.#isRetryRequested = false;
-    if (this.#isWaitingForSpace || this.#reserve.isComplete) return;
+    if (this.#isWaitingForSpace || !this.isFull) return;
     try {
       await this.#compactor.compact();
       await this.#changeReserve(async () => {
-        if (await this.#reserve.restore()) this.#limits.emit({ type: 'spaceAvailable' });
+        if (!this.#reserve.isComplete && (await this.#reserve.restore()))
+          this.#limits.emit({ type: 'spaceAvailable' });
       });
+      await this.#reserve.measure();
     } catch (error) {
       if (error instanceof StorageFullError) return;
       this.fail(isStorageError(error) ? error : new StorageFailedError('compacting the log', error));
@@ -311,6 +318,7 @@ export class GroupCommit {
   async #commit(batch: WaitingBatch): Promise<void> {
     const { writer, groups, writes } = batch;
     await this.#append(writer);
+    if (this.#reserve.isMeasuringDue(writer.length)) await this.#reserve.measure();
     const segment = this.#chain.last;
     for (const [position, write] of writes.entries()) groups[position]?.apply(write, segment);
     this.#batches++;

@@ -456,6 +456,18 @@ const registerCases: StorageCases = {
     await storage.close();
   },
 
+  'sets and removes marks durably, if it has marks': async ({ newDisk }) => {
+    const disk = await newDisk();
+    let storage = await disk.open();
+    await storage.incarnations.mark?.('kept', 'a reason');
+    await storage.incarnations.mark?.('removed', 'another reason');
+    await storage.incarnations.mark?.('removed', undefined);
+    storage = await reopen(disk, storage, 'crashed');
+    const { marks } = storage.incarnations;
+    assert(marks === undefined || [...marks].join() === 'kept,a reason', 'the marks survive a crash');
+    await storage.close();
+  },
+
   'replaces the incarnation of a peer durably': async ({ newDisk }) => {
     const disk = await newDisk();
     let storage = await disk.open();

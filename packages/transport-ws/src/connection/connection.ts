@@ -38,6 +38,8 @@ export interface ConnectionOwner {
   onPayload(peer: NodeId, group: GroupId, payload: Uint8Array): void;
   /** A hello was refused by this side or by the peer; `onEnded` follows. */
   onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
+  /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
+  onProbed(connection: Connection, peer: NodeId, refusal: HelloRefusal | undefined): void;
   /** The peer sent something that is not a valid batch; `onEnded` follows. */
   onDamaged(peer: NodeId, reason: string): void;
   /** The connection ended. Called once. */
@@ -280,6 +282,10 @@ export class Connection implements ExchangeLink {
         return;
       case 'up':
         if (!this.ended) this.#onUp(step.peer, step.version);
+        return;
+      case 'probed':
+        this.#owner.onProbed(this, step.peer, step.refusal);
+        this.end('the probe has ended', 'closing');
         return;
       case 'refused':
         this.#refusedByUs ||= step.by === 'us';

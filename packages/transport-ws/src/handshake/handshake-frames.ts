@@ -9,6 +9,7 @@
  * 3 refuse   string code, string reason, then anything a later version adds
  * 4 batch    items up to the end, each: varint group, varint length, payload
  * 5 proof    bytes proof, from version 2 and only between nodes that have a token
+ * 6 probe    string incarnation that the sender has recorded for the wanted id, then the fields of a hello
  * ```
  *
  * Kinds 1 to 3 keep this format in every version, so that two nodes can detect when they have no version in common.
@@ -29,7 +30,7 @@ import {
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
 
 /** First payload byte of each kind of frame. */
-export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5 } as const;
+export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5, probe: 6 } as const;
 
 /** Maximum size of a sealed handshake frame, in bytes. */
 export const handshakeFrameBytesMax = 1024;
@@ -77,6 +78,8 @@ export interface Hello {
   readonly incarnation: Incarnation;
   /** {@link nonceBytes} fresh random bytes; empty when the node has no token. */
   readonly nonce: Uint8Array;
+  /** Only in a probe: the incarnation that the sender has recorded for the node that it wants to reach. */
+  readonly recorded?: Incarnation | undefined;
 }
 
 /** Settings that may differ between two nodes, for example while they are changed on one node after the other. */
@@ -97,7 +100,8 @@ export type HandshakeFrame =
 /** Encodes a hello. */
 export function sealHello(hello: Hello): Uint8Array {
   return seal((writer) => {
-    writer.u8(frameKind.hello);
+    writer.u8(hello.recorded === undefined ? frameKind.hello : frameKind.probe);
+    if (hello.recorded !== undefined) writer.string(hello.recorded);
     writer.varint(hello.versions.least);
     writer.varint(hello.versions.greatest);
     writer.string(hello.clusterId);
@@ -159,6 +163,11 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
   switch (kind) {
     case frameKind.hello:
       return { type: 'hello', hello: readHello(reader) };
+    case frameKind.probe: {
+      const recorded = reader.string();
+      if (!isIncarnation(recorded)) throw new DecodeError('the probe contains an invalid incarnation');
+      return { type: 'hello', hello: { recorded, ...readHello(reader) } };
+    }
     case frameKind.welcome:
       if (reader.remaining === 0) return { type: 'welcome' };
       return { type: 'welcome', settings: { heartbeatMs: reader.varint(), frameBytesMax: reader.varint() } };

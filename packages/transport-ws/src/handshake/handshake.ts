@@ -26,6 +26,10 @@
  * Either side may send a refusal instead of its next frame. A side considers the connection up once it has both sent
  * and received a welcome. A listener reveals nothing about itself before it has checked the dialer's hello. Both
  * admissions run concurrently.
+ *
+ * A probe is a hello that also contains the incarnation which the dialer has recorded for the listener. It tells a node
+ * that it has lost its disk, even if that node no longer knows the dialer. A probe is authenticated like any hello, but
+ * never becomes a connection.
  */
 import { DecodeError, type HelloRefusal, type Incarnation, type NodeId, type PeerHello } from '@synod/core';
 import {
@@ -85,6 +89,8 @@ export interface HandshakeTerms {
   readonly settings?: LinkSettings;
   /** The node that a dialer wants to reach; unused by a listener. */
   readonly wantedId?: NodeId;
+  /** Makes a dialer send a probe with this incarnation. */
+  readonly recorded?: Incarnation | undefined;
   /** Whether a node is a configured peer. */
   isKnown(id: NodeId): boolean;
   /** Whether the dialer's certificate was issued for the given node. Omitted when no certificate is required. */
@@ -99,6 +105,13 @@ export type HandshakeStep =
   | { readonly type: 'wait'; readonly send: readonly Uint8Array[] }
   /** Ask for this peer's admission, then call {@link Handshake.decide}. */
   | { readonly type: 'admit'; readonly send: readonly Uint8Array[]; readonly hello: PeerHello }
+  /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
+  | {
+      readonly type: 'probed';
+      readonly send: readonly Uint8Array[];
+      readonly peer: NodeId;
+      readonly refusal?: HelloRefusal;
+    }
   /** The connection is up. */
   | {
       readonly type: 'up';
@@ -230,9 +243,18 @@ export class Handshake {
     return this.#terms.role === 'dialer' ? [sent, bytes] : [bytes, sent];
   }
 
-  #admit({ id, incarnation }: Hello, send: readonly Uint8Array[]): HandshakeStep {
+  #admit({ id, incarnation, recorded }: Hello, send: readonly Uint8Array[]): HandshakeStep {
+    if (recorded !== undefined || this.#terms.recorded !== undefined) return this.#endProbe(id, recorded);
     this.#admissionPeer = id;
     return { type: 'admit', send, hello: { id, incarnation } };
+  }
+
+  #endProbe(peer: NodeId, recorded: Incarnation | undefined): HandshakeStep {
+    this.#refused = true;
+    const { id, incarnation } = this.#terms;
+    if (recorded === undefined || recorded === incarnation) return { type: 'probed', send: nothing, peer };
+    const reason = `${id} is known to ${peer} by incarnation ${recorded} but runs with ${incarnation}: its disk was replaced or wiped`;
+    return { type: 'probed', send: nothing, peer, refusal: { code: 'INCARNATION_LOST', reason } };
   }
 
   #onWelcome(settings: LinkSettings | undefined): HandshakeStep {
@@ -270,9 +292,17 @@ export class Handshake {
   }
 
   #hello(wantedId: NodeId): Uint8Array {
-    const { clusterId, id, incarnation, authentication } = this.#terms;
+    const { clusterId, id, incarnation, authentication, recorded } = this.#terms;
     const nonce = authentication?.nonce ?? noNonce;
-    this.#sentHello = sealHello({ versions: supportedVersions, clusterId, id, wantedId, incarnation, nonce });
+    this.#sentHello = sealHello({
+      versions: supportedVersions,
+      clusterId,
+      id,
+      wantedId,
+      incarnation,
+      nonce,
+      recorded,
+    });
     return this.#sentHello;
   }
 }
@@ -325,7 +355,8 @@ function checkDialer(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefi
       reason: `${hello.id} expected ${hello.wantedId} at this address, but found ${terms.id}: correct the address of ${hello.wantedId}`,
     };
   }
-  if (!terms.isKnown(hello.id)) {
+  const isProbe = hello.recorded !== undefined;
+  if (!isProbe && !terms.isKnown(hello.id)) {
     return {
       code: 'UNKNOWN_NODE',
       reason: `${hello.id} is not a peer of ${terms.id}: add it to that node's peers, or remove ${terms.id} from the peers of ${hello.id}`,
@@ -337,7 +368,7 @@ function checkDialer(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefi
       reason: `the certificate of ${hello.id} does not name ${hello.id}: issue one with the DNS name ${hello.id}`,
     };
   }
-  if (hello.id > terms.id) {
+  if (!isProbe && hello.id > terms.id) {
     return {
       code: 'MALFORMED',
       reason: `${hello.id} connected to ${terms.id}: the node with the smaller id must open the connection`,

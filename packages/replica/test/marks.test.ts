@@ -1,0 +1,150 @@
+/** What a node finds out about its own disk or state survives restarts and changes of leader, and can be repaired. */
+import type { NodeId } from '@synod/core';
+import { MemoryNodeStorage } from '@synod/core/memory';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { add } from './counter.js';
+import { engineNames, type GroupSettings } from './engines.js';
+import { ids, Nodes, type Started, stop } from './nodes.js';
+import { openSolo } from './single-node.js';
+
+async function startCluster(engine: (typeof engineNames)[number], settings: GroupSettings = {}) {
+  const nodes = new Nodes(engine);
+  const running = new Map<NodeId, Started>();
+  onTestFinished(() => stop([...running.values()]));
+  const node = (id: NodeId) => running.get(id) ?? expect.unreachable();
+  const restart = async (id: NodeId, group: GroupSettings = {}) => {
+    await running.get(id)?.host.close();
+    running.set(id, await nodes.start(id, { tickMs: 100, group: { ...settings, ...group } }));
+  };
+  const pass = (seconds: number) => nodes.pass(seconds * 1000, 100);
+  const leader = () =>
+    [...running.values()].find(
+      ({ host, replica }) => replica.isLeader && host.status().state === 'running',
+    ) ?? expect.unreachable();
+  const write = () => nodes.ended(leader().replica.propose(add(1)));
+  const read = (id: NodeId) =>
+    nodes.ended(node(id).replica.read(() => node(id).counter.total)).catch((error) => error.code);
+  const diverged = () => ids.filter((id) => node(id).replica.divergence !== undefined);
+  for (const id of ids) await restart(id);
+  await pass(4);
+  await write();
+  await pass(0.5);
+  const [follower = '', other = ''] = ids.filter((id) => id !== leader().id);
+  return { nodes, node, restart, pass, leader, write, read, diverged, follower, other };
+}
+
+describe.each(engineNames)('with %s', (engine) => {
+  it('a replica with a wrong snapshot still refuses calls after a restart', async () => {
+    const { node, restart, pass, write, read, follower } = await startCluster(engine, {
+      snapshotEveryEntries: 1,
+    });
+    node(follower).counter.total = 77;
+    await write();
+    await pass(11);
+    await restart(follower);
+    for (let step = 0; step < 10; step++) {
+      expect(await read(follower)).toBe('STATE_DIVERGED');
+      await pass(0.3);
+    }
+    expect(node(follower).replica.divergence?.message).toContain(`synod member replace ${follower}`);
+    if (engine === 'paxos') return;
+    node(follower).replica.requestSnapshot();
+    await pass(2);
+    await restart(follower);
+    expect(node(follower).replica.divergence).toBeUndefined();
+    await pass(1);
+    expect(await read(follower)).toBe(2);
+  });
+
+  it('a replica that rebuilds the right state answers again as soon as it was compared', async () => {
+    const { nodes, node, restart, pass, read, follower } = await startCluster(engine);
+    node(follower).counter.total = 77;
+    await pass(11);
+    await restart(follower);
+    expect(await read(follower)).toBe('STATE_DIVERGED');
+    await pass(1.5);
+    expect(await read(follower)).toBe(1);
+    expect(nodes.storages.get(follower)?.incarnations.marks).toEqual(new Map());
+  });
+
+  it('one replica stays in service when no two states are equal, whichever is elected', async () => {
+    const cluster = await startCluster(engine, { snapshotEveryEntries: 1 });
+    const { node, restart, pass, leader, write, diverged, follower, other } = cluster;
+    const { id } = leader();
+    node(follower).counter.total = 77;
+    node(other).counter.total = 88;
+    await write();
+    await pass(11);
+    for (const each of [follower, other]) await restart(each);
+    await node(id).host.close();
+    await pass(15);
+    await restart(id);
+    await pass(25);
+    expect([diverged(), leader().id]).toEqual([[follower, other], id]);
+    expect((await write()).result.total).toBe(3);
+  });
+
+  it('the first voter returns to service when all have diverged', async () => {
+    const { nodes, node, restart, pass, write, diverged } = await startCluster(engine, {
+      snapshotEveryEntries: 1,
+    });
+    for (const [position, id] of ids.entries()) node(id).counter.total = 10 * position;
+    await write();
+    await pass(0.5);
+    for (const id of ids) await nodes.storages.get(id)?.incarnations.mark?.('diverged-0', '1');
+    for (const id of ids) await restart(id);
+    await pass(15);
+    expect(diverged()).toEqual(['n2', 'n3']);
+    expect((await write()).result.total).toBe(2);
+  });
+
+  it('a node that has lost acknowledged entries stops, and does not start again', async () => {
+    const { nodes, node, restart, pass, follower } = await startCluster(engine);
+    await node(follower).host.close();
+    const older = new MemoryNodeStorage(node(follower).host.status().incarnation);
+    await older.incarnations.admit({ id: follower, founders: ids });
+    nodes.storages.set(follower, older);
+    await restart(follower);
+    await pass(2);
+    const lost = { code: 'DATA_LOST', message: expect.stringContaining('synod member replace') };
+    await expect(node(follower).host.failed).rejects.toMatchObject(lost);
+    await expect(restart(follower)).rejects.toMatchObject(lost);
+  });
+
+  it('a command that a snapshot covers cannot be skipped any more', async () => {
+    const { restart, pass, write, read, follower } = await startCluster(engine, { snapshotEveryEntries: 1 });
+    const { index, term } = await write();
+    await pass(0.5);
+    await expect(restart(follower, { skipCommands: [{ index, term }] })).rejects.toMatchObject({
+      code: 'SKIP_TOO_LATE',
+      index,
+    });
+    await restart(follower);
+    await pass(1);
+    expect(await read(follower)).toBe(2);
+  });
+
+  it('a replica whose snapshot contains a command that the majority skips stops answering at once', async () => {
+    const { restart, pass, leader, write, read, follower, other } = await startCluster(engine);
+    const { id } = leader();
+    await restart(follower, { snapshotEveryEntries: 1 });
+    const { index, term } = await write();
+    await pass(1);
+    await restart(follower);
+    await Promise.all([id, other].map((each) => restart(each, { skipCommands: [{ index, term }] })));
+    await pass(5);
+    expect([await read(id), await read(follower)]).toEqual([1, 'STATE_DIVERGED']);
+    // The option may stay after a snapshot has covered the command.
+    await restart(id, { skipCommands: [{ index, term }], snapshotEveryEntries: 1 });
+    await pass(5);
+    await restart(id, { skipCommands: [{ index, term }] });
+  });
+});
+
+it('the only founder on an empty disk stops for good when a former peer refuses it', async () => {
+  const { host, transport, storage } = await openSolo();
+  transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
+  const lost = { code: 'INCARNATION_LOST', peer: 'n2' };
+  await expect(host.failed).rejects.toMatchObject(lost);
+  await expect(openSolo({ storage: storage.reopen() })).rejects.toMatchObject(lost);
+});

@@ -1,0 +1,205 @@
+/**
+ * Detects that another program has deleted, moved, truncated or replaced the files of an open storage. The operating
+ * system reports none of this: writes to a deleted file succeed, and the loss would show only at the next start.
+ *
+ * After each sync of a segment, its path must still lead to the synced file. So no write to a deleted or replaced log
+ * is acknowledged. The other checks run once a second. After a loss nothing more is written, because the path may now
+ * lead to files that belong to another storage.
+ */
+import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { FileHandle, FileSystem } from '@synod/core';
+import { hasCode, StorageLostError } from '../errors.js';
+import type { DirectoryLock } from './directory-lock.js';
+import { nodeFileSystem } from './node-file-system.js';
+
+const checkEveryMs = 1000;
+
+/** Paths of the files that a restart needs. */
+const neededPaths = /^identity$|\.log$|\.snap$/;
+
+/** Number of bytes at the start of a write that are remembered. They include the checksum of a batch's header. */
+const sampleBytes = 32;
+
+/** Bytes that were written to a file. */
+interface Sample {
+  readonly position: number;
+  readonly bytes: Uint8Array;
+}
+
+/** What is known about a needed file. */
+interface KnownFile {
+  /** The file has at least this length. */
+  bytesMin: number;
+  /** The last write before the previous check, and the latest write. An older copy of the file lacks them. */
+  samples: Sample[];
+}
+
+/** The file system of a locked directory, which fails once a needed file is lost. */
+export class WatchedDirectory implements FileSystem {
+  /** Never resolves. Rejects with a {@link StorageLostError} when a file is lost. */
+  readonly lost: Promise<never>;
+  readonly #directory: string;
+  readonly #disk: FileSystem;
+  readonly #lock: DirectoryLock;
+  readonly #files = new Map<string, KnownFile>();
+  readonly #timer = setInterval(() => this.#checkAll(), checkEveryMs).unref();
+  #loss: StorageLostError | undefined;
+  #reject: (error: StorageLostError) => void = () => undefined;
+
+  /** @param directory - Absolute path of the directory. */
+  constructor(directory: string, lock: DirectoryLock) {
+    this.#directory = directory;
+    this.#disk = nodeFileSystem(directory);
+    this.#lock = lock;
+    this.lost = new Promise((_, reject) => (this.#reject = reject));
+    this.lost.catch(() => undefined);
+  }
+
+  /** Whether a file was lost. */
+  get isLost(): boolean {
+    return this.#loss !== undefined;
+  }
+
+  async open(path: string, mode: 'create' | 'existing'): Promise<FileHandle> {
+    this.#checkBeforeUse(path);
+    const handle = await this.#disk.open(path, mode);
+    // Recovery opens every needed file, so all of them are known once the storage is open.
+    const known = this.#files.get(path) ?? this.#remember(path);
+    return known === undefined ? handle : this.#watch(path, handle, known);
+  }
+
+  list(path: string): Promise<readonly string[]> {
+    return this.#disk.list(path);
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    this.#checkBeforeUse(path);
+    await this.#disk.makeDirectory(path);
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    this.#checkBeforeUse(to);
+    this.#files.delete(to);
+    await this.#disk.rename(from, to);
+    this.#remember(to);
+  }
+
+  async remove(path: string): Promise<void> {
+    this.#checkBeforeUse(path);
+    this.#files.delete(path);
+    await this.#disk.remove(path);
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.#disk.syncDirectory(path);
+  }
+
+  async freeBytes(): Promise<number> {
+    return (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Ends the periodic checks. */
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  #remember(path: string): KnownFile | undefined {
+    if (!neededPaths.test(path)) return undefined;
+    const known = { bytesMin: this.#stat(path)?.size ?? 0, samples: [] };
+    this.#files.set(path, known);
+    return known;
+  }
+
+  #watch(path: string, handle: FileHandle, known: KnownFile): FileHandle {
+    // Some file systems keep the number of an inode only while the file is open.
+    const inode = this.#stat(path)?.ino;
+    return {
+      read: (position, length) => handle.read(position, length),
+      size: () => handle.size(),
+      close: () => handle.close(),
+      write: async (parts, position) => {
+        if (this.#loss !== undefined) throw this.#loss;
+        await handle.write(parts, position);
+        const bytes = new Uint8Array(parts[0]?.subarray(0, sampleBytes) ?? []);
+        known.samples[Math.min(known.samples.length, 1)] = { position, bytes };
+      },
+      truncate: async (length) => {
+        if (this.#loss !== undefined) throw this.#loss;
+        known.bytesMin = Math.min(known.bytesMin, length);
+        known.samples = known.samples.filter(({ position, bytes }) => position + bytes.length <= length);
+        await handle.truncate(length);
+      },
+      dataSync: async () => {
+        await handle.dataSync();
+        const stats = this.#checkLength(path, known);
+        if (stats?.ino !== inode) this.#lose(`the file ${path} was replaced`);
+        if (this.#loss !== undefined) throw this.#loss;
+        known.bytesMin = stats?.size ?? 0;
+      },
+    };
+  }
+
+  #checkBeforeUse(path: string): void {
+    this.#checkLock();
+    const known = this.#files.get(path);
+    if (known !== undefined) this.#checkLength(path, known);
+    if (this.#loss !== undefined) throw this.#loss;
+  }
+
+  /** The checks are synchronous, so that they never overlap with the storage's own changes of the known files. */
+  #checkAll(): void {
+    try {
+      this.#checkLock();
+      for (const [path, known] of this.#files) {
+        if (this.#checkLength(path, known) !== undefined) this.#checkSamples(path, known);
+      }
+    } catch {
+      // Other errors, such as a lack of file descriptors, do not prove a loss. A failed disk fails the next write.
+    }
+  }
+
+  #checkLock(): void {
+    if (!this.#lock.isHeld())
+      this.#lose(
+        'the directory or its file lock was deleted, moved or replaced, or another process took it over',
+      );
+  }
+
+  #checkLength(path: string, { bytesMin }: KnownFile): Stats | undefined {
+    const stats = this.#stat(path);
+    if (stats === undefined) this.#lose(`the file ${path} was deleted or moved`);
+    else if (stats.size < bytesMin)
+      this.#lose(`the file ${path} shrank from ${bytesMin} to ${stats.size} bytes`);
+    return stats;
+  }
+
+  #checkSamples(path: string, known: KnownFile): void {
+    if (known.samples.length === 0) return;
+    const descriptor = openSync(join(this.#directory, path), 'r');
+    try {
+      for (const { position, bytes } of known.samples) {
+        const found = Buffer.alloc(bytes.length);
+        readSync(descriptor, found, 0, bytes.length, position);
+        if (!found.equals(bytes)) this.#lose(`the file ${path} was overwritten`);
+      }
+    } finally {
+      closeSync(descriptor);
+    }
+    known.samples = known.samples.slice(-1);
+  }
+
+  #stat(path: string): Stats | undefined {
+    try {
+      return statSync(join(this.#directory, path));
+    } catch (error) {
+      if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE')) return undefined;
+      throw error;
+    }
+  }
+
+  #lose(what: string): void {
+    this.#loss ??= new StorageLostError(this.#directory, what);
+    this.#reject(this.#loss);
+  }
+}
