@@ -399,7 +399,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   get snapshotBytesNeeded(): number {
     const { lastBytes, writtenBytes } = this.#taker;
     const bytes = lastBytes + this.#applyLoop.uncoveredBytes(writtenBytes !== undefined);
-    return snapshotMargin * bytes - (writtenBytes ?? 0);
+    // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
+    return snapshotMargin * bytes - (this.#parts.space?.isFull === true ? 0 : (writtenBytes ?? 0));
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
