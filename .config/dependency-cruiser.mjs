@@ -35,6 +35,7 @@ const clusterFolders = [
   'etcd',
   'commands',
 ];
+const dashboardDocuments = '^apps/dashboard/src/gateway/documents[.]ts$';
 const inGround = `^packages/(${ground.join('|')})/`;
 
 export default {
@@ -105,8 +106,16 @@ export default {
       severity: 'error',
       comment:
         'A relative path into another package does not work once it is published: import the package by its name.',
-      from: { path: '^(packages|apps)/([^/]+)/' },
+      from: { path: '^(packages|apps)/([^/]+)/', pathNot: dashboardDocuments },
       to: { path: '^(packages|apps)/', pathNot: '^$1/$2/', dependencyTypes: ['local'] },
+    },
+    {
+      name: 'dashboard-shares-only-types',
+      severity: 'error',
+      comment:
+        'The program contains the dashboard, so the dashboard cannot depend on it. One file may import its types by path.',
+      from: { path: dashboardDocuments },
+      to: { dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'resolvable',

@@ -76,6 +76,14 @@ describe('the page', () => {
     expect(problems).toEqual([]);
   });
 
+  it('has no panels for keys if the nodes are embedded in an application', async () => {
+    gateway.isEmbedded = true;
+    const page = await open();
+    await page.getByRole('button', { name: 'Members…' }).waitFor();
+    expect(await page.getByText(/Keys…|Try it|steady traffic|Committed log/).count()).toBe(0);
+    expect(await accessibilityProblems(page)).toEqual([]);
+  });
+
   it('can change the load balancing strategy', async () => {
     const page = await open();
     const choice = page.getByLabel('load balancing of reads');
@@ -240,7 +248,7 @@ describe('requests to the cluster', () => {
     expect(gateway.values.get('k')).toBe('v');
   });
 
-  it('show the error code, whether the request had an effect, and what to do, until the cluster recovers', async () => {
+  it('show the error code, and whether the request had an effect, until the cluster recovers', async () => {
     gateway.diagnosis = { verdict: 'unavailable' };
     gateway.keyProblem = {
       status: 503,
@@ -254,7 +262,7 @@ describe('requests to the cluster', () => {
     const page = await open();
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('NO_LEADER there is no leader').waitFor();
-    await page.getByText(/The request had no effect\. An election is in progress/).waitFor();
+    await page.getByText('The request had no effect.').waitFor();
     gateway.diagnosis = { verdict: 'healthy' };
     await page.getByText('NO_LEADER').waitFor({ state: 'detached' });
   });
@@ -370,7 +378,7 @@ describe('events', () => {
       const session = await page.context().newCDPSession(page);
       // CPU time of the page's thread, which does not depend on the load of the machine.
       await session.send('Performance.enable', { timeDomain: 'threadTicks' });
-      gateway.sendEvent('n1', { type: 'storageFull' });
+      gateway.sendEvent('n1', { type: 'storageFull', line: { level: 'warn', message: 'its disk is full' } });
       const frames = await page.evaluateHandle(() => {
         const timesMs: number[] = [];
         requestAnimationFrame(function onFrame(timeMs) {
@@ -402,14 +410,14 @@ describe('events', () => {
     },
   );
 
-  it('are derived from polling if there is no event stream', async () => {
+  it('arrive again when a refused event stream is available', async () => {
     gateway.offersEvents = false;
     const page = await open();
     await page.getByText('Polling', { exact: true }).waitFor();
-    await page.getByRole('button', { name: 'Kill n2' }).click();
-    await page.getByText('n2 is unreachable: killed by SIGKILL').waitFor();
-    gateway.elect('n1', 5);
-    await page.getByText('n1 becomes leader of term 5').waitFor();
+    gateway.offersEvents = true;
+    await page.getByText('Live').waitFor();
+    gateway.sendEvent('n1', { type: 'diskSlow', line: { level: 'warn', message: 'syncs take 2 s' } });
+    await page.getByText('n1 reports: syncs take 2 s').waitFor();
   });
 
   it('show the committed log, newest first', async () => {
@@ -429,10 +437,12 @@ describe('a failing gateway', () => {
     gateway.clusterText = '{"nodes":';
     const page = await open();
     await page.getByText('Disconnected').waitFor();
-    gateway.clusterText = '{"nodes":[{"id":"<b>n9</b>","reachable":true,"status":{"engine":{"role":7}}}]}';
-    await page.locator('h3', { hasText: '<b>n9</b>' }).waitFor();
+    gateway.clusterText = '{"nodes":7}';
+    await page.getByText('is not valid').first().waitFor();
+    gateway.clusterText = '{"nodes":[{"id":"n9","reachable":true,"status":{"engine":{"role":7}}}]}';
+    await page.getByText('cannot be shown').waitFor();
     gateway.clusterText = undefined;
-    await page.getByText('Leader n2, term 4').waitFor();
+    await card(page, 'n2').getByText('Leader').first().waitFor();
     expect(problems.filter((problem) => problem.startsWith('error'))).toEqual([]);
   });
 

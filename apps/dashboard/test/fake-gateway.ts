@@ -46,8 +46,10 @@ export class FakeGateway {
   keyProblem: { readonly status: number; readonly error: unknown } | undefined;
   /** If set, the response body of GET /v1/cluster. */
   clusterText: string | undefined;
-  /** Response of GET /v1/explain. */
-  diagnosis: unknown = { verdict: 'healthy', summary: 'No fault was found.' };
+  /** Fields of GET /v1/explain that differ from those of a healthy cluster. */
+  diagnosis: { readonly findings?: readonly object[]; readonly [field: string]: unknown } = {};
+  /** Whether the nodes are embedded in an application, and so have no keys. */
+  isEmbedded = false;
   revision = 1;
 
   readonly #server = http.createServer((request, response) => void this.#handle(request, response));
@@ -93,7 +95,7 @@ export class FakeGateway {
     if (pathname === '/v1/cluster') return this.#sendCluster(response);
     if (pathname === '/v1/cluster/log')
       return sendJson(response, 200, { node: this.nodes[0]?.id, entries: this.entries });
-    if (pathname === '/v1/explain') return sendJson(response, 200, this.diagnosis);
+    if (pathname === '/v1/explain') return sendJson(response, 200, diagnosisWith(this.diagnosis));
     if (pathname === '/v1/cluster/samples')
       return sendJson(response, 200, {
         samples: samplesAfter(Number(searchParams.get('since')) || this.#startedAtMs - 200_000),
@@ -118,10 +120,11 @@ export class FakeGateway {
       response.writeHead(200, { 'content-type': 'application/json' }).end(this.clusterText);
       return;
     }
-    const nodes = this.nodes.map((node, at) => nodeDocument(node, at, this.nodes));
+    const nodes = this.nodes.map((node, at) => nodeDocument(node, at, this));
+    const { id: leader, term = 4 } = this.nodes.find(({ isUp, role }) => isUp && role === 'leader') ?? {};
     const strategies = ['round-robin', 'peak-ewma'];
     const gateway = { strategy: this.strategy, strategies, faultsEnabled: this.faultsEnabled };
-    sendJson(response, 200, { cluster: 'demo', term: 4, nodes, gateway });
+    sendJson(response, 200, { cluster: 'demo', leader, term, nodes, gateway });
   }
 
   #openStream(response: http.ServerResponse): void {
@@ -197,7 +200,7 @@ function explanationOf(role: string, leader: string): string {
   return role === 'leader' ? 'is leader of 3 voters; every entry is committed' : `follows ${leader}`;
 }
 
-function nodeDocument(node: FakeNode, at: number, all: readonly FakeNode[]): unknown {
+function nodeDocument(node: FakeNode, at: number, { nodes: all, isEmbedded }: FakeGateway): unknown {
   const others = all.filter((other) => other !== node);
   const peers = others.map(({ id, lastIndex, isUp }) => {
     return {
@@ -237,7 +240,25 @@ function nodeDocument(node: FakeNode, at: number, all: readonly FakeNode[]): unk
     picks: 12,
     inFlight: 0,
     process: node.isUp ? running : stopped,
-    status: { id: node.id, cluster: 'demo', pid: 4711 + at, uptimeMs: 1000, state: 'running', engine },
+    status: {
+      id: node.id,
+      cluster: 'demo',
+      pid: 4711 + at,
+      uptimeMs: 1000,
+      state: 'running',
+      engine,
+      keyValue: isEmbedded ? undefined : {},
+    },
+  };
+}
+
+function diagnosisWith({ findings = [], ...fields }: FakeGateway['diagnosis']): unknown {
+  return {
+    verdict: 'healthy',
+    summary: 'No fault was found.',
+    answers: { leader: [], writes: [], behind: [], refused: [] },
+    findings: findings.map((finding) => ({ nodes: [], evidence: [], ...finding })),
+    ...fields,
   };
 }
 

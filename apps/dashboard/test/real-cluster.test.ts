@@ -132,4 +132,28 @@ describe('the dashboard of a real cluster', () => {
     await page.getByRole('link', { name: 'Cluster' }).click();
     await page.getByText('3 of 3 nodes up').waitFor();
   });
+
+  it('asks for a login once authentication is enabled, and then shows keys, log, members and events', async () => {
+    const steps = {
+      'user/add': { name: 'root', password: 'secret' },
+      'user/grant': { user: 'root', role: 'root' },
+      enable: {},
+    };
+    for (const [step, body] of Object.entries(steps))
+      await fetch(new URL(`/v3/auth/${step}`, cluster.url), { method: 'POST', body: JSON.stringify(body) });
+    await page.getByLabel('Password').fill('wrong');
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByText('invalid user ID or password').waitFor();
+    await page.getByLabel('Password').fill('secret');
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByLabel('Password').waitFor({ state: 'detached' });
+    await press('Put', 'as', 'root');
+    await page.locator('.log tbody').getByText('put "as" = "root"').waitFor();
+    await page.getByRole('button', { name: 'Members…' }).click();
+    await page
+      .getByRole('button', { name: /Make leader/ })
+      .first()
+      .click();
+    await page.locator('.event').getByText('transfers leadership to').first().waitFor({ state: 'attached' });
+  });
 });

@@ -6,6 +6,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { bodyOf } from '../client/node-client.js';
 import { EventFeed, EventStreamDecoder, eventStreamLimits, streamEvents } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
+import { logLineOf } from '../log/log-lines.js';
 import type { EventDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
@@ -57,6 +58,7 @@ export function followNodes(
   credentials?: OutgoingHttpHeaders,
 ): () => void {
   const lastIds = new WeakMap<KnownNode, number>();
+  const refusing = new WeakSet<KnownNode>();
   const open = new Map<KnownNode, AbortController>();
   const follow = async (node: KnownNode): Promise<void> => {
     const stopping = new AbortController();
@@ -70,6 +72,7 @@ export function followNodes(
       allowsStream: true,
       signal: stopping.signal,
     });
+    if (response.status === 401 && credentials !== undefined) refusing.add(node);
     const connectedMs = performance.now();
     const [text, decoder] = [new TextDecoder(), new EventStreamDecoder()];
     for await (const chunk of bodyOf(response, idleTimeoutMs)) {
@@ -82,13 +85,22 @@ export function followNodes(
         const gatewayTimeMs = Date.now();
         const aheadMs = timeMs - gatewayTimeMs;
         const errorMs = performance.now() - connectedMs < replayMs ? aheadMs : Math.abs(aheadMs);
-        feed.publish({ node: node.id, timeMs, event, ...(errorMs > clockErrorMsMax && { gatewayTimeMs }) });
+        feed.publish({
+          node: node.id,
+          timeMs,
+          event: withLine(event),
+          ...(errorMs > clockErrorMsMax && { gatewayTimeMs }),
+        });
       }
     }
   };
   const connect = (): void => {
     for (const node of directory.nodes()) {
-      if (open.has(node) || !node.reachable || (node.status?.needsLogin && credentials === undefined))
+      if (
+        open.has(node) ||
+        !node.reachable ||
+        (credentials === undefined ? node.status?.needsLogin : refusing.has(node))
+      )
         continue;
       const ended = () => open.delete(node);
       follow(node).then(ended, ended);
@@ -100,6 +112,12 @@ export function followNodes(
     clearInterval(timer);
     for (const stopping of open.values()) stopping.abort();
   };
+}
+
+/** Adds the level and the sentence that the log has for an event, so that the dashboard need not know its type. */
+export function withLine(event: EventDocument['event']): EventDocument['event'] {
+  const line = logLineOf({ ...event, repeats: undefined });
+  return line.level === 'debug' ? event : { ...event, line };
 }
 
 function isEvent(document: unknown): document is EventDocument {

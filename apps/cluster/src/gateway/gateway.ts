@@ -25,7 +25,7 @@ import { metricsAnswer, serverMetrics } from '../http/metrics-text.js';
 import type { ClusterDocument, EventDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
-import { followNodes, streamClusterEvents } from './cluster-events.js';
+import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
 import { dashboardRoutes } from './dashboard-files.js';
 import { faultRoutes } from './fault-routes.js';
@@ -64,7 +64,7 @@ export class Gateway {
   /** Events of the gateway and of all nodes. */
   readonly events = new EventFeed(Date.now());
   readonly #publish = (event: EventDocument['event']): void =>
-    this.events.publish({ node: 'gateway', timeMs: Date.now(), event });
+    this.events.publish({ node: 'gateway', timeMs: Date.now(), event: withLine(event) });
   readonly #options: GatewayOptions;
   readonly #startedMs = performance.now();
   readonly #certificates = new CertificatesInUse(this.#publish);

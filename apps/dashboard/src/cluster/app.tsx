@@ -1,10 +1,12 @@
 /** The page of the live cluster: holds the state, updates it, and arranges the panels. */
-import { useEffect, useReducer } from 'preact/hooks';
+import type { RenderableProps } from 'preact';
+import { useEffect, useErrorBoundary, useReducer } from 'preact/hooks';
 import { PageHeader } from '../components/page-header.js';
 import { EventTimeline } from '../events/event-timeline.js';
 import { formatCount, formatTerm, pageTimeMs } from '../formatting.js';
 import { ClusterFeed } from '../gateway/cluster-feed.js';
-import { type ClusterView, commitIndexOf, leaderOf } from '../gateway/cluster-view.js';
+import { commitIndexOf, engineOf, hasKeys, needsLogin } from '../gateway/cluster-view.js';
+import type { ClusterDocument } from '../gateway/documents.js';
 import { requestFault } from '../gateway/gateway-requests.js';
 import { BalancerPanel } from './balancer-panel.js';
 import { ChartsPanel } from './charts-panel.js';
@@ -14,6 +16,7 @@ import { FaultBar, type FaultControl, useFaultControl } from './fault-bar.js';
 import { KeyBrowserButton } from './key-browser.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
+import { LoginForm } from './login-form.js';
 import { MembersButton } from './members-dialog.js';
 import { NetworkMap } from './network-map.js';
 import { NodeCard } from './node-card.js';
@@ -45,15 +48,28 @@ export function App() {
       {state.cluster === undefined ? (
         <main class="waiting">{state.problem ?? 'Connecting to the gateway…'}</main>
       ) : (
-        <Panels state={state} cluster={state.cluster} inject={(node, fault) => void inject(node, fault)} />
+        <ErrorBoundary state={state}>
+          <Panels state={state} cluster={state.cluster} inject={(node, fault) => void inject(node, fault)} />
+        </ErrorBoundary>
       )}
     </div>
   );
 }
 
+/** Shows a message instead of its children if they fail on a document, as from a node of another release. */
+function ErrorBoundary({ state, children }: RenderableProps<{ readonly state: DashboardState }>) {
+  const [error, reset] = useErrorBoundary();
+  useEffect(() => void (error && reset()), [state]);
+  return error ? (
+    <main class="waiting">The state of the cluster cannot be shown: {String(error)}</main>
+  ) : (
+    children
+  );
+}
+
 interface PanelsProperties {
   readonly state: DashboardState;
-  readonly cluster: ClusterView;
+  readonly cluster: ClusterDocument;
   readonly inject: (node: string, fault: 'kill' | 'restart') => void;
 }
 
@@ -64,27 +80,28 @@ function Panels({ state, cluster, inject }: PanelsProperties) {
   return (
     <main class="panels">
       <VerdictBanner diagnosis={diagnosis} />
-      <ClientsPanel />
+      {hasKeys(cluster) && <ClientsPanel />}
+      {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} inject={inject} control={control} />
-      {cluster.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
+      {cluster.gateway.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
       <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
       <EventTimeline items={state.timeline} isStreamed={state.streaming} />
       <BalancerPanel cluster={cluster} samples={samples} />
-      <TryBox verdict={diagnosis?.verdict} />
-      <LogTailPanel log={state.log} />
+      {hasKeys(cluster) && <TryBox verdict={diagnosis?.verdict} />}
+      {hasKeys(cluster) && <LogTailPanel log={state.log} />}
     </main>
   );
 }
 
 function Nodes({ state, cluster, inject, control }: PanelsProperties & { readonly control: FaultControl }) {
-  const logWindow = logWindowOf(cluster.nodes);
+  const logWindow = logWindowOf(cluster.nodes.map(({ status }) => status?.engine));
   return (
     <section class="is-nodes" aria-labelledby="nodes-title">
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
-        <MembersButton nodes={cluster.nodes} />
-        <KeyBrowserButton />
+        <MembersButton cluster={cluster} />
+        {hasKeys(cluster) && <KeyBrowserButton />}
         <LogLegend />
       </div>
       <ul class="nodes">
@@ -119,10 +136,10 @@ const engineNames: Readonly<Record<string, string>> = { raft: 'Raft', paxos: 'Mu
 function ClusterHeader({ state }: { readonly state: DashboardState }) {
   const { cluster } = state;
   const link = linkOf(state);
-  const engine = cluster?.engine;
+  const engine = cluster && engineOf(cluster);
   return (
     <PageHeader page="cluster">
-      {cluster?.name !== undefined && <span class="cluster-name">{cluster.name}</span>}
+      {cluster?.cluster !== undefined && <span class="cluster-name">{cluster.cluster}</span>}
       {engine !== undefined && <span class="chip">{engineNames[engine] ?? engine}</span>}
       <p class="health">{state.problem ?? (cluster && healthOf(cluster))}</p>
       <span class={`link is-${link}`} title={linkTexts[link].hint}>
@@ -134,14 +151,12 @@ function ClusterHeader({ state }: { readonly state: DashboardState }) {
 }
 
 /** Returns the state of the cluster in one sentence. */
-function healthOf(cluster: ClusterView): string {
+function healthOf(cluster: ClusterDocument): string {
   const up = cluster.nodes.filter((node) => node.reachable).length;
-  const leader = leaderOf(cluster);
+  const { leader, term } = cluster;
   const commitIndex = commitIndexOf(cluster);
   const leadership =
-    leader === undefined
-      ? 'No leader'
-      : `Leader ${leader.id}, ${formatTerm(cluster.engine, leader.status?.term)}`;
+    leader === undefined ? 'No leader' : `Leader ${leader}, ${formatTerm(engineOf(cluster), term)}`;
   const nodes = `${up} of ${cluster.nodes.length} nodes up`;
   const committed = commitIndex === undefined ? [] : [`commit index ${formatCount(commitIndex)}`];
   return [leadership, nodes, ...committed].join(' · ');

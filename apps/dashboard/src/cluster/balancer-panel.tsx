@@ -2,12 +2,11 @@
 
 import { useState } from 'preact/hooks';
 import { formatAmount } from '../formatting.js';
-import type { BalanceState, ClusterView } from '../gateway/cluster-view.js';
+import type { ClusterDocument, SampleDocument } from '../gateway/documents.js';
 import { chooseStrategy } from '../gateway/gateway-requests.js';
-import { pointsOf, type Sample } from '../gateway/samples.js';
 
 const recentSeconds = 10;
-const stateNotes: Readonly<Record<BalanceState, string>> = {
+const stateNotes = {
   fit: '',
   starting: 'slow start',
   trial: 'trial reads only',
@@ -20,10 +19,11 @@ export function BalancerPanel({
   cluster,
   samples,
 }: {
-  readonly cluster: ClusterView;
-  readonly samples: readonly Sample[];
+  readonly cluster: ClusterDocument;
+  readonly samples: readonly SampleDocument[];
 }) {
-  const readsOf = (id: string) => sum(pointsOf(samples.slice(-recentSeconds), 'reads', id));
+  const recent = samples.slice(-recentSeconds).flatMap(({ nodes }) => nodes);
+  const readsOf = (id: string) => sum(recent.map((node) => (node.id === id ? node.reads : 0)));
   const total = sum(cluster.nodes.map(({ id }) => readsOf(id)));
   return (
     <section class="panel" aria-labelledby="balancer-title">
@@ -34,36 +34,29 @@ export function BalancerPanel({
         </span>
       </div>
       <ul class="shares">
-        {cluster.nodes.map(({ id, balance = 'fit' }) => {
+        {cluster.nodes.map(({ id, balance }) => {
           const percent = Math.round((100 * readsOf(id)) / Math.max(1, total));
           return (
             <li key={id}>
               <b>{id}</b>
               <span class="share-bar" style={{ '--share': `${percent}%` }} />
               <span>{percent} %</span>
-              <span class="panel-note">{stateNotes[balance]}</span>
+              <span class="panel-note">{stateNotes[balance?.state ?? 'fit']}</span>
             </li>
           );
         })}
       </ul>
-      <StrategyChoice cluster={cluster} />
+      <StrategyChoice {...cluster.gateway} />
     </section>
   );
 }
 
-function sum(values: readonly (number | null)[]): number {
-  return values.reduce<number>((total, value) => total + (value ?? 0), 0);
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }
 
-interface StrategyChoiceProperties {
-  readonly cluster: ClusterView;
-}
-
-/** List of strategies if the gateway offers a choice; otherwise the name of the current one. */
-function StrategyChoice({ cluster: { strategy, strategies } }: StrategyChoiceProperties) {
+function StrategyChoice({ strategy, strategies }: ClusterDocument['gateway']) {
   const [problem, setProblem] = useState<string>();
-  if (strategy === undefined) return null;
-  if (strategies.length === 0) return <span class="panel-note">load balancing of reads: {strategy}</span>;
   return (
     <span class="panel-note">
       <label>

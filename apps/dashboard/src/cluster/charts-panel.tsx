@@ -2,13 +2,15 @@
  * Panel with the charts of throughput, latency, disk syncs, lag and refusals. The gateway stores the samples, so the
  * charts survive a page reload.
  */
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { formatCount, formatLatency, formatRate, formatTimeOfDay } from '../formatting.js';
-import { pointsOf, type Sample, samplesMax } from '../gateway/samples.js';
+import type { SampleDocument } from '../gateway/documents.js';
+import { samplesMax } from './dashboard-state.js';
 
 interface ChartsPanelProperties {
-  readonly samples: readonly Sample[];
+  readonly samples: readonly SampleDocument[];
   readonly nodes: readonly string[];
 }
 
@@ -16,9 +18,16 @@ interface ChartsPanelProperties {
 export function ChartsPanel({ samples, nodes }: ChartsPanelProperties) {
   const [spanSeconds, setSpanSeconds] = useState(60);
   const axis = { seconds: samples.map(({ timeMs }) => timeMs / 1000), spanSeconds };
-  const ofCluster = (names: Readonly<Record<string, string>>) =>
-    Object.entries(names).map(([label, name]) => ({ label, points: pointsOf(samples, name) }));
-  const ofNodes = (name: string) => nodes.map((label) => ({ label, points: pointsOf(samples, name, label) }));
+  const ofCluster = (names: Readonly<Record<string, Exclude<keyof SampleDocument, 'nodes'>>>) =>
+    Object.entries(names).map(([label, name]) => ({
+      label,
+      points: samples.map((sample) => sample[name] ?? null),
+    }));
+  const ofNodes = (name: 'refusalsPerSecond' | 'syncMs' | 'lagEntries') =>
+    nodes.map((label) => ({
+      label,
+      points: samples.map((sample) => sample.nodes.find(({ id }) => id === label)?.[name] ?? null),
+    }));
   const throughput = ofCluster({
     commits: 'commitsPerSecond',
     failed: 'failuresPerSecond',

@@ -15,7 +15,7 @@ async function run(isApplied: boolean, effect: 'none' | 'unknown' | 'success') {
     const result = { operation, key, value: value ?? values.get(key), node: 'n1', latencyMs: 0 };
     await new Promise((resolve) => setTimeout(resolve, operation === 'put' ? 170 : 10));
     if (isSpecial && effect !== 'success')
-      return { type: 'problem', effect, code: '', message: '', advice: '', latencyMs: 0 };
+      return { type: 'problem', effect, code: '', message: '', latencyMs: 0 };
     return result.value === undefined
       ? { type: 'missing', ...result }
       : { type: 'done', revision: 0, modRevision: 0, deleted: 0, ...result };

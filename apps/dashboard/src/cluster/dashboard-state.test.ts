@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ClusterView, FeedEvent, NodeView, StatusView } from '../gateway/cluster-view.js';
+import type { ClusterDocument, NodeViewDocument } from '../gateway/documents.js';
 import {
   type DashboardAction,
   type DashboardState,
@@ -8,134 +8,59 @@ import {
   reduce,
 } from './dashboard-state.js';
 
-function status(overrides: Partial<StatusView> = {}): StatusView {
-  return {
-    role: 'follower',
-    term: 4,
-    leader: 'n1',
-    commitIndex: 10,
-    appliedIndex: 10,
-    firstIndex: 1,
-    lastIndex: 10,
-    snapshotIndex: 0,
-    peers: [],
-    explanation: undefined,
-    ...overrides,
-  };
+/** The fields of a cluster that the reducer reads. */
+interface PolledCluster extends Pick<ClusterDocument, 'leader' | 'term'> {
+  readonly nodes: readonly Pick<NodeViewDocument, 'id' | 'reachable'>[];
 }
 
-function node(id: string, overrides: Partial<NodeView> = {}): NodeView {
-  return {
-    id,
-    url: undefined,
-    reachable: true,
-    state: 'running',
-    problem: undefined,
-    pid: 1,
-    startedAtMs: 0,
-    links: [],
-    freeBytes: undefined,
-    balance: undefined,
-    process: { state: 'running', exit: undefined },
-    status: status(id === 'n1' ? { role: 'leader' } : {}),
-    ...overrides,
-  };
-}
-
-function cluster(...nodes: readonly NodeView[]): ClusterView {
-  return {
-    name: 'demo',
-    engine: 'raft',
-    faultsEnabled: true,
-    faults: [],
-    strategy: undefined,
-    strategies: [],
-    nodes,
-  };
-}
-
-function down(id: string): NodeView {
-  return node(id, {
-    reachable: false,
-    status: undefined,
-    process: { state: 'stopped', exit: 'ended by SIGKILL' },
-  });
+function cluster(leader: string | undefined, term: number, down?: string): PolledCluster {
+  return { leader, term, nodes: ['n1', 'n2', 'n3'].map((id) => ({ id, reachable: id !== down })) };
 }
 
 function stateAfter(...actions: readonly DashboardAction[]): DashboardState {
   return actions.reduce(reduce, initialState);
 }
 
-function polled(atMs: number, ...nodes: readonly NodeView[]): DashboardAction {
-  return { type: 'clusterRead', view: cluster(...nodes), atMs };
+function polled(atMs: number, view: PolledCluster): DashboardAction {
+  return { type: 'clusterRead', view: view as ClusterDocument, samples: [], atMs };
 }
 
 function texts(state: DashboardState): readonly string[] {
   return state.timeline.map(({ nodes, sentence }) => `${nodes.join('+')} ${sentence.text}`);
 }
 
-const healthy = [node('n1'), node('n2'), node('n3')] as const;
-const leaderless = [down('n1'), node('n2', { status: status({ leader: undefined }) })] as const;
-const reelected = [down('n1'), node('n2', { status: status({ role: 'leader', term: 5 }) })] as const;
+const healthy = cluster('n1', 4);
+const leaderless = cluster(undefined, 4, 'n1');
+const reelected = cluster('n2', 5, 'n1');
 
 describe('state of the connection', () => {
   it('is connecting, polling, live with an event stream, or lost', () => {
     expect(linkOf(initialState)).toBe('connecting');
-    expect(linkOf(stateAfter(polled(0, ...healthy)))).toBe('polling');
-    expect(linkOf(stateAfter(polled(0, ...healthy), { type: 'streamOpened' }))).toBe('live');
+    expect(linkOf(stateAfter(polled(0, healthy)))).toBe('polling');
+    expect(linkOf(stateAfter(polled(0, healthy), { type: 'streamOpened' }))).toBe('live');
     const lost = stateAfter(
-      polled(0, ...healthy),
+      polled(0, healthy),
       { type: 'streamOpened' },
       { type: 'clusterLost', problem: 'gone' },
     );
     expect(linkOf(lost)).toBe('lost');
     expect(lost.cluster?.nodes).toHaveLength(3);
-    expect(linkOf(reduce(lost, polled(500, ...healthy)))).toBe('live');
-  });
-});
-
-describe('an unreachable node', () => {
-  it('keeps its last reported status', () => {
-    const state = stateAfter(polled(0, ...healthy), polled(500, down('n1'), node('n2'), node('n3')));
-    expect(state.cluster?.nodes[0]).toMatchObject({
-      reachable: false,
-      status: { role: 'leader', commitIndex: 10 },
-    });
-  });
-
-  it('appears in the timeline through polling if there is no event stream', () => {
-    const state = stateAfter(
-      polled(0, ...healthy),
-      polled(500, ...leaderless),
-      polled(1000, ...reelected),
-      polled(1500, ...healthy),
-    );
-    expect(texts(state)).toEqual([
-      'n1 becomes leader of term 4',
-      'n1 is reachable again',
-      'n2 becomes leader of term 5',
-      'n1 is unreachable: ended by SIGKILL',
-    ]);
-  });
-
-  it('is not reported through polling if there is an event stream', () => {
-    const state = stateAfter({ type: 'streamOpened' }, polled(0, ...healthy), polled(500, ...leaderless));
-    expect(state.timeline).toEqual([]);
+    expect(linkOf(reduce(lost, polled(500, healthy)))).toBe('live');
   });
 });
 
 describe('the announcement for screen readers', () => {
   it('names the leader, the loss of the leader and the next leader', () => {
-    const first = stateAfter(polled(0, ...healthy));
+    const first = stateAfter(polled(0, healthy));
     expect(first.announcement).toBe('n1 is leader in term 4.');
-    const second = reduce(first, polled(500, ...leaderless));
+    const second = reduce(first, polled(500, leaderless));
     expect(second.announcement).toBe('n1 is unreachable. There is no leader.');
-    expect(reduce(second, polled(1000, ...reelected)).announcement).toBe('n2 is leader in term 5.');
+    expect(reduce(second, polled(1000, reelected)).announcement).toBe('n2 is leader in term 5.');
   });
 
   it('does not change while the cluster does not change', () => {
-    const first = stateAfter(polled(0, ...healthy));
-    expect(reduce(first, polled(500, ...healthy)).announcement).toBe(first.announcement);
+    const first = stateAfter(polled(0, healthy));
+    expect(reduce(first, polled(500, healthy)).announcement).toBe(first.announcement);
   });
 });
 
@@ -152,21 +77,21 @@ describe('a requested fault', () => {
   };
 
   it('is pending until its effect is visible', () => {
-    const requested = stateAfter(polled(0, ...healthy), kill);
-    expect(reduce(requested, polled(200, ...healthy)).faultRequests.has('n1')).toBe(true);
-    const killed = reduce(requested, polled(500, ...leaderless));
+    const requested = stateAfter(polled(0, healthy), kill);
+    expect(reduce(requested, polled(200, healthy)).faultRequests.has('n1')).toBe(true);
+    const killed = reduce(requested, polled(500, leaderless));
     expect(killed.faultRequests.size).toBe(0);
-    const starting = reduce(reduce(killed, restart), polled(800, ...leaderless));
+    const starting = reduce(reduce(killed, restart), polled(800, leaderless));
     expect(starting.faultRequests.get('n1')?.fault).toBe('restart');
-    expect(reduce(starting, polled(1000, ...healthy)).faultRequests.size).toBe(0);
+    expect(reduce(starting, polled(1000, healthy)).faultRequests.size).toBe(0);
   });
 
   it('is no longer pending after a timeout', () => {
-    expect(stateAfter(polled(0, ...healthy), kill, polled(20_000, ...healthy)).faultRequests.size).toBe(0);
+    expect(stateAfter(polled(0, healthy), kill, polled(20_000, healthy)).faultRequests.size).toBe(0);
   });
 
   it('that is refused shows the reason until the next request', () => {
-    const refused = stateAfter(polled(0, ...healthy), kill, {
+    const refused = stateAfter(polled(0, healthy), kill, {
       type: 'faultRefused',
       node: 'n1',
       problem: 'FAULTS_DISABLED: no',
@@ -179,8 +104,7 @@ describe('a requested fault', () => {
 
 describe('events', () => {
   function event(type: string, details: Readonly<Record<string, unknown>>, from = 'n2'): DashboardAction {
-    const received: FeedEvent = { id: 1, node: from, timeMs: 50, type, details: { type, ...details } };
-    return { type: 'eventArrived', event: received, atMs: 60 };
+    return { type: 'eventArrived', event: { id: 1, node: from, timeMs: 50, event: { type, ...details } } };
   }
 
   it('are shown in the timeline under the node that they are about', () => {
@@ -201,7 +125,7 @@ describe('events', () => {
   });
 
   it('that occur with every write do not change the state', () => {
-    const before = stateAfter(polled(0, ...healthy));
+    const before = stateAfter(polled(0, healthy));
     expect(reduce(before, event('commitAdvanced', { from: 1, to: 2 }))).toBe(before);
   });
 });

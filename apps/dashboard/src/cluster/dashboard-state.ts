@@ -3,18 +3,17 @@
  * replay any sequence of actions.
  */
 
-import { describeEvent, type Sentence } from '../events/describe-event.js';
+import { describeEvent } from '../events/describe-event.js';
 import { type TimelineItem, withEvent } from '../events/timeline.js';
 import { formatTerm } from '../formatting.js';
-import {
-  type ClusterView,
-  type FeedEvent,
-  type LogTail,
-  leaderOf,
-  type NodeView,
-} from '../gateway/cluster-view.js';
-import type { Diagnosis } from '../gateway/diagnosis.js';
-import { type Sample, samplesMax } from '../gateway/samples.js';
+import { engineOf } from '../gateway/cluster-view.js';
+import type {
+  ClusterDocument,
+  EventDocument,
+  ExplainDocument,
+  LogDocument,
+  SampleDocument,
+} from '../gateway/documents.js';
 
 /** State of the connection to the gateway. */
 export type Link =
@@ -22,7 +21,7 @@ export type Link =
   | 'connecting'
   /** Polling and the event stream work. */
   | 'live'
-  /** Only polling works. The timeline shows the changes that polling reveals. */
+  /** Only polling works, so events are missing. */
   | 'polling'
   /** The gateway does not respond. The page shows old data. */
   | 'lost';
@@ -35,16 +34,16 @@ export interface FaultRequest {
 
 /** State of the page. */
 export interface DashboardState {
-  readonly cluster: ClusterView | undefined;
+  readonly cluster: ClusterDocument | undefined;
   /** Reason why the gateway does not respond; `undefined` while it responds. */
   readonly problem: string | undefined;
   /** Whether the event stream is open. */
   readonly streaming: boolean;
-  readonly log: LogTail | undefined;
+  readonly log: LogDocument | undefined;
   readonly timeline: readonly TimelineItem[];
   /** `undefined` while the gateway returns no diagnosis. */
-  readonly diagnosis: Diagnosis | undefined;
-  readonly samples: readonly Sample[];
+  readonly diagnosis: ExplainDocument | undefined;
+  readonly samples: readonly SampleDocument[];
   /** Requested faults, by node. */
   readonly faultRequests: ReadonlyMap<string, FaultRequest>;
   /** For each node, the error of the last fault request. The next request clears it. */
@@ -53,21 +52,23 @@ export interface DashboardState {
   readonly announcement: string;
 }
 
+/** The responses of one poll. */
+interface Poll {
+  readonly view: ClusterDocument;
+  readonly diagnosis?: ExplainDocument | undefined;
+  /** The new samples. */
+  readonly samples: readonly SampleDocument[];
+  readonly atMs: number;
+}
+
 /** Actions of the reducer. */
 export type DashboardAction =
-  | { readonly type: 'clusterRead'; readonly view: ClusterView; readonly atMs: number }
+  | ({ readonly type: 'clusterRead' } & Poll)
   | { readonly type: 'clusterLost'; readonly problem: string }
-  | { readonly type: 'logRead'; readonly tail: LogTail }
+  | { readonly type: 'logRead'; readonly tail: LogDocument }
   | { readonly type: 'streamOpened' }
   | { readonly type: 'streamLost' }
-  | {
-      readonly type: 'eventArrived';
-      readonly event: FeedEvent;
-      readonly atMs: number;
-      readonly count?: number;
-    }
-  | { readonly type: 'diagnosisRead'; readonly diagnosis: Diagnosis | undefined }
-  | { readonly type: 'samplesRead'; readonly samples: readonly Sample[] }
+  | { readonly type: 'eventArrived'; readonly event: EventDocument; readonly count?: number }
   | { readonly type: 'faultRequested'; readonly node: string; readonly request: FaultRequest }
   | { readonly type: 'faultRefused'; readonly node: string; readonly problem: string };
 
@@ -92,13 +93,15 @@ export function linkOf(state: DashboardState): Link {
   return state.streaming ? 'live' : 'polling';
 }
 
+/** Number of samples that the gateway and the page keep. */
+export const samplesMax = 300;
 const faultTimeoutMs = 15_000;
 
 /** Returns the state after an action. */
 export function reduce(state: DashboardState, action: DashboardAction): DashboardState {
   switch (action.type) {
     case 'clusterRead':
-      return readCluster(state, action.view, action.atMs);
+      return readCluster(state, action);
     case 'clusterLost':
       return { ...state, problem: action.problem, diagnosis: undefined };
     case 'logRead':
@@ -108,11 +111,7 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
     case 'streamLost':
       return { ...state, streaming: false };
     case 'eventArrived':
-      return addEvent(state, action.event, action.atMs, action.count);
-    case 'diagnosisRead':
-      return { ...state, diagnosis: action.diagnosis };
-    case 'samplesRead':
-      return { ...state, samples: [...state.samples, ...action.samples].slice(-samplesMax) };
+      return addEvent(state, action.event, action.count);
     case 'faultRequested':
       return {
         ...state,
@@ -128,68 +127,22 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
   }
 }
 
-function readCluster(state: DashboardState, view: ClusterView, atMs: number): DashboardState {
-  const before = state.cluster;
-  const cluster = { ...view, nodes: view.nodes.map((node) => withLastStatus(node, before)) };
-  // While the event stream is open, the gateway reports these changes itself.
-  const changes = before === undefined || state.streaming ? [] : observedChanges(before, cluster);
+function readCluster(state: DashboardState, { view, diagnosis, samples, atMs }: Poll): DashboardState {
   return {
     ...state,
-    cluster,
+    cluster: view,
     problem: undefined,
-    timeline: changes.reduce(
-      (items, { node, sentence }) => withEvent(items, node, atMs, sentence),
-      state.timeline,
-    ),
-    faultRequests: pendingRequests(state.faultRequests, cluster, atMs),
-    announcement: announce(state.announcement, before, cluster),
+    diagnosis,
+    samples: [...state.samples, ...samples].slice(-samplesMax),
+    faultRequests: pendingRequests(state.faultRequests, view, atMs),
+    announcement: announce(state.announcement, state.cluster, view),
   };
-}
-
-// An unreachable node keeps its last known status, which the page marks as old.
-function withLastStatus(node: NodeView, before: ClusterView | undefined): NodeView {
-  if (node.reachable || node.status !== undefined) return node;
-  const known = before?.nodes.find((other) => other.id === node.id);
-  return known?.status === undefined ? node : { ...node, status: known.status };
-}
-
-interface ObservedChange {
-  readonly node: string;
-  readonly sentence: Sentence;
-}
-
-function observedChanges(before: ClusterView, after: ClusterView): readonly ObservedChange[] {
-  const changes: ObservedChange[] = [];
-  for (const node of after.nodes) {
-    const known = before.nodes.find((other) => other.id === node.id);
-    if (known === undefined || known.reachable === node.reachable) continue;
-    const why = node.process?.state === 'stopped' ? (node.process.exit ?? node.problem) : node.problem;
-    changes.push({ node: node.id, sentence: node.reachable ? reachableAgain : unreachable(why) });
-  }
-  const leader = leaderOf(after);
-  if (leader !== undefined && !wasLeader(before, leader)) {
-    const text = `becomes leader of ${formatTerm(after.engine, leader.status?.term)}`;
-    changes.push({ node: leader.id, sentence: { topic: 'leadership', text, severity: 'notice' } });
-  }
-  return changes;
-}
-
-const reachableAgain: Sentence = { topic: 'nodes', text: 'is reachable again', severity: 'notice' };
-
-function unreachable(why: string | undefined): Sentence {
-  const text = why === undefined ? 'is unreachable' : `is unreachable: ${why}`;
-  return { topic: 'nodes', text, severity: 'warning' };
-}
-
-function wasLeader(before: ClusterView, leader: NodeView): boolean {
-  const previous = leaderOf(before);
-  return previous?.id === leader.id && previous.status?.term === leader.status?.term;
 }
 
 // Removes requests whose effect is visible, and requests that have timed out without a visible effect.
 function pendingRequests(
   faultRequests: DashboardState['faultRequests'],
-  cluster: ClusterView,
+  cluster: ClusterDocument,
   atMs: number,
 ): DashboardState['faultRequests'] {
   const pending = [...faultRequests].filter(([id, { fault, requestedAtMs }]) => {
@@ -200,9 +153,8 @@ function pendingRequests(
   return pending.length === faultRequests.size ? faultRequests : new Map(pending);
 }
 
-function announce(last: string, before: ClusterView | undefined, after: ClusterView): string {
-  const leader = leaderOf(after);
-  const previous = before && leaderOf(before);
+function announce(last: string, before: ClusterDocument | undefined, after: ClusterDocument): string {
+  const { leader, term } = after;
   const sentences: string[] = [];
   for (const node of after.nodes) {
     const known = before?.nodes.find((other) => other.id === node.id);
@@ -210,20 +162,19 @@ function announce(last: string, before: ClusterView | undefined, after: ClusterV
       sentences.push(node.reachable ? `${node.id} is reachable again.` : `${node.id} is unreachable.`);
     }
   }
-  if (leader === undefined && previous !== undefined) sentences.push('There is no leader.');
-  if (leader !== undefined && (before === undefined || !wasLeader(before, leader))) {
-    sentences.push(`${leader.id} is leader in ${formatTerm(after.engine, leader.status?.term)}.`);
-  }
+  if (leader === undefined && before?.leader !== undefined) sentences.push('There is no leader.');
+  if (leader !== undefined && (leader !== before?.leader || term !== before.term))
+    sentences.push(`${leader} is leader in ${formatTerm(engineOf(after), term)}.`);
   return sentences.length === 0 ? last : sentences.join(' ');
 }
 
-function addEvent(state: DashboardState, event: FeedEvent, atMs: number, count = 1): DashboardState {
-  const sentence = describeEvent(event, state.cluster?.engine);
+function addEvent(state: DashboardState, event: EventDocument, count = 1): DashboardState {
+  const sentence = describeEvent(event, state.cluster && engineOf(state.cluster));
   if (sentence === undefined) return state;
   const timeline = withEvent(
     state.timeline,
-    sentence.about ?? event.node ?? 'gateway',
-    event.timeMs ?? atMs,
+    sentence.about ?? event.node,
+    event.gatewayTimeMs ?? event.timeMs,
     sentence,
     count,
   );

@@ -1,10 +1,11 @@
 /** A form for injecting link, disk and clock faults, and a list of the active faults with buttons to heal them. */
+
 import { useEffect, useState } from 'preact/hooks';
-import { type ClusterView, type FaultView, parseFaults } from '../gateway/cluster-view.js';
+import type { ActiveFault, ClusterDocument, Fault } from '../gateway/documents.js';
 import { send } from '../gateway/gateway-requests.js';
 
 interface FaultKind {
-  readonly type: string;
+  readonly type: Fault['type'];
   readonly label: string;
   /** Labels shown before the first node and, for a link fault, before the second node. */
   readonly words: readonly [string, string?];
@@ -113,18 +114,14 @@ function FaultForm({ nodes, control }: FaultBarProperties) {
   );
 }
 
-// Injects and heals the faults of `v1/faults` (`apps/cluster/src/rest/rest-documents.ts`).
+// Injects and heals the faults of `v1/faults`.
 
 /** The injected faults, and the methods that change them. The methods never reject. */
 export interface FaultControl {
-  readonly active: readonly FaultView[];
+  readonly active: readonly ActiveFault[];
   /** Error of the last request. */
   readonly problem: string | undefined;
-  inject(fault: {
-    readonly type: string;
-    readonly nodes: readonly string[];
-    readonly amount?: number | undefined;
-  }): Promise<void>;
+  inject(fault: Fault): Promise<void>;
   /** Heals the fault with the given id, or all faults if the id is omitted. */
   heal(id?: string): Promise<void>;
 }
@@ -137,24 +134,20 @@ const responseMs = 1500;
 const problemMs = 15_000;
 
 /** Returns the faults of a cluster. A change shows as soon as the gateway has confirmed it. */
-export function useFaultControl(cluster: ClusterView): FaultControl {
-  const [last, setLast] = useState<{ readonly faults?: readonly FaultView[]; readonly problem?: string }>();
+export function useFaultControl(cluster: ClusterDocument): FaultControl {
+  const [last, setLast] = useState<{ readonly faults?: readonly ActiveFault[]; readonly problem?: string }>();
   useEffect(() => {
     const timer = setTimeout(() => setLast(undefined), last?.problem === undefined ? responseMs : problemMs);
     return () => clearTimeout(timer);
   }, [last]);
 
   async function request(url: string, init: RequestInit): Promise<void> {
-    const sent = await send(url, init);
-    setLast(
-      sent.type === 'problem'
-        ? { problem: `${sent.code}: ${sent.message}` }
-        : { faults: parseFaults(sent.body) },
-    );
+    const sent = await send<{ faults: ActiveFault[] }>(url, init);
+    setLast(sent.type === 'problem' ? { problem: `${sent.code}: ${sent.message}` } : sent.body);
   }
 
   return {
-    active: last?.faults ?? cluster.faults,
+    active: last?.faults ?? cluster.gateway.faults ?? [],
     problem: last?.problem,
     inject: (fault) => request('v1/faults', { method: 'POST', body: JSON.stringify(fault) }),
     heal: (id) =>

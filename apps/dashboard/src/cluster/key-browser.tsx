@@ -1,25 +1,29 @@
 /** Dialog that shows the keys with a prefix, the history of a key, live changes, leases and locks. */
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
 import { ModalDialog, ScrollBox } from '../components/containers.js';
-import { formatCount } from '../formatting.js';
+import { formatCount, shorten } from '../formatting.js';
+import type {
+  ChangeDocument,
+  ChangesDocument,
+  HistoryDocument,
+  KeyName,
+  KeyValueDocument,
+  LeasesDocument,
+  RangeDocument,
+} from '../gateway/documents.js';
 import { type RequestProblem, send } from '../gateway/gateway-requests.js';
-import { count, flag, type JsonRecord, records, text } from '../gateway/untrusted.js';
 
-/** Returns the content of one column for a row. */
-type Cell = (row: JsonRecord) => ComponentChildren;
+/** A key, a change or a lock, as a row of a table. */
+type KeyRow = KeyName & Partial<KeyValueDocument & Pick<ChangeDocument, 'type'>>;
 
-const number =
-  (name: string): Cell =>
-  (row) => {
-    const found = count(row, name);
-    return found === undefined ? '' : formatCount(found);
-  };
-const revision = number('modRevision');
-const version = number('version');
-const lease: Cell = (row) => text(row, 'lease', 20);
-const value: Cell = (row) =>
-  row.type === 'delete' ? <span class="kind">deleted</span> : shown(row, 'value');
+const revision = ({ modRevision = 0 }: KeyRow) => formatCount(modRevision);
+const version = (row: KeyRow) => row.version && formatCount(row.version);
+const lease = (row: KeyRow) => row.lease;
+const value = (row: KeyRow) =>
+  row.type === 'delete' ? <span class="kind">deleted</span> : shown(row.value, row.valueBase64);
+const name = (row: KeyRow) => shown(row.key, row.keyBase64);
 
 /** Button that opens the dialog. */
 export function KeyBrowserButton() {
@@ -40,13 +44,13 @@ export function KeyBrowserButton() {
 
 function KeyBrowser() {
   const [prefix, setPrefix] = useState('');
-  const [selected, select] = useState<JsonRecord>();
-  const keys = useDocument(`v1/kv?${new URLSearchParams({ prefix })}`);
+  const [selected, select] = useState<KeyName>();
+  const keys = useDocument<RangeDocument>(`v1/kv?${new URLSearchParams({ prefix })}`);
   const changes = useChanges(prefix);
-  const leases = useDocument('v1/leases');
-  const key: Cell = (row) => (
+  const leases = useDocument<LeasesDocument>('v1/leases');
+  const key = (row: KeyName) => (
     <button type="button" aria-haspopup="dialog" title="Show the history" onClick={() => select(row)}>
-      {shown(row, 'key')}
+      {name(row)}
     </button>
   );
   return (
@@ -65,15 +69,15 @@ function KeyBrowser() {
       <Table
         title="Keys"
         source={keys}
-        list="keys"
+        rows={keys.body?.keys}
         columns={{ key, value, revision, version }}
-        note={keys.body && `${formatCount(count(keys.body, 'count') ?? 0)} in total`}
+        note={keys.body && `${formatCount(keys.body.count)} in total`}
         empty="No key has this prefix."
       />
       <Table
         title="Live changes"
         source={changes}
-        list="changes"
+        rows={changes.body?.changes}
         columns={{ revision, key, value }}
         note={changes.body?.hasGaps === true ? 'some changes were skipped' : 'newest first'}
         empty="Watching the keys with this prefix."
@@ -81,24 +85,24 @@ function KeyBrowser() {
       <Table
         title="Leases"
         source={leases}
-        list="leases"
+        rows={leases.body?.leases}
         columns={{
-          lease: (row) => text(row, 'id', 20),
-          'granted (s)': number('ttlSeconds'),
-          keys: (row) => [...records(row, 'keys', rowsMax).map(key), flag(row, 'moreKeys') && '…'],
+          lease: (row) => row.id,
+          'granted (s)': (row) => formatCount(row.ttlSeconds),
+          keys: (row) => [...row.keys.map(key), row.moreKeys && '…'],
         }}
         empty="There are no leases."
       />
       <Table
         title="Locks and elections"
         source={leases}
-        list="locks"
-        columns={{ name: (row) => shown(row, 'key'), 'held by lease': lease, waiting: number('waiting') }}
+        rows={leases.body?.locks}
+        columns={{ name, 'held by lease': lease, waiting: (row) => formatCount(row.waiting) }}
         empty="No lock is held."
       />
       {selected !== undefined && (
         <ModalDialog
-          title={`History of ${shown(selected, 'key')}`}
+          title={`History of ${name(selected)}`}
           closeLabel="Back"
           onClose={() => select(undefined)}
         >
@@ -110,13 +114,13 @@ function KeyBrowser() {
 }
 
 function History({ url }: { readonly url: string }) {
-  const history = useDocument(url);
-  const compacted = count(history.body ?? {}, 'compactRevision') ?? 0;
+  const history = useDocument<HistoryDocument>(url);
+  const compacted = history.body?.compactRevision ?? 0;
   return (
     <Table
       title="Versions"
       source={history}
-      list="changes"
+      rows={history.body?.changes}
       columns={{ revision, version, value, lease }}
       note={compacted === 0 ? 'newest first' : `compacted before revision ${formatCount(compacted)}`}
       empty="No version of this key is kept."
@@ -124,21 +128,26 @@ function History({ url }: { readonly url: string }) {
   );
 }
 
-interface TableProperties {
+interface TableProperties<Row> {
   readonly title: string;
   readonly note?: string | undefined;
-  readonly source: Polled;
-  /** Name of the field of the body that contains the rows. */
-  readonly list: string;
+  readonly source: Polled<{ readonly more?: boolean }>;
+  readonly rows: readonly Row[] | undefined;
   /** Maps each column heading to the function that renders the column's cells. */
-  readonly columns: Readonly<Record<string, Cell>>;
+  readonly columns: Readonly<Record<string, (row: Row) => ComponentChildren>>;
   /** Text to show if there are no rows. */
   readonly empty: string;
 }
 
-function Table({ title, note, source: { body, problem }, list, columns, empty }: TableProperties) {
+function Table<Row extends Partial<KeyRow & { id: string }>>({
+  title,
+  note,
+  source: { body, problem },
+  rows = [],
+  columns,
+  empty,
+}: TableProperties<Row>) {
   const id = useId();
-  const rows = records(body ?? {}, list, rowsMax);
   return (
     <div class="key-table">
       <div class="panel-head">
@@ -182,69 +191,64 @@ function Table({ title, note, source: { body, problem }, list, columns, empty }:
 // State of the key browser: the responses that it polls, and the changes that it has collected.
 
 /** The latest response, and the problem if the last request failed. */
-interface Polled {
-  readonly body?: JsonRecord | undefined;
-  readonly problem?: RequestProblem;
+interface Polled<Body> {
+  readonly body?: Body | undefined;
+  readonly problem?: RequestProblem | undefined;
 }
 
-/** Maximum number of rows in each table. */
+/** The changes so far, newest first. `hasGaps` is set if some arrived too fast or were compacted. */
+type CollectedChanges = Pick<ChangesDocument, 'changes' | 'next'> & {
+  readonly hasGaps: boolean;
+  readonly more?: false;
+};
+
+/** Maximum number of live changes. The other tables have the same limit, which is the server's default. */
 const rowsMax = 100;
 
 const pollMs = 1_000;
 
 /** Polls a URL. */
-function useDocument(url: string): Polled {
-  return usePolling(url, () => read(url));
+function useDocument<Body>(url: string): Polled<Body> {
+  return usePolling(url, () => read<Body>(url));
 }
 
-/**
- * Collects the changes under a prefix from now on. In the returned body, `changes` lists the newest change first.
- * `hasGaps` is set if changes were skipped because they arrived too fast or were compacted.
- */
-function useChanges(prefix: string): Polled {
+/** Collects the changes under a prefix from now on. */
+function useChanges(prefix: string): Polled<CollectedChanges> {
   const url = `v1/changes?${new URLSearchParams({ prefix })}`;
-  return usePolling(url, async (before) => {
-    const { body, problem } = await read(`${url}&since=${count(before, 'next') ?? 0}`);
+  return usePolling<CollectedChanges>(url, async (before = { changes: [], next: 0, hasGaps: false }) => {
+    const { body, problem } = await read<ChangesDocument>(`${url}&since=${before.next}`);
     if (problem?.code === 'COMPACTED') return { body: { ...before, next: 0, hasGaps: true } };
-    if (problem !== undefined) return { problem };
-    const added = [...records(body, 'changes', rowsMax)].reverse();
-    const next = (count(body, 'revision') ?? 0) + 1;
-    const hasGaps = flag(before, 'hasGaps') || flag(body, 'truncated') || count(body, 'next') !== next;
-    return {
-      body: { changes: [...added, ...records(before, 'changes', rowsMax - added.length)], next, hasGaps },
-    };
+    if (body === undefined) return { problem };
+    const next = body.revision + 1;
+    const changes = [...[...body.changes].reverse(), ...before.changes].slice(0, rowsMax);
+    return { body: { changes, next, hasGaps: before.hasGaps || body.truncated || body.next !== next } };
   });
 }
 
-/** Returns the key or the value of a document for display. */
-function shown(document: JsonRecord, name: 'key' | 'value'): string {
-  const base64 = text(document, `${name}Base64`, 200);
-  return text(document, name, 200) ?? (base64 === undefined ? '' : `base64 ${base64}`);
+/** Returns a key or a value for display. */
+function shown(text: string | undefined, base64: string | undefined): string {
+  return shorten((text ?? `base64 ${base64}`).slice(0, 500), 200);
 }
 
-/** Returns the URL of the history of a document's key. The key may contain arbitrary bytes. */
-function historyUrl(document: JsonRecord): string {
+/** Returns the URL of the history of a key. The key may contain arbitrary bytes. */
+function historyUrl({ keyBase64 }: KeyName): string {
   const percentEncoded = (byte: string) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  try {
-    return `v1/history?key=${atob(String(document.keyBase64)).replace(/\W/g, percentEncoded)}`;
-  } catch {
-    return 'v1/history';
-  }
+  return `v1/history?key=${atob(keyBase64).replace(/\W/g, percentEncoded)}`;
 }
 
 // Calls `poll` repeatedly, passing it the body of the previous result. When the URL changes, that body is discarded.
-function usePolling(url: string, poll: (before: JsonRecord) => Promise<Polled>): Polled {
-  const [latest, setLatest] = useState<Polled & { readonly url?: string }>({});
+function usePolling<Body>(url: string, poll: (before?: Body) => Promise<Polled<Body>>): Polled<Body> {
+  const [latest, setLatest] = useState<Polled<Body> & { readonly url?: string }>({});
   useEffect(() => {
     let isPolling = true;
-    async function repeat(before: JsonRecord | undefined): Promise<void> {
-      const result = isPolling ? await poll(before ?? {}) : {};
+    async function repeat(before?: Body): Promise<void> {
+      const result = isPolling ? await poll(before) : {};
       if (!isPolling) return;
-      const body = result.problem === undefined ? result.body : before;
+      const body = result.body ?? before;
       setLatest({ ...result, body, url });
       setTimeout(() => void repeat(body), pollMs);
     }
-    void repeat(undefined);
+    void repeat();
     return () => {
       isPolling = false;
     };
@@ -252,7 +256,7 @@ function usePolling(url: string, poll: (before: JsonRecord) => Promise<Polled>):
   return latest.url === url ? latest : {};
 }
 
-async function read(url: string): Promise<Polled & { readonly body: JsonRecord }> {
-  const sent = await send(url, { method: 'GET' });
-  return sent.type === 'problem' ? { body: {}, problem: sent } : { body: sent.body };
+async function read<Body>(url: string): Promise<Polled<Body>> {
+  const sent = await send<Body>(url);
+  return sent.type === 'problem' ? { problem: sent } : { body: sent.body };
 }

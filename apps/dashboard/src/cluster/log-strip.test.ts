@@ -1,19 +1,14 @@
+import type { EngineStatus } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import type { StatusView } from '../gateway/cluster-view.js';
 import { entryStateOf, logWindowOf } from './log-strip.js';
 
-const status: StatusView = {
-  role: 'follower',
-  term: 4,
-  leader: 'n1',
+const status = {
   commitIndex: 12,
   appliedIndex: 10,
   firstIndex: 6,
   lastIndex: 14,
-  snapshotIndex: 5,
-  peers: [],
-  explanation: undefined,
-};
+  snapshot: { index: 5, term: 1 },
+} as EngineStatus;
 
 describe('the log strip', () => {
   it('shows the state of each entry', () => {
@@ -31,19 +26,7 @@ describe('the log strip', () => {
 
   it('ends at the last index of the longest log, so that a lag is visible', () => {
     expect(logWindowOf([])).toEqual({ from: 1, to: 48 });
-    const node = { id: 'n1', url: undefined, reachable: true, state: undefined, problem: undefined } as const;
-    const rest = {
-      pid: undefined,
-      startedAtMs: undefined,
-      links: [],
-      freeBytes: undefined,
-      balance: undefined,
-      process: undefined,
-    } as const;
-    const shown = logWindowOf([
-      { ...node, ...rest, status },
-      { ...node, ...rest, id: 'n2', status: { ...status, lastIndex: 500 } },
-    ]);
+    const shown = logWindowOf([status, undefined, { ...status, lastIndex: 500 }]);
     expect(shown).toEqual({ from: 453, to: 500 });
   });
 });

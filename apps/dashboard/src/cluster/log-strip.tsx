@@ -3,8 +3,8 @@
  * visible immediately, as in figures 6 and 7 of the Raft paper.
  */
 
+import type { EngineStatus } from '@synod/core';
 import { formatCount } from '../formatting.js';
-import type { NodeView, StatusView } from '../gateway/cluster-view.js';
 
 /** Range of indexes, both ends included. */
 export interface LogWindow {
@@ -18,23 +18,23 @@ export type EntryState = 'applied' | 'committed' | 'appended' | 'in-snapshot' | 
 const windowEntries = 48;
 const cellWidth = 10;
 
-/** Returns the range of the newest entries on any node. */
-export function logWindowOf(nodes: readonly NodeView[]): LogWindow {
-  const lastIndex = Math.max(0, ...nodes.map((node) => node.status?.lastIndex ?? 0));
+/** Returns the range of the newest entries of any log. */
+export function logWindowOf(statuses: readonly (EngineStatus | undefined)[]): LogWindow {
+  const lastIndex = Math.max(0, ...statuses.map((status) => status?.lastIndex ?? 0));
   const to = Math.max(lastIndex, windowEntries);
   return { from: to - windowEntries + 1, to };
 }
 
 /** Returns the state of the entry at an index on one node. */
-export function entryStateOf(index: number, status: StatusView): EntryState {
-  if (index > status.lastIndex && index > status.snapshotIndex) return 'absent';
+export function entryStateOf(index: number, status: EngineStatus): EntryState {
+  if (index > status.lastIndex && index > status.snapshot.index) return 'absent';
   if (index < status.firstIndex) return 'in-snapshot';
   if (index <= status.appliedIndex) return 'applied';
   return index <= status.commitIndex ? 'committed' : 'appended';
 }
 
 /** Log strip of one node. */
-export function LogStrip({ status, shown }: { readonly status: StatusView; readonly shown: LogWindow }) {
+export function LogStrip({ status, shown }: { readonly status: EngineStatus; readonly shown: LogWindow }) {
   const cells = Array.from({ length: windowEntries }, (_, at) => entryStateOf(shown.from + at, status));
   const label = `Log through index ${formatCount(status.lastIndex)}, committed through ${formatCount(status.commitIndex)}`;
   return (

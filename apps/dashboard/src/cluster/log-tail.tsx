@@ -1,23 +1,16 @@
 /** Panel with the newest committed entries, newest first. */
-import type { EntryKind } from '@synod/core';
+
 import { ScrollBox } from '../components/containers.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
-import type { LogEntry, LogTail } from '../gateway/cluster-view.js';
-
-const kindNames: Readonly<Record<EntryKind | 'snapshot', string>> = {
-  command: 'command',
-  noop: 'no-op',
-  membership: 'membership',
-  snapshot: 'snapshot',
-};
+import type { LogDocument, LogEntryDocument } from '../gateway/documents.js';
 
 /** Panel with the newest committed entries. */
-export function LogTailPanel({ log }: { readonly log: LogTail | undefined }) {
+export function LogTailPanel({ log }: { readonly log: LogDocument | undefined }) {
   return (
     <section class="panel" aria-labelledby="log-title">
       <div class="panel-head">
         <h2 id="log-title">Committed log</h2>
-        {log?.node !== undefined && <span class="panel-note">applied on {log.node}</span>}
+        {log !== undefined && <span class="panel-note">applied on {log.node}</span>}
       </div>
       {log === undefined || log.entries.length === 0 ? (
         <p class="empty">Nothing is committed yet. Put a key to see its entry here.</p>
@@ -35,7 +28,7 @@ export function LogTailPanel({ log }: { readonly log: LogTail | undefined }) {
               </tr>
             </thead>
             <tbody>
-              {log.entries.map((entry) => (
+              {[...log.entries].reverse().map((entry) => (
                 <Row key={entry.index} entry={entry} />
               ))}
             </tbody>
@@ -46,17 +39,16 @@ export function LogTailPanel({ log }: { readonly log: LogTail | undefined }) {
   );
 }
 
-function Row({ entry }: { readonly entry: LogEntry }) {
-  const kind = entry.kind === undefined ? 'entry' : kindNames[entry.kind];
+function Row({ entry }: { readonly entry: LogEntryDocument }) {
   return (
-    <tr class={`is-${entry.kind ?? 'unknown'}`}>
+    <tr class={`is-${entry.kind}`}>
       <td class="number">{formatCount(entry.index)}</td>
       <td class="number">{entry.term === undefined ? '' : formatCount(entry.term)}</td>
       <td class="is-wide" title={entry.summary}>
-        {entry.kind !== 'command' && <span class="kind">{kind}</span>}
-        {entry.summary !== undefined && <span class="summary">{entry.summary}</span>}
+        {entry.kind !== 'command' && <span class="kind">{entry.kind === 'noop' ? 'no-op' : entry.kind}</span>}
+        <span class="summary">{entry.summary}</span>
       </td>
-      <td class="number">{entry.timeMs === undefined ? '' : formatTimeOfDay(entry.timeMs)}</td>
+      <td class="number">{formatTimeOfDay(entry.timeMs)}</td>
     </tr>
   );
 }

@@ -1,21 +1,23 @@
 /** Dialog that lists the members. It can add, promote, replace and remove members, and transfer the leadership. */
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ModalDialog } from '../components/containers.js';
 import { formatAmount } from '../formatting.js';
-import type { NodeView } from '../gateway/cluster-view.js';
+import { hasKeys } from '../gateway/cluster-view.js';
+import type { ClusterDocument, MemberDocument, MembersDocument } from '../gateway/documents.js';
 import { type RequestProblem, send } from '../gateway/gateway-requests.js';
-import { count, type JsonRecord, records, text } from '../gateway/untrusted.js';
 
+type Role = MemberDocument['role'] | 'leader';
 type Action = Exclude<MemberChange['type'], 'add'>;
 
 /** A change that needs confirmation, with the members that the user saw when choosing it. */
 interface Unconfirmed {
   readonly type: 'remove' | 'replace';
   readonly id: string;
-  readonly view: MembersView;
+  readonly view: MembersDocument;
 }
 
-const actionsByRole: Readonly<Record<MemberView['role'], readonly Action[]>> = {
+const actionsByRole: Readonly<Record<Role, readonly Action[]>> = {
   leader: ['replace', 'remove'],
   voter: ['transfer', 'replace', 'remove'],
   learner: ['promote', 'remove'],
@@ -23,7 +25,7 @@ const actionsByRole: Readonly<Record<MemberView['role'], readonly Action[]>> = {
 const labels = { transfer: 'Make leader', promote: 'Promote', replace: 'Replace', remove: 'Remove' } as const;
 
 /** Button that opens the dialog. */
-export function MembersButton({ nodes }: { readonly nodes: readonly NodeView[] }) {
+export function MembersButton({ cluster }: { readonly cluster: ClusterDocument }) {
   const [isOpen, setOpen] = useState(false);
   const state = useMembers(isOpen);
   return (
@@ -41,7 +43,7 @@ export function MembersButton({ nodes }: { readonly nodes: readonly NodeView[] }
           {state.view === undefined ? (
             <p class="empty">Waiting for the leader…</p>
           ) : (
-            <Members {...state} view={state.view} nodes={nodes} />
+            <Members {...state} view={state.view} cluster={cluster} />
           )}
         </ModalDialog>
       )}
@@ -50,11 +52,11 @@ export function MembersButton({ nodes }: { readonly nodes: readonly NodeView[] }
 }
 
 interface MembersProperties extends MembersState {
-  readonly view: MembersView;
-  readonly nodes: readonly NodeView[];
+  readonly view: MembersDocument;
+  readonly cluster: ClusterDocument;
 }
 
-function Members({ view, nodes, progress, change, stopWaiting }: MembersProperties) {
+function Members({ view, cluster, progress, change, stopWaiting }: MembersProperties) {
   const [unconfirmed, setUnconfirmed] = useState<Unconfirmed>();
   const status = useRef<HTMLParagraphElement>(null);
 
@@ -88,13 +90,14 @@ function Members({ view, nodes, progress, change, stopWaiting }: MembersProperti
               <MemberRow
                 key={member.id}
                 member={member}
-                isDown={nodes.some(({ id, reachable }) => id === member.id && !reachable)}
+                role={member.id === view.leader ? 'leader' : member.role}
+                isDown={cluster.nodes.some(({ id, reachable }) => id === member.id && !reachable)}
                 onAction={(type) => choose(type, member.id)}
               />
             ))}
           </tbody>
         </table>
-        <JoinHint />
+        {hasKeys(cluster) && <JoinHint />}
         <AddForm members={view.members} onAdd={start} />
       </fieldset>
       <p ref={status} role="status" tabIndex={-1} class={progress?.state === 'failed' ? 'refusal' : ''}>
@@ -119,12 +122,13 @@ function Members({ view, nodes, progress, change, stopWaiting }: MembersProperti
 }
 
 interface MemberRowProperties {
-  readonly member: MemberView;
+  readonly member: MemberDocument;
+  readonly role: Role;
   readonly isDown: boolean;
   readonly onAction: (action: Action) => void;
 }
 
-function MemberRow({ member: { id, role, peerUrl, clientUrl }, isDown, onAction }: MemberRowProperties) {
+function MemberRow({ member: { id, peerUrl, clientUrl }, role, isDown, onAction }: MemberRowProperties) {
   return (
     <tr data-member={id} data-role={role}>
       <th scope="row">{id}</th>
@@ -167,7 +171,7 @@ function JoinHint() {
 }
 
 interface AddFormProperties {
-  readonly members: readonly MemberView[];
+  readonly members: readonly MemberDocument[];
   readonly onAdd: (change: MemberChange) => void;
 }
 
@@ -220,12 +224,7 @@ function Confirmation({
   const learners = view.members.filter(({ role }) => role === 'learner');
   const [by, setBy] = useState(learners[0]?.id ?? '');
   if (type === 'replace' && learners.length === 0)
-    return (
-      <>
-        <p>There is no learner that could replace {id}.</p>
-        <JoinHint />
-      </>
-    );
+    return <p>There is no learner that could replace {id}. Add one first.</p>;
   const voters = view.members.filter((member) => member.role !== 'learner' && member.id !== id).length;
   const failures = Math.max(0, Math.floor((voters - 1) / 2));
   return (
@@ -268,7 +267,7 @@ interface Progress {
 
 /** State of the dialog, and its operations. */
 interface MembersState {
-  readonly view: MembersView | undefined;
+  readonly view: MembersDocument | undefined;
   /** Why the members could not be read the last time. */
   readonly problem: string | undefined;
   readonly progress: Progress | undefined;
@@ -282,7 +281,7 @@ const pollMs = 1_000;
 
 /** Polls the members while `isOpen` is true. A change continues when the dialog is closed. */
 function useMembers(isOpen: boolean): MembersState {
-  const [view, setView] = useState<MembersView>();
+  const [view, setView] = useState<MembersDocument>();
   const [problem, setProblem] = useState<string>();
   const [progress, setProgress] = useState<Progress>();
   const isStopped = useRef(false);
@@ -291,12 +290,12 @@ function useMembers(isOpen: boolean): MembersState {
   useEffect(() => {
     let isPolling = isOpen;
     async function poll(): Promise<void> {
-      const result = isPolling ? await readMembers() : undefined;
+      const result = isPolling ? await send<MembersDocument>('v1/members') : undefined;
       if (result === undefined || !isPolling) return;
-      if (result.type === 'members') setView(result);
+      if (result.type === 'response') setView(result.body);
       setProblem(
         result.type === 'problem'
-          ? `The members cannot be read (${result.code}). ${result.advice}`
+          ? `The members cannot be read (${result.code}): ${result.message}`
           : undefined,
       );
       setTimeout(() => void poll(), pollMs);
@@ -315,7 +314,7 @@ function useMembers(isOpen: boolean): MembersState {
       return !isStopped.current;
     });
     if (result === undefined) setProgress({ state: 'ended', text: 'Stopped. The voters have not changed.' });
-    else if (result.type === 'problem') {
+    else if ('type' in result) {
       const effect = result.effect === 'unknown' ? ' The change may have taken effect: check the list.' : '';
       setProgress({ state: 'failed', text: `${result.code}: ${result.message}${effect}` });
     } else {
@@ -349,35 +348,11 @@ function describeResult(change: MemberChange): string {
 
 // Reads and changes the members of the cluster through the gateway. Like all requests of the page, these never reject.
 
-/** One member. */
-interface MemberView {
-  readonly id: string;
-  readonly role: 'leader' | 'voter' | 'learner';
-  readonly peerUrl: string | undefined;
-  readonly clientUrl: string | undefined;
-}
-
-/** The members, as the leader knows them. */
-interface MembersView {
-  readonly type: 'members';
-  /** Log index of this membership. */
-  readonly index: number;
-  readonly members: readonly MemberView[];
-}
-
 /** A change of the member `id`. */
 type MemberChange =
   | { readonly type: 'add'; readonly id: string; readonly peerUrl: string }
   | { readonly type: 'replace'; readonly id: string; readonly by: string }
   | { readonly type: 'promote' | 'remove' | 'transfer'; readonly id: string };
-
-const membersMax = 64;
-
-/** Reads the members. */
-async function readMembers(): Promise<MembersView | RequestProblem> {
-  const sent = await send('v1/members', { method: 'GET' });
-  return sent.type === 'problem' ? sent : parseMembers(sent.body);
-}
 
 /**
  * Makes a change, and repeats the request while a new voter catches up.
@@ -391,22 +366,24 @@ async function changeMembers(
   change: MemberChange,
   index: number,
   onWaiting: (reason: string) => boolean,
-): Promise<MembersView | RequestProblem | undefined> {
+): Promise<MembersDocument | RequestProblem | undefined> {
   for (let ifIndex = index; ; ) {
     const sent = await sendChange(change, ifIndex);
     if (sent.type === 'problem') return sent;
-    const view = parseMembers(sent.body);
-    const waitsFor = text(sent.body, 'waitsFor');
-    if (waitsFor === undefined) return view;
+    const { waitsFor } = sent.body;
+    if (waitsFor === undefined) return sent.body;
     if (!onWaiting(waitsFor)) return undefined;
-    ifIndex = view.index;
+    ifIndex = sent.body.index;
   }
 }
 
-function sendChange(change: MemberChange, ifIndex: number): ReturnType<typeof send> {
+function sendChange(change: MemberChange, ifIndex: number): ReturnType<typeof send<MembersDocument>> {
   const id = encodeURIComponent(change.type === 'replace' ? change.by : change.id);
   const put = (fields: object) =>
-    send(`v1/members/${id}`, { method: 'PUT', body: JSON.stringify({ ...fields, ifIndex }) });
+    send<MembersDocument>(`v1/members/${id}`, {
+      method: 'PUT',
+      body: JSON.stringify({ ...fields, ifIndex }),
+    });
   switch (change.type) {
     case 'add':
       return put({ urls: { peer: change.peerUrl } });
@@ -419,14 +396,4 @@ function sendChange(change: MemberChange, ifIndex: number): ReturnType<typeof se
     case 'transfer':
       return send(`v1/transfer-leadership?to=${id}`, { method: 'POST' });
   }
-}
-
-function parseMembers(body: JsonRecord): MembersView {
-  const members = records(body, 'members', membersMax).flatMap((member): readonly MemberView[] => {
-    const id = text(member, 'id');
-    if (id === undefined) return [];
-    const role = id === body.leader ? 'leader' : member.role === 'voter' ? 'voter' : 'learner';
-    return [{ id, role, peerUrl: text(member, 'peerUrl', 200), clientUrl: text(member, 'clientUrl', 200) }];
-  });
-  return { type: 'members', index: count(body, 'index') ?? 0, members };
 }

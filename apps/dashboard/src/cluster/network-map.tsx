@@ -2,15 +2,16 @@
  * Map of the nodes and their links, with round trip and loss. If faults are enabled, the user can move a node to the
  * other side of a partition by dragging it, clicking it, or using the keyboard.
  */
+
 import type { TargetedPointerEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { type DisplayedState, displayedStateOf, RoleMark } from '../components/marks.js';
-import { type ClusterView, leaderOf, linkBetween, type NodeView } from '../gateway/cluster-view.js';
-import type { Finding } from '../gateway/diagnosis.js';
+import { linkBetween } from '../gateway/cluster-view.js';
+import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
 import type { FaultControl } from './fault-bar.js';
 
 interface NetworkMapProperties {
-  readonly cluster: ClusterView;
+  readonly cluster: ClusterDocument;
   readonly findings: readonly Finding[];
   readonly control: FaultControl;
 }
@@ -21,7 +22,7 @@ interface Point {
   readonly y: number;
 }
 
-type Place = Point & { readonly node: NodeView };
+type Place = Point & { readonly node: NodeViewDocument };
 
 /** Left edge of the partitioned side, in percent. */
 const boundary = 72;
@@ -49,7 +50,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
         <span class="panel-note">round trip and loss of 10 pings</span>
       </div>
       <div class="map">
-        {cluster.faultsEnabled && (
+        {cluster.gateway.faultsEnabled && (
           <p
             class={`map-side ${partitioned.length > 0 || (dragged?.x ?? 0) > boundary ? 'is-used' : ''}`}
             style={{ left: `${boundary}%` }}
@@ -57,13 +58,13 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
             {partitioned.length > 0 ? 'Partitioned' : 'Drag a node here, or press it, to cut it off'}
           </p>
         )}
-        <Links places={places} leader={leaderOf(cluster)} findings={findings} />
+        <Links places={places} leader={cluster.leader} findings={findings} />
         {places.map((place) => (
           <MapNode
             key={place.node.id}
             place={place}
             displayedState={displayedStateOf(place.node, control.active, findings)}
-            isMovable={cluster.faultsEnabled && place.node.process !== undefined}
+            isMovable={cluster.gateway.faultsEnabled && place.node.process !== undefined}
             isPartitioned={partitioned.includes(place.node.id)}
             onDrag={(point) => setDragged(point && { ...place, ...point })}
             onMove={(isPartitioned) => void move(place.node.id, isPartitioned)}
@@ -75,8 +76,8 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
 }
 
 /** Places the nodes on an ellipse, and the partitioned ones in a column beside it. */
-function arrange({ nodes, faultsEnabled }: ClusterView, partitioned: readonly string[]): readonly Place[] {
-  const width = faultsEnabled ? boundary : 100;
+function arrange({ nodes, gateway }: ClusterDocument, partitioned: readonly string[]): readonly Place[] {
+  const width = gateway.faultsEnabled ? boundary : 100;
   const others = nodes.filter(({ id }) => !partitioned.includes(id));
   return nodes.map((node) => {
     const row = partitioned.indexOf(node.id);
@@ -97,7 +98,7 @@ function Links({
   findings,
 }: {
   readonly places: readonly Place[];
-  readonly leader: NodeView | undefined;
+  readonly leader: string | undefined;
   readonly findings: readonly Finding[];
 }) {
   const links = places.flatMap((a, at) =>
@@ -110,7 +111,7 @@ function Links({
     places.length <= 3 ||
     isOneWay ||
     quality === 'poor' ||
-    (quality === 'good' && (a.node === leader || b.node === leader));
+    (quality === 'good' && (a.node.id === leader || b.node.id === leader));
   return (
     <>
       <svg class="map-lines" aria-hidden="true">

@@ -3,24 +3,18 @@
  * kill and restart it.
  */
 
+import type { EngineStatus, PeerProgress } from '@synod/core';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
-import { formatBytes, formatCount, formatDuration, formatTerm, pageTimeMs } from '../formatting.js';
-import {
-  type ClusterView,
-  leaderOf,
-  linkBetween,
-  type NodeView,
-  type PeerView,
-  type StatusView,
-} from '../gateway/cluster-view.js';
-import type { Finding } from '../gateway/diagnosis.js';
+import { formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
+import { leaderOf, linkBetween } from '../gateway/cluster-view.js';
+import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
 import type { FaultControl } from './fault-bar.js';
 import { LogStrip, type LogWindow } from './log-strip.js';
 import { FindingBadge } from './verdict-banner.js';
 
 interface NodeCardProperties {
-  readonly node: NodeView;
-  readonly cluster: ClusterView;
+  readonly node: NodeViewDocument;
+  readonly cluster: ClusterDocument;
   readonly logWindow: LogWindow;
   readonly findings: readonly Finding[];
   readonly control: FaultControl;
@@ -42,12 +36,12 @@ export function NodeCard({
   faultError,
   onFault,
 }: NodeCardProperties) {
-  const { status } = node;
+  const status = node.status?.engine;
   const displayedState = displayedStateOf(node, control.active, findings);
   const ownFindings = findings.filter(
     ({ nodes }) => node.reachable && nodes.length === 1 && nodes[0] === node.id,
   );
-  const isOutdated = displayedState === 'leader' && leaderOf(cluster)?.id !== node.id;
+  const isOutdated = displayedState === 'leader' && cluster.leader !== node.id;
   return (
     <li
       class={`node is-${displayedState} ${isOutdated ? 'is-outdated' : ''}`}
@@ -59,13 +53,13 @@ export function NodeCard({
         <h3>{node.id}</h3>
         <span class="role">
           {isOutdated
-            ? `Leader of an old ${cluster.engine === 'paxos' ? 'ballot' : 'term'}`
+            ? `Leader of an old ${status?.kind === 'paxos' ? 'ballot' : 'term'}`
             : stateLabels[displayedState]}
         </span>
         {ownFindings.map((finding) => (
           <FindingBadge key={finding.code} finding={finding} />
         ))}
-        {status !== undefined && <span class="term">{formatTerm(cluster.engine, status.term)}</span>}
+        {status !== undefined && <span class="term">{formatTerm(status.kind, status.term)}</span>}
       </div>
       <p class="why">
         {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node, ownFindings)}
@@ -86,7 +80,7 @@ export function NodeCard({
       )}
       <div class="node-foot">
         <span class="process">{describeProcess(node)}</span>
-        {cluster.faultsEnabled && node.process !== undefined && (
+        {cluster.gateway.faultsEnabled && node.process !== undefined && (
           <FaultButtons node={node} control={control} pendingFault={pendingFault} onFault={onFault} />
         )}
       </div>
@@ -99,18 +93,20 @@ export function NodeCard({
   );
 }
 
-function explain(node: NodeView, findings: readonly Finding[]): string {
+function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
   const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
   if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
   if (!node.reachable && node.process?.state === 'stopped') {
-    return node.process.exit === undefined ? 'Its process has ended.' : sentence(node.process.exit);
+    // The first line has the error and the advice. Causes or a stack trace follow it.
+    return sentence(node.process.exit?.message.split('\n')[0] ?? 'its process has ended');
   }
   if (!node.reachable && node.process?.state === 'starting')
     return 'Its process has started and does not respond yet.';
-  if (!node.reachable) return sentence(node.problem ?? 'it does not respond');
-  if (node.state !== undefined && node.state !== 'running')
-    return sentence(node.problem ?? 'it is not part of the cluster yet');
-  return sentence(node.status?.explanation ?? 'no details available');
+  if (!node.reachable) return sentence(node.reason ?? 'it does not respond');
+  const { state, replica, engine } = node.status ?? {};
+  if (state !== 'running') return sentence(node.reason ?? 'it is not part of the cluster yet');
+  // The replica's explanation adds what the engine cannot know, such as a full disk.
+  return sentence(String(replica?.explanation ?? engine?.explanation ?? 'no details available'));
 }
 
 function sentence(words: string): string {
@@ -118,12 +114,12 @@ function sentence(words: string): string {
   return /[.!?…]$/.test(capitalized) ? capitalized : `${capitalized}.`;
 }
 
-function Indexes({ status }: { readonly status: StatusView }) {
+function Indexes({ status }: { readonly status: EngineStatus }) {
   const indexes = [
     { name: 'commit', index: status.commitIndex },
     { name: 'applied', index: status.appliedIndex },
     { name: 'last', index: status.lastIndex },
-    { name: 'snapshot', index: status.snapshotIndex },
+    { name: 'snapshot', index: status.snapshot.index },
   ];
   return (
     <dl class="indexes">
@@ -141,9 +137,7 @@ function Peers({
   node,
   status,
   cluster,
-}: Pick<NodeCardProperties, 'node' | 'cluster'> & { readonly status: StatusView }) {
-  const isCutOff = (id: string) =>
-    cluster.nodes.some((other) => other.id === id && linkBetween(node, other).quality === 'broken');
+}: Pick<NodeCardProperties, 'node' | 'cluster'> & { readonly status: EngineStatus }) {
   return (
     <ul class="peers" aria-label="Replication progress of the peers">
       {status.peers.map((peer) => (
@@ -152,46 +146,57 @@ function Peers({
           label={peer.id}
           peer={peer}
           lastIndex={status.lastIndex}
-          isCutOff={isCutOff(peer.id)}
+          isCutOff={isCutOff(node, peer.id, cluster)}
         />
       ))}
     </ul>
   );
 }
 
-function Following({ node, cluster }: { readonly node: NodeView; readonly cluster: ClusterView }) {
+function Following({
+  node,
+  cluster,
+}: {
+  readonly node: NodeViewDocument;
+  readonly cluster: ClusterDocument;
+}) {
   const leader = leaderOf(cluster);
-  const progress = leader?.status?.peers.find((peer) => peer.id === node.id);
+  const progress = leader?.peers.find((peer) => peer.id === node.id);
   const isFollowing =
-    leader?.status !== undefined && progress !== undefined && node.status?.leader === leader.id;
+    leader !== undefined && progress !== undefined && node.status?.engine?.leader === leader.id;
   return (
     <ul class="peers" aria-label="Leader that this node follows">
       {isFollowing && node.reachable ? (
         <PeerLine
-          label={describeRole(node, cluster.engine)}
+          label={describeRole(node)}
           peer={progress}
-          lastIndex={leader.status.lastIndex}
-          isCutOff={linkBetween(node, leader).quality === 'broken'}
+          lastIndex={leader.lastIndex}
+          isCutOff={isCutOff(node, leader.id, cluster)}
           isBrief
         />
       ) : (
-        <li class="peer">{describeRole(node, cluster.engine)}</li>
+        <li class="peer">{describeRole(node)}</li>
       )}
     </ul>
   );
 }
 
-function describeRole({ reachable, status }: NodeView, engine: string | undefined): string {
-  if (!reachable && status?.role === 'leader') return `Was leader in ${formatTerm(engine, status.term)}`;
-  if (status?.leader === undefined) return reachable ? 'No leader' : 'Had no leader';
-  return `${reachable ? 'Follows' : 'Followed'} ${status.leader}`;
+function isCutOff(node: NodeViewDocument, peer: string, { nodes }: ClusterDocument): boolean {
+  return nodes.some((other) => other.id === peer && linkBetween(node, other).quality === 'broken');
+}
+
+function describeRole({ reachable, status }: NodeViewDocument): string {
+  const { role, kind, term, leader } = status?.engine ?? {};
+  if (!reachable && role === 'leader') return `Was leader in ${formatTerm(kind, term)}`;
+  if (leader === undefined) return reachable ? 'No leader' : 'Had no leader';
+  return `${reachable ? 'Follows' : 'Followed'} ${leader}`;
 }
 
 const barEntries = 64;
 
 interface PeerLineProperties {
   readonly label: string;
-  readonly peer: PeerView;
+  readonly peer: PeerProgress;
   /** Last index of the leader's log. */
   readonly lastIndex: number;
   /** Whether the link is broken, so that the leader's knowledge of the peer's log may be wrong. */
@@ -206,12 +211,11 @@ function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLin
   const behind = Math.max(0, lastIndex - peer.matchIndex);
   const span = Math.max(1, Math.min(barEntries, lastIndex));
   const filled = isCutOff ? 0 : Math.max(0, 1 - behind / span);
-  const state = peer.state ?? 'state unknown';
   return (
     <li class="peer">
       <span class="peer-id">{label}</span>
       <svg
-        class={`peer-bar is-${peer.state ?? 'unknown'}`}
+        class={`peer-bar is-${peer.state}`}
         viewBox="0 0 100 6"
         preserveAspectRatio="none"
         aria-hidden="true"
@@ -224,7 +228,7 @@ function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLin
         {!isBrief && (
           <span class="peer-more">
             {' '}
-            · {state} · match {formatCount(peer.matchIndex)} · next {formatCount(peer.nextIndex)}
+            · {peer.state} · match {formatCount(peer.matchIndex)} · next {formatCount(peer.nextIndex)}
           </span>
         )}
       </span>
@@ -234,18 +238,17 @@ function PeerLine({ label, peer, lastIndex, isCutOff, isBrief = false }: PeerLin
 
 // A new leader does not know a peer's log until the peer has answered. Until then, match index 0 does not mean that the
 // peer lacks all entries.
-function describeLag(peer: PeerView, behind: number): string {
+function describeLag(peer: PeerProgress, behind: number): string {
   if (behind === 0) return 'up to date';
   if (peer.state === 'probe' && peer.matchIndex === 0) return 'no response yet';
   return `${formatCount(behind)} behind`;
 }
 
-function describeProcess(node: NodeView): string {
-  if (!node.reachable && node.process?.state !== 'starting') return node.url ?? '';
-  const pid = node.pid === undefined ? [] : [`pid ${node.pid}`];
-  const age = node.startedAtMs === undefined ? [] : [`up ${formatDuration(pageTimeMs() - node.startedAtMs)}`];
-  const disk = node.freeBytes === undefined ? [] : [`${formatBytes(node.freeBytes)} free`];
-  return [...pid, ...age, ...disk].join(' · ');
+function describeProcess({ reachable, url, process, status }: NodeViewDocument): string {
+  if (!reachable || status === undefined) return process?.state === 'starting' ? `pid ${process.pid}` : url;
+  const freeBytes = status.signals?.disk.freeBytes;
+  const disk = freeBytes === undefined ? '' : ` · ${formatBytes(freeBytes)} free`;
+  return `pid ${status.pid} · up ${formatDuration(status.uptimeMs)}${disk}`;
 }
 
 type FaultButtonsProperties = Pick<NodeCardProperties, 'node' | 'control' | 'pendingFault' | 'onFault'>;

@@ -1,7 +1,8 @@
 /** Panel for requests to the cluster: puts, gets or deletes a key and shows the result. */
+
 import { useEffect, useState } from 'preact/hooks';
 import { formatCount, formatLatency, shorten } from '../formatting.js';
-import type { Diagnosis } from '../gateway/diagnosis.js';
+import type { ExplainDocument } from '../gateway/documents.js';
 import {
   type KeyValueResult,
   type KeyValueSuccess,
@@ -11,7 +12,7 @@ import {
 } from '../gateway/gateway-requests.js';
 
 interface TryBoxProperties {
-  readonly verdict: Diagnosis['verdict'] | undefined;
+  readonly verdict: ExplainDocument['verdict'] | undefined;
 }
 
 /** Panel for requests to the cluster. */
@@ -149,8 +150,9 @@ function Problem({ problem }: { readonly problem: RequestProblem }) {
         <code>{problem.code}</code> {problem.message}
       </p>
       <p class="facts">
-        {problem.effect === 'none' ? 'The request had no effect. ' : 'The request may have taken effect. '}
-        {problem.advice}
+        {problem.effect === 'none'
+          ? 'The request had no effect.'
+          : 'The request may have taken effect: read the key to find out.'}
       </p>
     </>
   );

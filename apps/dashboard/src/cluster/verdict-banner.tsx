@@ -1,8 +1,9 @@
 /** Banner at the top of the page: whether the cluster works, and for each finding its cause, evidence and next step. */
+
 import { Fragment } from 'preact';
 import { StatusMark } from '../components/marks.js';
 import { formatDuration } from '../formatting.js';
-import type { Diagnosis, Finding } from '../gateway/diagnosis.js';
+import type { ExplainDocument, Finding, Question } from '../gateway/documents.js';
 
 const verdicts = {
   healthy: { tone: 'good', label: 'Healthy', note: 'Writes commit' },
@@ -12,10 +13,18 @@ const verdicts = {
   unknown: { tone: 'unknown', label: 'Unknown', note: 'No diagnosis' },
 } as const;
 
+const questions: readonly (readonly [Question, string])[] = [
+  ['leader', 'Is there a leader?'],
+  ['writes', 'Do writes wait?'],
+  ['behind', 'Is a node behind?'],
+  ['refused', 'Were requests refused?'],
+];
+
 /** The banner. Without a diagnosis, the verdict is unknown. */
-export function VerdictBanner({ diagnosis }: { readonly diagnosis: Diagnosis | undefined }) {
+export function VerdictBanner({ diagnosis }: { readonly diagnosis: ExplainDocument | undefined }) {
   const verdict = diagnosis?.verdict ?? 'unknown';
-  const isCritical = verdict === 'degraded' && diagnosis?.findings.some((finding) => finding.isCritical);
+  const isCritical =
+    verdict === 'degraded' && diagnosis?.findings.some((finding) => finding.severity === 'critical');
   const { tone, label, note } = verdicts[isCritical ? 'critical' : verdict];
   return (
     <section class={`verdict tone-${tone}`} aria-label="Diagnosis" data-verdict={verdict}>
@@ -27,12 +36,16 @@ export function VerdictBanner({ diagnosis }: { readonly diagnosis: Diagnosis | u
       <div class="findings">
         {diagnosis?.findings.length === 0 && <p>{diagnosis.summary}</p>}
         {diagnosis?.findings.map((finding) => (
-          <FindingDetails key={`${finding.code} ${finding.nodes}`} finding={finding} />
+          <FindingDetails
+            key={`${finding.code} ${finding.nodes}`}
+            finding={finding}
+            timeMs={diagnosis.timeMs}
+          />
         ))}
         {diagnosis !== undefined && (
           <details class="answers">
             <summary>Questions and answers</summary>
-            <Definitions rows={diagnosis.answers.map(({ question, sentences }) => [question, sentences])} />
+            <Definitions rows={questions.map(([name, question]) => [question, diagnosis.answers[name]])} />
           </details>
         )}
       </div>
@@ -43,25 +56,25 @@ export function VerdictBanner({ diagnosis }: { readonly diagnosis: Diagnosis | u
 /** The code of a finding in words. */
 export function FindingBadge({ finding }: { readonly finding: Finding }) {
   return (
-    <span class={`badge tone-${finding.isCritical ? 'bad' : 'warning'}`}>
+    <span class={`badge tone-${finding.severity === 'critical' ? 'bad' : 'warning'}`}>
       {finding.code.replaceAll('_', ' ').toLowerCase()}
     </span>
   );
 }
 
-function FindingDetails({ finding }: { readonly finding: Finding }) {
-  const { code, cause, effect, ageMs, evidence, next } = finding;
+function FindingDetails({ finding, timeMs }: { readonly finding: Finding; readonly timeMs: number }) {
+  const { code, cause, effect, sinceMs, evidence, next } = finding;
   return (
     <div data-finding={code}>
       <details>
         <summary>
           <FindingBadge finding={finding} /> <b>{cause}</b>{' '}
-          {ageMs !== undefined && <span class="age">for {formatDuration(ageMs)}</span>}
+          {sinceMs !== undefined && <span class="age">for {formatDuration(timeMs - sinceMs)}</span>}
         </summary>
         <Definitions
           rows={[
             ['Effect', [effect]],
-            ['Evidence', evidence],
+            ['Evidence', evidence.map(({ node, fact }) => `${node}: ${fact}`)],
           ]}
         />
       </details>

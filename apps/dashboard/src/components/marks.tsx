@@ -1,9 +1,9 @@
 /**
  * Marks for the roles of nodes and for verdicts. The shapes differ, so that they can be distinguished without colour.
  */
+
 import type { Role } from '@synod/core';
-import type { FaultView, NodeView } from '../gateway/cluster-view.js';
-import type { Finding } from '../gateway/diagnosis.js';
+import type { ActiveFault, Finding, NodeViewDocument } from '../gateway/documents.js';
 
 /** Role of a node, or the state of a node that does not take part. */
 export type DisplayedState = Role | 'starting' | 'failed' | 'down' | 'paused' | 'silent' | 'unknown';
@@ -28,17 +28,15 @@ export const stateLabels: Readonly<Record<DisplayedState, string>> = {
  * starting.
  */
 export function displayedStateOf(
-  node: NodeView,
-  faults: readonly FaultView[],
+  node: NodeViewDocument,
+  faults: readonly ActiveFault[],
   findings: readonly Finding[],
 ): DisplayedState {
   const isFound = (...codes: string[]) =>
     findings.some(({ code, nodes }) => codes.includes(code) && nodes.includes(node.id));
   if (faults.some(({ id }) => id === `pause-${node.id}`)) return 'paused';
-  if (node.reachable)
-    return node.state === 'starting' || node.state === 'failed'
-      ? node.state
-      : (node.status?.role ?? 'unknown');
+  const { state, engine } = node.status ?? {};
+  if (node.reachable) return state === 'starting' || state === 'failed' ? state : (engine?.role ?? 'unknown');
   if (node.process?.state === 'starting') return 'starting';
   if (node.process?.state === 'stopped' || isFound('NODE_DOWN', 'DATA_LOST')) return 'down';
   return isFound('PROCESS_PAUSED') ? 'paused' : 'silent';

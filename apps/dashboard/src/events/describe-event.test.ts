@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { describeEvent } from './describe-event.js';
 
@@ -7,7 +6,7 @@ function textOf(
   details: Readonly<Record<string, unknown>> = {},
   node = 'n1',
 ): string | undefined {
-  return describeEvent({ node, type, details })?.text;
+  return describeEvent({ node, event: { type, ...details } })?.text;
 }
 
 describe('describeEvent', () => {
@@ -20,12 +19,6 @@ describe('describeEvent', () => {
     ).toBe('steps down in term 6: n2 has a newer term');
     expect(textOf('leaderChanged', { leader: 'n2', term: 5 })).toBe('follows n2 in term 5');
     expect(textOf('leaderChanged', { term: 5 })).toBe('has no leader in term 5');
-  });
-
-  it('names the diverged node, which may not be the one that reports it', () => {
-    expect(textOf('stateDiverged', { index: 47, differing: ['n2'] })).toBe(
-      'reports a diverged state on n2 at index 47',
-    );
   });
 
   it('distinguishes votes from pre-votes, and gives the reason of a refusal', () => {
@@ -54,36 +47,17 @@ describe('describeEvent', () => {
 
   it('ignores events that occur with every write', () => {
     const routine = ['entriesAppended', 'commitAdvanced', 'readConfirmed', 'saved', 'applied'];
-    expect(routine.filter((type) => describeEvent({ node: 'n1', type, details: {} }))).toEqual([]);
+    expect(routine.filter((type) => describeEvent({ node: 'n1', event: { type } }))).toEqual([]);
   });
 
-  it('derives the text of an unknown event from its type, and shows failures as warnings', () => {
-    const event = { id: 1, node: 'n1', timeMs: 0, type: 'diskStallDetected', details: { reason: '2 s' } };
-    expect(describeEvent(event)).toMatchObject({
-      text: 'disk stall detected: 2 s',
-      topic: 'nodes',
-      severity: 'info',
-    });
-    expect(describeEvent({ ...event, type: 'snapshotWriteFailed' })).toMatchObject({
+  it("shows the line of the node's log for any other event, and nothing without a line", () => {
+    const event = { type: 'snapshotFailed', line: { level: 'warn', message: 'the log grows' } };
+    expect(describeEvent({ node: 'n1', event })).toEqual({
+      text: 'reports: the log grows',
+      pluralText: 'report: the log grows',
       topic: 'snapshots',
       severity: 'warning',
     });
-  });
-
-  it('accepts any details', () => {
-    const types = [
-      'roleChanged',
-      'voteAnswered',
-      'appendRefused',
-      'snapshotInstalled',
-      'refusedByPeer',
-      'nodeHealthy',
-      '__proto__',
-    ];
-    fc.assert(
-      fc.property(fc.constantFrom(...types), fc.dictionary(fc.string(), fc.jsonValue()), (type, details) => {
-        expect(textOf(type, details)).not.toBe('');
-      }),
-    );
+    expect([textOf('segmentCreated'), textOf('__proto__')]).toEqual([undefined, undefined]);
   });
 });

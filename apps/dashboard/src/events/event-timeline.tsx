@@ -7,7 +7,7 @@ import type { TimelineItem } from './timeline.js';
 
 interface EventTimelineProperties {
   readonly items: readonly TimelineItem[];
-  /** Whether the event stream is open. Otherwise only changes that polling reveals are shown. */
+  /** Whether the event stream is open. */
   readonly isStreamed: boolean;
 }
 
@@ -26,7 +26,7 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
     <section class="panel is-events" aria-labelledby="events-title">
       <div class="panel-head">
         <h2 id="events-title">Events</h2>
-        {!isStreamed && <span class="panel-note">no event stream: shows only changes found by polling</span>}
+        {!isStreamed && <span class="panel-note">the event stream is not connected</span>}
       </div>
       <fieldset class="filter" aria-label="Topics shown">
         {topics.map(({ topic, label }) => (

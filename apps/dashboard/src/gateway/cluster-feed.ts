@@ -6,17 +6,15 @@
 import type { DashboardAction } from '../cluster/dashboard-state.js';
 import { describeEvent } from '../events/describe-event.js';
 import { pageTimeMs } from '../formatting.js';
-import {
-  type ClusterView,
-  commitIndexOf,
-  type FeedEvent,
-  parseCluster,
-  parseFeedEvent,
-  parseLogTail,
-} from './cluster-view.js';
-import { parseDiagnosis } from './diagnosis.js';
-import { parseSamples } from './samples.js';
-import { count as readCount } from './untrusted.js';
+import { commitIndexOf, hasKeys, needsLogin } from './cluster-view.js';
+import type {
+  ClusterDocument,
+  EventDocument,
+  ExplainDocument,
+  LogDocument,
+  SampleDocument,
+} from './documents.js';
+import { credentials, fetchAsUser, send } from './gateway-requests.js';
 
 const pollMs = 500;
 const hiddenPollMs = 5000;
@@ -30,14 +28,15 @@ const logEveryMs = 1000;
 const logTimeoutMs = 1000;
 const skippedPollsMax = 10;
 const batchMs = 250;
-const streamRetryMs = 5000;
+const streamRetryMs = 1000;
 
 /** Polls the cluster and its log, and follows its events, from {@link ClusterFeed.start} to {@link ClusterFeed.stop}. */
 export class ClusterFeed {
   readonly #dispatch: (action: DashboardAction) => void;
   readonly #stopping = new AbortController();
-  #stream: EventSource | undefined;
-  #streamTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Ends the current event stream, which was opened with `token`. */
+  #stream = { closing: new AbortController(), token: credentials.token };
+  #lastEventId = 0;
   readonly #batch = new EventBatch();
   #batchTimer: ReturnType<typeof setInterval> | undefined;
   #skippedPolls = 0;
@@ -53,21 +52,23 @@ export class ClusterFeed {
   /** Starts polling and opens the event stream. Must be called only once. */
   start(): void {
     void this.#pollRepeatedly();
-    this.#openStream();
+    void this.#streamRepeatedly();
   }
 
   /** Stops polling and closes the stream. No action is reported afterwards. */
   stop(): void {
     this.#stopping.abort();
-    this.#stream?.close();
-    clearTimeout(this.#streamTimer);
+    this.#stream.closing.abort();
     clearInterval(this.#batchTimer);
   }
 
   async #pollRepeatedly(): Promise<void> {
     while (!this.#stopping.signal.aborted) {
       const startedMs = performance.now();
-      await this.#poll();
+      await this.#poll().catch(() =>
+        this.#dispatch({ type: 'clusterLost', problem: 'A response of the gateway is not valid.' }),
+      );
+      if (this.#stream.token !== credentials.token) this.#stream.closing.abort();
       const pauseMs = document.hidden ? hiddenPollMs : pollMs;
       const restMs = Math.max(50, pauseMs - (performance.now() - startedMs));
       await new Promise((resolve) => setTimeout(resolve, restMs));
@@ -75,18 +76,14 @@ export class ClusterFeed {
   }
 
   async #poll(): Promise<void> {
-    const response = await this.#read('v1/cluster');
+    const response = await send<ClusterDocument>('v1/cluster', {}, pollTimeoutMs);
     if (this.#stopping.signal.aborted) return;
-    const view = response.problem === undefined ? parseCluster(response.json, pageTimeMs()) : undefined;
-    if (view === undefined) {
-      this.#dispatch({
-        type: 'clusterLost',
-        problem: response.problem ?? 'The response to GET /v1/cluster is not valid.',
-      });
-      return;
-    }
-    const diagnosis = parseDiagnosis((await this.#read('v1/explain')).json);
-    const samples = parseSamples((await this.#read(`v1/cluster/samples?since=${this.#lastSampleMs}`)).json);
+    if (response.type === 'problem')
+      return this.#dispatch({ type: 'clusterLost', problem: response.message });
+    const view = response.body;
+    const diagnosis = await read<ExplainDocument>('v1/explain');
+    const { samples = [] } =
+      (await read<{ samples: SampleDocument[] }>(`v1/cluster/samples?since=${this.#lastSampleMs}`)) ?? {};
     if (this.#stopping.signal.aborted) return;
     // An update can resize the banner or the cards. If that moves a pressed button away from the pointer, the browser
     // fires no click on it.
@@ -94,73 +91,66 @@ export class ClusterFeed {
       return;
     this.#skippedPolls = 0;
     this.#lastSampleMs = samples.at(-1)?.timeMs ?? this.#lastSampleMs;
-    this.#dispatch({ type: 'clusterRead', view, atMs: pageTimeMs() });
-    this.#dispatch({ type: 'diagnosisRead', diagnosis });
-    this.#dispatch({ type: 'samplesRead', samples });
+    this.#dispatch({ type: 'clusterRead', view, diagnosis, samples, atMs: pageTimeMs() });
     // Dispatch events only after the first poll has returned the engine, because their descriptions depend on it.
     this.#batchTimer ??= setInterval(() => this.#dispatchEvents(), batchMs);
-    await this.#readLogIfCommitted(view);
+    if (hasKeys(view) && (credentials.token !== undefined || !needsLogin(view)))
+      await this.#readLogIfCommitted(view);
   }
 
-  async #readLogIfCommitted(view: ClusterView): Promise<void> {
+  async #readLogIfCommitted(view: ClusterDocument): Promise<void> {
     const commitIndex = commitIndexOf(view);
     if (commitIndex === undefined || commitIndex === this.#lastLogIndex) return;
     if (pageTimeMs() - this.#logReadAtMs < logEveryMs) return;
     this.#logReadAtMs = pageTimeMs();
-    const response = await this.#read(`v1/cluster/log?last=${logEntries}`, logTimeoutMs);
-    const tail = response.problem === undefined ? parseLogTail(response.json) : undefined;
+    const tail = await read<LogDocument>(`v1/cluster/log?last=${logEntries}`, logTimeoutMs);
     if (tail === undefined || this.#stopping.signal.aborted) return;
-    this.#lastLogIndex = tail.entries[0]?.index;
+    this.#lastLogIndex = tail.entries.at(-1)?.index;
     this.#dispatch({ type: 'logRead', tail });
   }
 
-  async #read(
-    url: string,
-    timeoutMs = pollTimeoutMs,
-  ): Promise<{ readonly json?: unknown; readonly problem?: string }> {
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(timeoutMs)]);
-    try {
-      const fetched = await fetch(url, {
-        signal,
-        cache: 'no-store',
-        headers: { accept: 'application/json' },
-      });
-      if (!fetched.ok) return { problem: `The gateway responded with status ${fetched.status}.` };
-      return { json: await fetched.json() };
-    } catch {
-      return { problem: 'The gateway does not respond.' };
+  async #streamRepeatedly(): Promise<void> {
+    while (!this.#stopping.signal.aborted) {
+      const closing = new AbortController();
+      this.#stream = { closing, token: credentials.token };
+      await this.#readStream(closing.signal).catch(() => {});
+      if (closing.signal.aborted) continue;
+      this.#dispatch({ type: 'streamLost' });
+      await new Promise((resolve) => setTimeout(resolve, streamRetryMs));
     }
   }
 
-  // The browser reconnects a stream that was interrupted, but not one that was refused. In that case this method opens
-  // a new one.
-  #openStream(): void {
-    if (this.#stopping.signal.aborted) return;
-    const stream = new EventSource('v1/cluster/events');
-    this.#stream = stream;
-    stream.onopen = () => this.#dispatch({ type: 'streamOpened' });
-    stream.onmessage = (message) => this.#receive(String(message.data));
-    stream.onerror = () => {
-      this.#dispatch({ type: 'streamLost' });
-      if (stream.readyState !== EventSource.CLOSED) return;
-      this.#streamTimer = setTimeout(() => this.#openStream(), streamRetryMs);
-    };
-  }
-
-  #receive(data: string): void {
-    const event = parseFeedEvent(data);
-    if (event !== undefined) this.#batch.add(event);
+  // Uses `fetch`, because `EventSource` cannot send the token of the user.
+  async #readStream(signal: AbortSignal): Promise<void> {
+    const { ok, body } = await fetchAsUser(`v1/cluster/events?since=${this.#lastEventId}`, { signal });
+    if (!ok || body === null) return;
+    this.#dispatch({ type: 'streamOpened' });
+    const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+    let rest = '';
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = (rest + chunk.value).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines.filter((each) => each.startsWith('data: '))) {
+        const event: EventDocument = JSON.parse(line.slice('data: '.length));
+        this.#lastEventId = event.id;
+        this.#batch.add(event);
+      }
+    }
   }
 
   #dispatchEvents(): void {
-    for (const counted of this.#batch.take())
-      this.#dispatch({ type: 'eventArrived', atMs: pageTimeMs(), ...counted });
+    for (const counted of this.#batch.take()) this.#dispatch({ type: 'eventArrived', ...counted });
   }
+}
+
+async function read<Document>(url: string, timeoutMs = pollTimeoutMs): Promise<Document | undefined> {
+  const sent = await send<Document>(url, {}, timeoutMs);
+  return sent.type === 'response' ? sent.body : undefined;
 }
 
 /** The last of several equal events, and how many there were. */
 export interface CountedEvent {
-  readonly event: FeedEvent;
+  readonly event: EventDocument;
   readonly count: number;
 }
 
@@ -176,15 +166,16 @@ export class EventBatch {
   readonly #types = new Map<string, Map<string, CountedEvent>>();
 
   /** Adds an event, unless it has no description. */
-  add(event: FeedEvent): void {
+  add(event: EventDocument): void {
+    const { type, repeats } = event.event;
     const sentence = describeEvent(event);
-    if (sentence === undefined || (this.#types.size === typesMax && !this.#types.has(event.type))) return;
-    const events = this.#types.get(event.type) ?? new Map<string, CountedEvent>();
+    if (sentence === undefined || (this.#types.size === typesMax && !this.#types.has(type))) return;
+    const events = this.#types.get(type) ?? new Map<string, CountedEvent>();
     const key = `${sentence.about ?? event.node} ${sentence.text}`;
     // A node reports a frequent event once a minute, with the number of its repeats.
-    const count = (events.get(key)?.count ?? 0) + (readCount(event.details, 'repeats') || 1);
+    const count = (events.get(key)?.count ?? 0) + Number(repeats ?? 1);
     events.delete(key);
-    this.#types.set(event.type, events.set(key, { event, count }));
+    this.#types.set(type, events.set(key, { event, count }));
     const [oldest = key] = events.keys();
     if (events.size > eventsPerTypeMax) events.delete(oldest);
   }
@@ -193,6 +184,6 @@ export class EventBatch {
   take(): readonly CountedEvent[] {
     const all = [...this.#types.values()].flatMap((events) => [...events.values()]);
     this.#types.clear();
-    return all.sort((a, b) => (a.event.id ?? 0) - (b.event.id ?? 0));
+    return all.sort((a, b) => a.event.id - b.event.id);
   }
 }

@@ -50,7 +50,7 @@ describe('requestKey', () => {
     expect(await requestKey({ operation: 'get', key: 'a' })).toMatchObject({ type: 'missing', key: 'a' });
   });
 
-  it('returns the code and the effect of an error, and advice', async () => {
+  it('returns the code and the effect of an error', async () => {
     respondWith(504, {
       error: { code: 'OUTCOME_UNKNOWN', message: 'sent', effect: 'unknown', retryable: false },
     });
@@ -58,7 +58,6 @@ describe('requestKey', () => {
       type: 'problem',
       code: 'OUTCOME_UNKNOWN',
       effect: 'unknown',
-      advice: 'Read the key to see whether the request took effect.',
     });
   });
 

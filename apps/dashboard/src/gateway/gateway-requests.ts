@@ -1,8 +1,8 @@
 /**
  * Functions that send requests to the gateway. They never reject: every problem is returned as a value that says
- * whether the operation may have taken effect and what to do next.
+ * whether the operation may have taken effect.
  */
-import { count, flag, type JsonRecord, parseJson, record, text } from './untrusted.js';
+import type { ErrorDocument, ReadDocument } from './documents.js';
 
 /** Result of a request for a key. */
 export type KeyValueResult = KeyValueSuccess | KeyMissing | RequestProblem;
@@ -38,8 +38,7 @@ export interface RequestProblem {
   readonly code: string;
   readonly message: string;
   readonly effect: 'none' | 'unknown';
-  /** Advice to the user. */
-  readonly advice: string;
+  readonly node?: string | undefined;
   readonly latencyMs: number;
 }
 
@@ -56,32 +55,24 @@ export interface KeyValueRequest {
   readonly consistency?: 'linearizable' | 'stale';
 }
 
+/** The token of the etcd user who has logged in. It is sent with every request. */
+export const credentials: { token: string | undefined } = { token: undefined };
+
 const requestTimeoutMs = 10_000;
 const methods = { put: 'PUT', get: 'GET', delete: 'DELETE' } as const;
-
-const tryAgain = 'Try again in a moment.';
-const readToSee = 'Read the key to see whether the request took effect.';
-const adviceByCode: Readonly<Record<string, string>> = {
-  NO_LEADER:
-    'An election is in progress, or too few nodes are running to elect a leader. Try again in a second, or restart a node.',
-  NO_HEALTHY_NODE: 'Restart a node, or wait until one is reachable again.',
-  NODE_UNREACHABLE: 'Restart the node, or wait until it is reachable again.',
-  NOT_LEADER: 'The leader has just changed. Try again.',
-  OVERLOADED: 'Too many requests are waiting. Try again in a moment.',
-  TOO_LARGE: 'Use a shorter key or a smaller value.',
-  BODY_TOO_LARGE: 'Use a smaller value.',
-  GATEWAY_UNREACHABLE: 'Check whether the gateway is still running.',
-};
 
 /** Puts, gets or deletes a key. */
 export async function requestKey(request: KeyValueRequest): Promise<KeyValueResult> {
   const path = keyPath(request.key);
   if (path === undefined) return unaddressableKey(request.key);
   const stale = request.operation === 'get' && request.consistency === 'stale';
-  const sent = await send(`v1/kv/${path}${stale ? '?consistency=stale' : ''}`, {
-    method: methods[request.operation],
-    ...(request.operation === 'put' ? { body: request.value ?? '' } : {}),
-  });
+  const sent = await send<Partial<ReadDocument & { deleted: number }>>(
+    `v1/kv/${path}${stale ? '?consistency=stale' : ''}`,
+    {
+      method: methods[request.operation],
+      ...(request.operation === 'put' ? { body: request.value ?? '' } : {}),
+    },
+  );
   if (sent.type === 'problem') {
     return sent.code === 'KEY_NOT_FOUND'
       ? { ...sent, type: 'missing', key: request.key, node: sent.node }
@@ -92,10 +83,10 @@ export async function requestKey(request: KeyValueRequest): Promise<KeyValueResu
     type: 'done',
     operation: request.operation,
     key: request.key,
-    value: request.operation === 'put' ? (request.value ?? '') : valueIn(body),
-    revision: count(body, 'revision'),
-    modRevision: count(body, 'modRevision'),
-    deleted: count(body, 'deleted'),
+    value: request.operation === 'put' ? (request.value ?? '') : (body.value ?? `base64 ${body.valueBase64}`),
+    revision: body.revision,
+    modRevision: body.modRevision,
+    deleted: body.deleted,
     node,
     latencyMs,
   };
@@ -113,75 +104,58 @@ export async function chooseStrategy(strategy: string): Promise<string | undefin
   return sent.type === 'problem' ? `${sent.code}: ${sent.message}` : undefined;
 }
 
-interface SuccessfulResponse {
+interface SuccessfulResponse<Document> {
   readonly type: 'response';
-  readonly body: JsonRecord;
+  readonly body: Document;
   readonly node: string | undefined;
   readonly latencyMs: number;
 }
 
 /** Sends a request, and returns the JSON response or the problem. */
-export async function send(
+export async function send<Document>(
   url: string,
-  init: RequestInit,
-): Promise<SuccessfulResponse | (RequestProblem & { node?: string })> {
+  init: RequestInit = {},
+  timeoutMs = requestTimeoutMs,
+): Promise<SuccessfulResponse<Document> | RequestProblem> {
   const startedMs = performance.now();
-  const latencyMs = () => performance.now() - startedMs;
+  // Unless an error states its effect, assume `none` only for a read.
+  const effect = (init.method ?? 'GET') === 'GET' ? 'none' : 'unknown';
   try {
-    const response = await fetch(url, {
-      ...init,
-      cache: 'no-store',
-      headers: { accept: 'application/json' },
-      signal: AbortSignal.timeout(requestTimeoutMs),
-    });
-    const body = record(parseJson(await response.text()));
-    const node = response.headers.get('synod-node') ?? (body && text(body, 'node', 60));
-    if (!response.ok)
-      return {
-        ...problemOf(response.status, body, init.method),
-        latencyMs: latencyMs(),
-        ...(node ? { node } : {}),
-      };
-    return { type: 'response', body: body ?? {}, node, latencyMs: latencyMs() };
+    const response = await fetchAsUser(url, { ...init, signal: AbortSignal.timeout(timeoutMs) });
+    const node = response.headers.get('synod-node') ?? undefined;
+    const result = response.ok
+      ? ({ type: 'response', body: await response.json() } as const)
+      : ({ type: 'problem', effect, ...(await errorOf(response)) } as const);
+    return { ...result, node, latencyMs: performance.now() - startedMs };
   } catch (error) {
-    return { ...connectionProblem(error, init.method), latencyMs: latencyMs() };
+    const [code, message] =
+      error instanceof DOMException && error.name === 'TimeoutError'
+        ? ['TIMEOUT', `The gateway did not respond within ${timeoutMs / 1000} seconds.`]
+        : ['GATEWAY_UNREACHABLE', 'The gateway sent no valid response. Check whether it is still running.'];
+    return { type: 'problem', code, message, effect, latencyMs: performance.now() - startedMs };
   }
 }
 
-function problemOf(status: number, body: JsonRecord | undefined, method: string | undefined): RequestProblem {
-  const error = body && record(body.error);
-  const code = (error && text(error, 'code', 60)) ?? `HTTP_${status}`;
-  const reported = error && text(error, 'effect');
-  // If the error does not state its effect, assume `none` only for a read or a client error (4xx).
-  const effect =
-    reported === 'none' || reported === 'unknown'
-      ? reported
-      : method === 'GET' || status < 500
-        ? 'none'
-        : 'unknown';
+/** Calls `fetch` with the token of the user who has logged in. */
+export function fetchAsUser(url: string, init: RequestInit): Promise<Response> {
+  const { token } = credentials;
+  return fetch(url, {
+    ...init,
+    cache: 'no-store',
+    headers: token === undefined ? {} : { 'grpc-metadata-token': token },
+  });
+}
+
+/** Reads the error of a response. One from etcd's API or from a proxy gets a code such as `HTTP_502`. */
+export async function errorOf(response: Response): Promise<Pick<RequestProblem, 'code' | 'message'>> {
+  const body: Partial<ErrorDocument & { message: string }> | undefined = await response
+    .json()
+    .catch(() => undefined);
+  if (body?.error?.code !== undefined) return body.error;
   return {
-    type: 'problem',
-    code,
-    message: (error && text(error, 'message')) ?? `The gateway responded with status ${status}.`,
-    effect,
-    advice: adviceFor(code, effect, error !== undefined && flag(error, 'retryable') === true),
-    latencyMs: 0,
+    code: `HTTP_${response.status}`,
+    message: body?.message ?? `The gateway responded with status ${response.status}.`,
   };
-}
-
-function connectionProblem(error: unknown, method: string | undefined): RequestProblem {
-  const timedOut = error instanceof DOMException && error.name === 'TimeoutError';
-  const effect = method === 'GET' ? 'none' : 'unknown';
-  const code = timedOut ? 'TIMEOUT' : 'GATEWAY_UNREACHABLE';
-  const message = timedOut
-    ? `No response within ${requestTimeoutMs / 1000} seconds.`
-    : 'The connection to the gateway failed.';
-  return { type: 'problem', code, message, effect, advice: adviceFor(code, effect, true), latencyMs: 0 };
-}
-
-function adviceFor(code: string, effect: 'none' | 'unknown', retryable: boolean): string {
-  if (effect === 'unknown' && code !== 'GATEWAY_UNREACHABLE') return readToSee;
-  return adviceByCode[code] ?? (retryable ? tryAgain : 'Change the request before you try again.');
 }
 
 // Encodes a key for a URL. Returns `undefined` for `.` and `..`, because browsers resolve these path segments before
@@ -196,17 +170,9 @@ function keyPath(key: string): string | undefined {
 }
 
 function unaddressableKey(key: string): RequestProblem {
-  const message = key === '' ? 'The key is empty.' : 'A browser cannot send this key in a URL.';
-  const advice =
+  const message =
     key === ''
-      ? 'Enter a key with at least one character.'
-      : 'Use another key, or the command line: synod put.';
-  return { type: 'problem', code: 'INVALID_ARGUMENT', message, effect: 'none', advice, latencyMs: 0 };
-}
-
-function valueIn(body: JsonRecord): string | undefined {
-  const value = body.value;
-  if (typeof value === 'string') return value;
-  const bytes = text(body, 'valueBase64', 100_000);
-  return bytes === undefined ? undefined : `base64 ${bytes}`;
+      ? 'The key is empty: enter at least one character.'
+      : 'A browser cannot send this key in a URL: use another key, or synod put.';
+  return { type: 'problem', code: 'INVALID_ARGUMENT', message, effect: 'none', latencyMs: 0 };
 }

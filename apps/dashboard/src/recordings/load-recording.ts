@@ -2,7 +2,7 @@
 import { DecodeError, type EngineKind, InvalidArgumentError } from '@synod/core';
 import { groupByCluster, type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
 import { formatBytes, formatCount, formatLatency } from '../formatting.js';
-import { parseJson, record, text } from '../gateway/untrusted.js';
+import { errorOf, fetchAsUser } from '../gateway/gateway-requests.js';
 import { protocols } from '../viewer/protocols.js';
 import { createTrace, type Step, type Trace } from '../viewer/trace.js';
 import { type Lane, mergeLanes } from './merge-lanes.js';
@@ -214,7 +214,7 @@ export async function readFiles(files: readonly File[]): Promise<readonly Record
 
 /** Downloads the recordings of all reachable nodes. Rejects with the gateway's message if there are none. */
 export async function fetchRecording(signal: AbortSignal): Promise<readonly RecordingFile[]> {
-  const response = await fetch('v1/recording', { cache: 'no-store', signal }).catch((cause: unknown) => {
+  const response = await fetchAsUser('v1/recording', { signal }).catch((cause: unknown) => {
     throw new Error('the connection to the gateway failed. Check whether it is still running.', { cause });
   });
   if (response.ok) {
@@ -223,6 +223,5 @@ export async function fetchRecording(signal: AbortSignal): Promise<readonly Reco
     const files = await readFiles([new File([await response.blob()], 'the download')]);
     return files.map((file) => ({ warning, ...file }));
   }
-  const error = record(record(parseJson(await response.text()))?.error) ?? {};
-  throw new Error(text(error, 'message') ?? `the gateway responded with status ${response.status}.`);
+  throw new Error((await errorOf(response)).message);
 }

@@ -57,7 +57,7 @@ export function describeStep(step: Step, engine: EngineKind): readonly Explanati
     ...events.flatMap((event) => {
       const text =
         describePhase1(event, engine) ??
-        describeEvent({ type: event.type, node: step.node, details: event }, engine)?.text ??
+        describeEvent({ node: step.node, event }, engine)?.text ??
         describeRoutineEvent(event, step, engine);
       return text === undefined
         ? []
