@@ -1,8 +1,9 @@
 // Runs before a package is packed or published, in its directory. Ensures that all files named by `exports` and `bin`
 // exist: the declarations are written by a different build task than the JavaScript, so a built package can still lack
-// them.
+// them. Then makes the links of the README work on a registry.
 import * as fs from 'node:fs';
 import { pnpm, readJson, say } from './pm.mjs';
+import { rewriteReadme } from './readme-links.mjs';
 
 const { name, exports = {}, bin = {} } = readJson('package.json');
 const filesOf = (entry) => (typeof entry === 'string' ? [entry] : Object.values(entry).flatMap(filesOf));
@@ -25,3 +26,4 @@ if (missing().length > 0) {
   );
   process.exitCode = 1;
 }
+if (!process.exitCode) rewriteReadme();

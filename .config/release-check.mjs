@@ -1,6 +1,7 @@
 // Tests every public package as users get it: packs it, checks the tarball with publint and attw, publishes it to a
 // temporary registry, and installs it from there into an empty folder. There, the first example of its README runs as an
 // ES module, as CommonJS and as TypeScript, and must print the same each time. The guides to `synod` run there too.
+// release-tools.mjs then tries the examples with other tools.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -14,6 +15,7 @@ import { formatMessage } from 'publint/utils';
 import { cleanEnvironment, root, workspaces } from './pm.mjs';
 import { runGuides } from './release-guides.mjs';
 import { startRegistry } from './release-registry.mjs';
+import * as tools from './release-tools.mjs';
 
 const run = promisify(execFile);
 const { resolve } = createRequire(import.meta.url);
@@ -31,6 +33,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 let failures = 0;
 checkLockFile();
+const jestFolder = path.join(scratch, 'jest');
+const jestInstalled = attempt('Jest', 'install', installJest);
 const tarballs = await packAll();
 const registry = await startRegistry(path.join(scratch, 'registry'));
 for (const tarball of tarballs.values())
@@ -38,6 +42,7 @@ for (const tarball of tarballs.values())
 const examples = [];
 for (const subject of publicPackages) await checkPackage(subject);
 await attempt('README examples', 'TypeScript', runExamplesAsTypeScript);
+await checkTools();
 console.log(`release: ${publicPackages.length} packages, ${failures} failures`);
 process.exitCode = failures > 0 ? 1 : 0;
 
@@ -52,6 +57,12 @@ function checkLockFile() {
     if (/https?:|tarball:/.test(line))
       fail('pnpm-lock.yaml', `line ${index + 1} names where a package is downloaded: ${line}`);
   }
+}
+
+function installJest() {
+  fs.mkdirSync(jestFolder);
+  fs.writeFileSync(path.join(jestFolder, 'package.json'), '{}');
+  return npm(jestFolder, ['install', tools.jestPackage, '--prefer-offline', '--no-audit', '--ignore-scripts']);
 }
 
 async function packAll() {
@@ -71,13 +82,16 @@ async function checkPackage({ name, directory, manifest }) {
   if (!manifest.scripts?.prepack?.includes('prepack.mjs'))
     fail(name, 'its script "prepack" must run .config/prepack.mjs, or it can be packed without its types');
   await attempt(name, 'publint', () => checkManifest(tarball));
+  if (!manifest.scripts?.postpack?.includes('readme-links.mjs'))
+    fail(name, 'its script "postpack" must run .config/readme-links.mjs, which restores its README');
   const isLibrary = manifest.exports?.['.'] !== undefined;
   if (isLibrary) await attempt(name, 'attw', () => checkTypes(tarball));
   const consumer = path.join(scratch, path.basename(directory));
   const installed = await attempt(name, 'install', () => install(consumer, name, directory));
+  if (installed) await attempt(name, 'README links', () => checkLinks(consumer, name));
   let said = '';
   if (installed && isLibrary) {
-    said = (await attempt(name, 'README example', () => runExample(consumer, directory))) ?? '';
+    said = (await attempt(name, 'README example', () => runExample(consumer, directory, manifest))) ?? '';
   }
   if (installed && name === 'synod') await attempt(name, 'guides', () => checkGuides(consumer));
   for (const command of installed ? Object.keys(manifest.bin ?? {}) : []) {
@@ -85,6 +99,11 @@ async function checkPackage({ name, directory, manifest }) {
     await attempt(name, `${command} --help`, () => run(file, ['--help'], { cwd: consumer }));
   }
   if (failures === before) console.log(`${name}: ok${said}`);
+}
+
+function checkLinks(consumer, name) {
+  const readme = fs.readFileSync(path.join(consumer, 'node_modules', name, 'README.md'), 'utf8');
+  assert.deepEqual(readme.match(/\]\([\w./][\w./#-]*\)/g), null, 'relative links do not work on a registry');
 }
 
 /** `synod` comes without the simulator, which the tutorial installs for its tests. */
@@ -115,15 +134,17 @@ async function checkManifest(tarball) {
     strict: true,
     level: 'error',
   });
-  if (messages.length > 0) throw new Error(messages.map((message) => formatMessage(message, pkg)).join('\n'));
+  // The declarations describe the ES module, which is also what `require` loads in Node.js.
+  const problems = messages.filter(({ code }) => code !== 'EXPORTS_TYPES_INVALID_FORMAT');
+  if (problems.length > 0) throw new Error(problems.map((message) => formatMessage(message, pkg)).join('\n'));
 }
 
-/** Checks that TypeScript finds the right declarations, as `attw --profile esm-only` does. */
+/** Checks that TypeScript finds the right declarations. They are ES modules, which `module: node16` cannot require. */
 async function checkTypes(tarball) {
   const analysis = await attw.checkPackage(attw.createPackageFromTarballData(tarball));
   assert.ok(analysis.types, 'the package has no types');
   const problems = analysis.problems.filter(
-    ({ resolutionKind }) => !['node10', 'node16-cjs'].includes(resolutionKind),
+    ({ kind, resolutionKind }) => kind !== 'FalseESM' && resolutionKind !== 'node16-cjs',
   );
   assert.deepEqual(problems, []);
 }
@@ -157,13 +178,14 @@ function exampleOf(directory) {
   return /^```js\n([\s\S]*?)^```/m.exec(fs.readFileSync(file, 'utf8'))?.[1];
 }
 
-async function runExample(consumer, directory) {
+async function runExample(consumer, directory, manifest) {
   const example = exampleOf(directory);
   if (example === undefined) throw new Error('there is no README.md with a ```js fence that could be run');
   const expected = await runFile(consumer, 'example.mjs', example);
   if (expected.trim() === '') throw new Error('the example prints nothing');
-  assert.equal(await runFile(consumer, 'example.cjs', asCommonJs(example)), expected);
-  examples.push({ consumer, example, expected });
+  const commonJs = asCommonJs(example);
+  assert.equal(await runFile(consumer, 'example.cjs', `'use strict';\n${commonJs}`), expected);
+  examples.push({ consumer, manifest, example, commonJs, expected });
   return `, its example prints ${JSON.stringify(expected.trim().split('\n')[0].slice(0, 60))}`;
 }
 
@@ -187,7 +209,7 @@ function asCommonJs(example) {
     },
   );
   if (/^import\b/m.test(body)) throw new Error('the example may only use `import { names } from "package"`');
-  return `'use strict';\n${imports.join('\n')}\n(async () => {\n${body}\n})();\n`;
+  return `${imports.join('\n')}\nreturn (async () => {\n${body}\n})();\n`;
 }
 
 /** Compiles all examples together, because most of the compiler's time is spent on the types of Node.js. */
@@ -198,8 +220,31 @@ async function runExamplesAsTypeScript() {
   for (const { consumer, expected } of examples) assert.equal(await runFile(consumer, 'typed.mjs'), expected);
 }
 
+/** Two examples run at a time, but never the same one, because an example may use a fixed port or directory. */
+async function checkTools() {
+  const startMs = performance.now();
+  const node10 = { module: 'commonjs', moduleResolution: 'node10', noEmit: true };
+  const compiled = attempt('all packages', 'node10', () => compile(scratch, tools.writeImports(examples), node10));
+  await jestInstalled;
+  await attempt('README examples', 'Jest', () => tools.runWithJest(jestFolder, examples));
+  await compiled;
+  const runtimes = tools.otherRuntimes();
+  const waiting = examples.values();
+  const work = async () => {
+    for (const example of waiting) {
+      const { name } = example.manifest;
+      await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
+      await attempt(name, 'esbuild', () => tools.runWithEsbuild(example));
+      for (const runtime of runtimes) await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
+    }
+  };
+  await Promise.all([work(), work()]);
+  const seconds = Math.round((performance.now() - startMs) / 1000);
+  console.log(`tried in ${seconds} s: ${['node10', 'Jest', 'esbuild', ...runtimes].join(', ')}`);
+}
+
 /** Compiles files with strict types, and writes the JavaScript beside them. */
-async function compile(consumer, files) {
+async function compile(consumer, files, overrides = {}) {
   const compilerOptions = {
     target: 'ES2022',
     module: 'nodenext',
@@ -212,6 +257,7 @@ async function compile(consumer, files) {
     rewriteRelativeImportExtensions: true,
     types: ['node'],
     typeRoots: [path.dirname(nodeTypes)],
+    ...overrides,
   };
   fs.writeFileSync(path.join(consumer, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   await run(process.execPath, [compiler, '-p', '.'], { cwd: consumer });

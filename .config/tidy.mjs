@@ -240,18 +240,17 @@ function checkWorkspace({ name, directory, manifest }) {
   // The package that combines the others has no scope.
   const wanted = short === 'synod' ? 'synod' : `@synod/${short}`;
   if (name !== wanted) report(file, 1, `the name is ${name}, but must be ${wanted} like the folder`);
+  if (manifest.version === '0.0.0') report(file, 1, 'the first version of a package is 0.1.0');
   if (manifest.type !== 'module') report(file, 1, 'needs "type": "module"');
   if (manifest.engines?.node !== '>=20.19') report(file, 1, 'needs "engines": { "node": ">=20.19" }');
   for (const [entry, target] of Object.entries(manifest.exports ?? {})) {
     if (entry === './package.json') continue;
     const order = Object.keys(target).join(' ');
-    if (order !== '@synod/source types default') {
-      report(
-        file,
-        1,
-        `exports "${entry}" must have the conditions @synod/source, types and default, in this order`,
-      );
-    }
+    const conditions = '@synod/source types module-sync require default';
+    if (order !== conditions) report(file, 1, `exports "${entry}" must have the conditions ${conditions}, in this order`);
+    // TypeScript with moduleResolution node10 does not read `exports`.
+    const types = entry === '.' ? manifest.types : manifest.typesVersions?.['*'][entry.slice(2)]?.[0];
+    if (types !== target.types) report(file, 1, `"types" or "typesVersions" must name ${target.types}`);
   }
   for (const needed of ['README.md', 'typedoc.json', 'tsconfig.json', 'tsup.config.ts']) {
     if (!fs.existsSync(path.join(root, directory, needed))) report(file, 1, `the package has no ${needed}`);

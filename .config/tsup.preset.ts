@@ -1,6 +1,7 @@
 // Build settings of all libraries: tsup writes one ES module per entry point, with source maps. `tsc -b` writes the
 // declarations (see check-types.mjs), so a build does not delete them.
 import type { Options } from 'tsup';
+import { commonJsCopies, pureInitializers } from './tsup-plugins.ts';
 
 /**
  * Returns the options for a package's `tsup.config.ts`; `overrides` take precedence, for example
@@ -18,6 +19,7 @@ export function library(overrides: Options = {}): Options {
     splitting: true,
     clean: ['!**/*.d.ts', '!**/*.d.ts.map'],
     silent: true,
+    plugins: [pureInitializers, commonJsCopies],
     ...overrides,
   };
 }

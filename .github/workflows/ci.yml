@@ -18,11 +18,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19", "22", "24"]
+        node: ["20.19", "22", "24", "latest"]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
+      # The release check runs the examples with Bun if it is installed.
+      - uses: oven-sh/setup-bun@v2
       - run: sudo .ci/system-libraries
       - run: .ci/run

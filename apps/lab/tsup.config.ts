@@ -1,6 +1,7 @@
 import { library } from '../../.config/tsup.preset.ts';
 
 export default library({
+  plugins: [],
   entry: {
     main: 'src/main.ts',
     // These programs run as separate processes. They are next to each other in dist, so that the benchmarks find them.

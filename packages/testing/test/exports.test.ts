@@ -63,7 +63,7 @@ async function errorOf(callable: Callable, values: unknown[]): Promise<unknown> 
   try {
     const result = await (isClass(callable) ? Reflect.construct(callable, values) : callable(...values));
     // A generator checks its arguments at its first step.
-    if (typeof result?.next === 'function') await result.next();
+    if (/Generator/.test(result?.[Symbol.toStringTag])) await result.next();
     return undefined;
   } catch (error) {
     return error;

@@ -1,0 +1,100 @@
+// Tries the installed packages with the tools of their users: Jest, esbuild, TypeScript with moduleResolution node10, Bun
+// if it is installed, and the runtimes in SYNOD_RUNTIMES (paths, separated as in PATH). Part of release-check.mjs.
+// Each example is `{ consumer, manifest, commonJs, expected }`, and its folder `consumer` contains `example.mjs`.
+import assert from 'node:assert/strict';
+import { execFile, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import * as path from 'node:path';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+import { root } from './pm.mjs';
+
+const run = promisify(execFile);
+export const jestPackage = 'jest@30.5.2';
+
+/** Returns the other programs that must run the examples. */
+export function otherRuntimes() {
+  const given = process.env.SYNOD_RUNTIMES?.split(path.delimiter).filter(Boolean) ?? [];
+  return spawnSync('bun', ['--version']).status === 0 ? ['bun', ...given] : given;
+}
+
+/** Runs a file in the example's folder, and compares what it prints. */
+export async function runWith(runtime, file, { consumer, expected }) {
+  const { stdout } = await run(runtime, [file], { cwd: consumer, timeout: 60_000 });
+  // Bun formats objects differently.
+  const words = (text) => text.replace(/\W/g, '');
+  assert.equal(words(stdout), words(expected));
+}
+
+/** Runs all examples as tests of a Jest without configuration, which is installed in `folder`. */
+export async function runWithJest(folder, examples) {
+  for (const { consumer, commonJs, expected } of examples) {
+    const test = `test('the example', async () => {
+      let printed = '';
+      const console = { log: (...values) => { printed += require('node:util').format(...values) + '\\n'; } };
+      process.chdir(__dirname);
+      await (async () => { ${commonJs} })();
+      expect(printed).toBe(${JSON.stringify(expected)});
+    }, 60_000);`;
+    fs.writeFileSync(path.join(consumer, 'example.test.cjs'), test);
+  }
+  const jest = path.join(folder, 'node_modules/jest/bin/jest.js');
+  const files = examples.map(({ consumer }) => path.join(consumer, 'example.test.cjs'));
+  const args = [jest, '--runInBand', `--rootDir=${path.dirname(folder)}`, '--runTestsByPath', ...files];
+  await run(process.execPath, args, { cwd: folder, timeout: 300_000 });
+}
+
+/** Bundles an example into one ES module, with the options that the guide gives, and runs it. */
+export async function runWithEsbuild(example) {
+  const guide = fs.readFileSync(path.join(root, 'docs/guide/tools.md'), 'utf8');
+  const [, banner] = /--banner:js="(.*?)"/.exec(guide);
+  await build({
+    absWorkingDir: example.consumer,
+    entryPoints: ['example.mjs'],
+    outfile: 'bundle.mjs',
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    banner: { js: banner },
+    external: [...guide.matchAll(/--external:([\w@/-]+)/g)].map(([, name]) => name),
+    logLevel: 'silent',
+  });
+  await runWith(process.execPath, 'bundle.mjs', example);
+}
+
+/** Checks that a bundler can drop all code of a package that is not used. */
+export async function checkTreeShaking({ consumer, manifest }) {
+  const folder = path.join(consumer, 'node_modules', manifest.name);
+  const ownFiles = {
+    name: 'own-files',
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /./ }, ({ path: name, resolveDir }) =>
+        name.startsWith('.') ? { path: path.join(resolveDir, name), sideEffects: true } : { external: true },
+      ),
+  };
+  const files = Object.values(manifest.exports).flatMap((target) => target.default ?? []);
+  const kept = await bundle(files.map((file) => `import '${file}';`).join(''), folder, [ownFiles]);
+  assert.equal(kept.replace(/import[^"]*"[^"]*";/g, '').trim(), '', 'this code runs when the package is imported');
+  if (manifest.name !== '@synod/integrity') return;
+  const { length } = gzipSync(await bundle("export { crc32c } from '@synod/integrity';", consumer));
+  assert.ok(length < 4000, `crc32c takes ${length} bytes gzipped: it must take less than 4000`);
+}
+
+async function bundle(contents, resolveDir, plugins = []) {
+  const options = { bundle: true, minify: true, format: 'esm', write: false, logLevel: 'silent' };
+  return (await build({ stdin: { contents, resolveDir }, plugins, ...options })).outputFiles[0].text;
+}
+
+/** Writes, for each example, a TypeScript file that imports the entry points of its package. Returns the files. */
+export function writeImports(examples) {
+  return examples.map(({ consumer, manifest }) => {
+    // An entry point that is named after an optional dependency needs the types of that package.
+    const isUsable = (entry) => entry !== './package.json' && !manifest.peerDependencies?.[entry.slice(2)];
+    const lines = Object.keys(manifest.exports)
+      .filter(isUsable)
+      .map((entry, position) => `export * as entry${position} from '${manifest.name}${entry.slice(1)}';`);
+    fs.writeFileSync(path.join(consumer, 'imports.ts'), lines.join('\n'));
+    return path.join(consumer, 'imports.ts');
+  });
+}

@@ -1,0 +1,68 @@
+// Build steps that make the published libraries work with bundlers and with Jest.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Options } from 'tsup';
+import type { Expression } from 'typescript';
+
+type Plugin = NonNullable<Options['plugins']>[number];
+
+// tsup bundles its configuration, so these are loaded at run time, from the directory of the package.
+const load = createRequire(`${process.cwd()}/`);
+const ts: typeof import('typescript') = load('typescript');
+const esbuild: typeof import('esbuild') = load('esbuild');
+
+/**
+ * Marks the initializer of each top-level variable as free of side effects. `sideEffects: false` lets a bundler drop
+ * only whole files, and the build joins many source files into one. Within a file, a bundler must keep every call
+ * such as `createTables()`, and all that it refers to. No line moves, so the source maps remain valid.
+ */
+export const pureInitializers: Plugin = {
+  name: 'pure-initializers',
+  renderChunk(code, { path }) {
+    if (isProgram(code)) return undefined;
+    const { statements } = ts.createSourceFile(path, code, ts.ScriptTarget.ES2022, true);
+    const variables = statements.filter(ts.isVariableStatement).flatMap((each) => each.declarationList.declarations);
+    let marked = '';
+    let copied = 0;
+    for (const { name, initializer } of variables) {
+      if (initializer === undefined || isPlainlyPure(initializer)) continue;
+      // A class gets its name from the property, as it did from the variable.
+      const value = ts.isClassExpression(initializer)
+        ? `({ ${name.getText()}: ${initializer.getText()} }).${name.getText()}`
+        : `(${initializer.getText()})`;
+      marked += `${code.slice(copied, initializer.getStart())}/* @__PURE__ */ (() => ${value})()`;
+      copied = initializer.end;
+    }
+    return { code: marked + code.slice(copied) };
+  },
+};
+
+/**
+ * Writes a CommonJS copy of each file, for loaders that cannot `require` an ES module, such as Jest's. Node.js itself
+ * takes the ES module (the condition `module-sync`), so a process never loads both.
+ */
+export const commonJsCopies: Plugin = {
+  name: 'commonjs-copies',
+  buildEnd({ writtenFiles }) {
+    for (const { name } of writtenFiles.filter((file) => file.name.endsWith('.js'))) {
+      const code = readFileSync(name, 'utf8');
+      if (isProgram(code)) continue;
+      const copy = esbuild.transformSync(code, { format: 'cjs', supported: { 'dynamic-import': false } }).code;
+      writeFileSync(name.replace(/js$/, 'cjs'), copy.replace(/(require\("\.[^"]+)\.js"/g, '$1.cjs"'));
+    }
+  },
+};
+
+function isProgram(code: string): boolean {
+  return code.startsWith('#!');
+}
+
+function isPlainlyPure(value: Expression): boolean {
+  if (!ts.isClassExpression(value)) return ts.isLiteralExpression(value) || ts.isFunctionLike(value);
+  return value.members.every(
+    (member) =>
+      !ts.isClassStaticBlockDeclaration(member) &&
+      !(ts.isPropertyDeclaration(member) && member.getText().startsWith('static')) &&
+      !(member.name !== undefined && ts.isComputedPropertyName(member.name)),
+  );
+}
