@@ -22,7 +22,10 @@ export function rewriteReadme() {
     return `${image}[${label}](${site}/${image === '' ? 'blob' : 'raw'}/HEAD/${target})`;
   };
   // The first alternative skips code blocks.
-  fs.writeFileSync('README.md', text.replace(/^```[\s\S]*?^```|(!?)\[([^\]]*)\]\((?!\w+:|#)([\w./#-]+)\)/gm, rewrite));
+  fs.writeFileSync(
+    'README.md',
+    text.replace(/^```[\s\S]*?^```|(!?)\[([^\]]*)\]\((?!\w+:|#)([\w./#-]+)\)/gm, rewrite),
+  );
 }
 
 function restoreReadme() {

@@ -62,7 +62,13 @@ function checkLockFile() {
 function installJest() {
   fs.mkdirSync(jestFolder);
   fs.writeFileSync(path.join(jestFolder, 'package.json'), '{}');
-  return npm(jestFolder, ['install', tools.jestPackage, '--prefer-offline', '--no-audit', '--ignore-scripts']);
+  return npm(jestFolder, [
+    'install',
+    tools.jestPackage,
+    '--prefer-offline',
+    '--no-audit',
+    '--ignore-scripts',
+  ]);
 }
 
 async function packAll() {
@@ -224,7 +230,9 @@ async function runExamplesAsTypeScript() {
 async function checkTools() {
   const startMs = performance.now();
   const node10 = { module: 'commonjs', moduleResolution: 'node10', noEmit: true };
-  const compiled = attempt('all packages', 'node10', () => compile(scratch, tools.writeImports(examples), node10));
+  const compiled = attempt('all packages', 'node10', () =>
+    compile(scratch, tools.writeImports(examples), node10),
+  );
   await jestInstalled;
   await attempt('README examples', 'Jest', () => tools.runWithJest(jestFolder, examples));
   await compiled;
@@ -235,7 +243,8 @@ async function checkTools() {
       const { name } = example.manifest;
       await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
       await attempt(name, 'esbuild', () => tools.runWithEsbuild(example));
-      for (const runtime of runtimes) await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
+      for (const runtime of runtimes.filter((each) => tools.supports(each, name)))
+        await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
     }
   };
   await Promise.all([work(), work()]);

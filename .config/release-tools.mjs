@@ -19,6 +19,11 @@ export function otherRuntimes() {
   return spawnSync('bun', ['--version']).status === 0 ? ['bun', ...given] : given;
 }
 
+/** The HTTP server of Bun does not expose its connections, which the etcd API needs. */
+export function supports(runtime, name) {
+  return path.basename(runtime) !== 'bun' || name !== '@synod/etcd-server';
+}
+
 /** Runs a file in the example's folder, and compares what it prints. */
 export async function runWith(runtime, file, { consumer, expected }) {
   const { stdout } = await run(runtime, [file], { cwd: consumer, timeout: 60_000 });
@@ -75,7 +80,11 @@ export async function checkTreeShaking({ consumer, manifest }) {
   };
   const files = Object.values(manifest.exports).flatMap((target) => target.default ?? []);
   const kept = await bundle(files.map((file) => `import '${file}';`).join(''), folder, [ownFiles]);
-  assert.equal(kept.replace(/import[^"]*"[^"]*";/g, '').trim(), '', 'this code runs when the package is imported');
+  assert.equal(
+    kept.replace(/import[^"]*"[^"]*";/g, '').trim(),
+    '',
+    'this code runs when the package is imported',
+  );
   if (manifest.name !== '@synod/integrity') return;
   const { length } = gzipSync(await bundle("export { crc32c } from '@synod/integrity';", consumer));
   assert.ok(length < 4000, `crc32c takes ${length} bytes gzipped: it must take less than 4000`);

@@ -247,7 +247,8 @@ function checkWorkspace({ name, directory, manifest }) {
     if (entry === './package.json') continue;
     const order = Object.keys(target).join(' ');
     const conditions = '@synod/source types module-sync require default';
-    if (order !== conditions) report(file, 1, `exports "${entry}" must have the conditions ${conditions}, in this order`);
+    if (order !== conditions)
+      report(file, 1, `exports "${entry}" must have the conditions ${conditions}, in this order`);
     // TypeScript with moduleResolution node10 does not read `exports`.
     const types = entry === '.' ? manifest.types : manifest.typesVersions?.['*'][entry.slice(2)]?.[0];
     if (types !== target.types) report(file, 1, `"types" or "typesVersions" must name ${target.types}`);

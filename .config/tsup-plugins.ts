@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Options } from 'tsup';
-import type { Expression } from 'typescript';
+import type { BindingName, Expression } from 'typescript';
 
 type Plugin = NonNullable<Options['plugins']>[number];
 
@@ -21,11 +21,18 @@ export const pureInitializers: Plugin = {
   renderChunk(code, { path }) {
     if (isProgram(code)) return undefined;
     const { statements } = ts.createSourceFile(path, code, ts.ScriptTarget.ES2022, true);
-    const variables = statements.filter(ts.isVariableStatement).flatMap((each) => each.declarationList.declarations);
+    const variables = statements
+      .filter(ts.isVariableStatement)
+      .flatMap((each) => each.declarationList.declarations);
     let marked = '';
     let copied = 0;
     for (const { name, initializer } of variables) {
       if (initializer === undefined || isPlainlyPure(initializer)) continue;
+      if (!ts.isIdentifier(name)) {
+        marked += code.slice(copied, name.getStart()) + withoutPattern(name, initializer);
+        copied = initializer.end;
+        continue;
+      }
       // A class gets its name from the property, as it did from the variable.
       const value = ts.isClassExpression(initializer)
         ? `({ ${name.getText()}: ${initializer.getText()} }).${name.getText()}`
@@ -47,11 +54,27 @@ export const commonJsCopies: Plugin = {
     for (const { name } of writtenFiles.filter((file) => file.name.endsWith('.js'))) {
       const code = readFileSync(name, 'utf8');
       if (isProgram(code)) continue;
-      const copy = esbuild.transformSync(code, { format: 'cjs', supported: { 'dynamic-import': false } }).code;
+      const copy = esbuild.transformSync(code, {
+        format: 'cjs',
+        supported: { 'dynamic-import': false },
+      }).code;
       writeFileSync(name.replace(/js$/, 'cjs'), copy.replace(/(require\("\.[^"]+)\.js"/g, '$1.cjs"'));
     }
   },
 };
+
+/** Destructuring can call getters and iterators, so it moves into a marked function too. */
+function withoutPattern(pattern: BindingName, value: Expression): string {
+  const namesIn = (name: BindingName): string[] =>
+    ts.isIdentifier(name)
+      ? [name.text]
+      : name.elements.flatMap((each) => ('name' in each ? namesIn(each.name) : []));
+  const names = namesIn(pattern);
+  const all = `${names[0]}$all`;
+  const body = `const ${pattern.getText()} = ${value.getText()}; return { ${names} };`;
+  const parts = names.map((name) => `${name} = /* @__PURE__ */ (() => ${all}.${name})()`);
+  return `${all} = /* @__PURE__ */ (() => { ${body} })(), ${parts.join(', ')}`;
+}
 
 function isProgram(code: string): boolean {
   return code.startsWith('#!');

@@ -1,6 +1,8 @@
 /** Transport for Node.js, based on the package `ws`. */
+
 import { InvalidArgumentError } from '@synod/core';
 import { WebSocket } from 'ws';
+import { adaptBunSocket, isBun } from './connection/bun-socket.js';
 import { parseTokens, TokenProof } from './handshake/token-proof.js';
 import { TlsIdentity } from './handshake/transport-tls.js';
 import { Listener } from './listener/listener.js';
@@ -26,6 +28,10 @@ import { SocketTransport } from './websocket-transport.js';
  */
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
   const settings = parseOptions(options);
+  if (isBun && options.tls !== undefined)
+    throw new InvalidArgumentError(
+      'tls is given, but on Bun the transport cannot verify the certificates of peers: use Node.js, or a token and a proxy that ends TLS',
+    );
   const tls = options.tls === undefined ? undefined : new TlsIdentity(options.tls, settings.id);
   if (tls?.mutual === true && settings.listen.server !== undefined)
     throw new InvalidArgumentError(
@@ -35,13 +41,15 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
   return new SocketTransport(settings, options.peers, {
     afterTurn: setImmediate,
     requiresTls: tls !== undefined,
-    dial: (address, peer, onWrongCertificate) =>
-      new WebSocket(address, {
+    dial: (address, peer, onWrongCertificate) => {
+      const socket = new WebSocket(address, {
         ...socketOptions(settings.limits),
         ...(tls === undefined
           ? {}
           : { createConnection: () => tls.connect(address, peer, onWrongCertificate) }),
-      }),
+      });
+      return isBun ? adaptBunSocket(socket) : socket;
+    },
     createListener: (pendingHandshakes, owner) => new Listener(settings, pendingHandshakes, owner, tls),
     ...(keys === undefined ? {} : { authenticate: () => new TokenProof(keys) }),
     ...(tls === undefined

@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
+import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
@@ -143,6 +144,11 @@ function divertHttp2(server: http.Server, undecided: Set<Socket>, onHttp2: (sock
   const event = server instanceof tls.Server ? 'secureConnection' : 'connection';
   if (event === 'secureConnection') Object.assign(server, { ALPNProtocols });
   const serveHttp1 = Reflect.get(http, '_connectionListener') as (this: http.Server, socket: Socket) => void;
+  if (serveHttp1 === undefined)
+    throw new SynodError({
+      code: 'UNSUPPORTED',
+      message: 'the etcd API needs Node.js: the HTTP server of this runtime does not expose its connections',
+    });
   server.off(event, serveHttp1).on(event, (socket: Socket) => {
     if (socket.destroyed) return;
     if (socket instanceof tls.TLSSocket && socket.alpnProtocol === 'h2') return onHttp2(socket);

@@ -13,7 +13,8 @@ import {
 import { mountAt } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
-import { type Offer, ServedClient, type ServedNode, type View } from './served-client.js';
+import { type Offer, ServedClient, type View } from './served-client.js';
+import type { ServedNode } from './served-node.js';
 
 /** What a node offers to clients. */
 export interface ServeOptions<Commands, Views> {
@@ -147,7 +148,12 @@ export class ClientServer {
         reject(new InvalidArgumentError(`serve.port is ${port}, which cannot be used: ${message}`)),
       );
     });
-    this.#stopListening = () => new Promise((resolve) => void server.close(resolve));
+    this.#stopListening = () =>
+      new Promise((resolve) => {
+        server.close(resolve);
+        // Bun never reports the end of a server that has closed a WebSocket.
+        if ('bun' in process.versions) resolve(undefined);
+      });
   }
 
   #mount(server: Server, path: string | undefined): void {

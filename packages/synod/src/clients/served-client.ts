@@ -1,4 +1,5 @@
 /** The connection of one client, as its node sees it: answers its calls and reads, and serves its watches. */
+
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { isSynodError, SynodError } from '@synod/core';
@@ -7,10 +8,7 @@ import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
 import { pageOf } from '../machine/event-log.js';
 import { checkDecodedSize } from '../machine/input-size.js';
-import type { Machine } from '../machine/machine.js';
 import { validateInput } from '../machine/validate-input.js';
-import type { OpenCalls } from '../node/open-calls.js';
-import type { Reads } from '../node/reads.js';
 import { parseKey, parsePosition, parseTimeout } from '../options.js';
 import { encode } from '../state/codec.js';
 import { checkExtensions } from './check-extensions.js';
@@ -24,13 +22,7 @@ import {
   type ServerMessage,
   type WatchMessage,
 } from './client-messages.js';
-
-/** The parts of a node that serve clients. */
-export interface ServedNode {
-  readonly machine: Machine<unknown, unknown>;
-  readonly calls: OpenCalls;
-  readonly reads: Reads;
-}
+import type { ServedNode } from './served-node.js';
 
 /** A view of the machine. */
 export type View = (state: never, input: unknown) => unknown;

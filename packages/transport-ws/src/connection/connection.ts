@@ -318,7 +318,7 @@ export class Connection implements ExchangeLink {
     if (theirs !== undefined)
       this.#outbox.limitFrames(Math.max(theirs.frameBytesMax, handshakeFrameBytesMax));
     this.#heartbeat = new Heartbeat(clock, heartbeatMs, theirs?.heartbeatMs ?? heartbeatMs, {
-      bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes,
+      bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes + (this.#socket.controlFrames ?? 0),
       // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
       // alive.
       beat: () => {
@@ -494,9 +494,11 @@ type CloseMode = keyof typeof closeCode | 'cut';
  *
  * @param code - The close code.
  */
-function describeClose(code: number, reason: Uint8Array): string {
+function describeClose(code: number, reason: Uint8Array | string): string {
   if (code === abnormalCloseCode) return 'the connection broke';
-  return `the peer closed the connection (${code}${reason.length > 0 ? `: ${printable(new TextDecoder().decode(reason))}` : ''})`;
+  // Bun replaces `ws` with its own implementation, which passes a string.
+  const text = typeof reason === 'string' ? reason : new TextDecoder().decode(reason);
+  return `the peer closed the connection (${code}${text.length > 0 ? `: ${printable(text)}` : ''})`;
 }
 
 /**

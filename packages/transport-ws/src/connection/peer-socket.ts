@@ -28,6 +28,8 @@ export interface PeerSocketEvents {
 export interface PeerSocket {
   /** Number of buffered bytes that the operating system has not accepted yet. */
   readonly bufferedAmount: number;
+  /** Number of pings and pongs received, from a socket that does not expose its TCP connection. */
+  readonly controlFrames?: number;
   /** The state: {@link OPEN}, {@link CONNECTING} or another one. */
   readonly readyState: number;
   /** Value of `readyState` for an open socket. */

@@ -3,6 +3,7 @@
  * WebSocket, or under a path of the application's server. Other requests get status 426, unless the user's code answers
  * them. Requests from web pages are refused, so that a web site cannot access a node on a visitor's machine.
  */
+
 import {
   createServer,
   type IncomingMessage,
@@ -15,6 +16,7 @@ import { type Socket, Server as TcpServer } from 'node:net';
 import { TLSSocket, Server as TlsServer } from 'node:tls';
 import { type NodeId, SynodError } from '@synod/core';
 import { WebSocketServer } from 'ws';
+import { adaptBunSocket, isBun } from '../connection/bun-socket.js';
 import type { ListenerOwner, TransportListener } from '../connection/peer-socket.js';
 import type { RejectReason } from '../events.js';
 import type { TlsIdentity } from '../handshake/transport-tls.js';
@@ -137,7 +139,8 @@ export class Listener implements TransportListener {
     const servers = this.#settings.listen.server === undefined ? [this.#server, ...this.#additional] : [];
     const closed = servers.map((server) => new Promise((resolve) => server.close(resolve)));
     this.#pendingHandshakes.clear();
-    await Promise.all(closed);
+    // Bun never reports the end of a server that has closed a WebSocket.
+    if (!isBun) await Promise.all(closed);
   }
 
   #ownServer(): Server {
@@ -221,7 +224,8 @@ export class Listener implements TransportListener {
     const named = this.#namedBy(tcp);
     const remote = remoteOf(tcp);
     this.#upgrader.handleUpgrade(request, tcp, head, (socket) => {
-      this.#owner.onSocket(socket, tcp, remote, named);
+      if (isBun) this.#owner.onSocket(adaptBunSocket(socket), undefined, remote, named);
+      else this.#owner.onSocket(socket, tcp, remote, named);
     });
   }
 
