@@ -299,6 +299,16 @@ it('the large inputs and slow validations of one client do not hold up another',
   await numbersClient().commands.append(1);
 });
 
+it('a client cannot fill the memory with watches that differ in their inputs', async () => {
+  await using node = await openNode();
+  await node.commands.set({ name: 'x'.repeat(1e6), on: true });
+  const [greedy, other] = [connectTo(port), connectTo(port)];
+  const watch = (client: typeof greedy, input: number) => client.watch('flags', { input } as never).next();
+  const watches = await Promise.allSettled(Array.from({ length: 25 }, (_, input) => watch(greedy, input)));
+  expect(watches.at(-1)).toMatchObject({ reason: { code: 'OVERLOADED' } });
+  expect((await watch(other, -1)).done).toBe(false);
+});
+
 it('a page with large cookies connects', async () => {
   await using _node = await openNumbers();
   await once(new WebSocket(`ws://127.0.0.1:${port}`, { headers: { cookie: 'a'.repeat(100_000) } }), 'open');

@@ -56,9 +56,11 @@ export interface ServeOptions<Commands, Views> {
 const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum size of the headers of a request in bytes. Browsers send all cookies of a site, which can exceed Node's 16 KiB. */
 const headerBytesMax = 256 * 1024;
-/** Memory for the inputs of all clients' open requests, and what each client can always use. In bytes. */
+/** Memory for the inputs of all clients' open requests, and for their watches, in bytes. */
 const inputBytesMax = 64 * 1024 * 1024;
-const inputShareBytesMin = 16 * 1024;
+const watchBytesMax = 128 * 1024 * 1024;
+/** What each client can always use of either. */
+const shareBytesMin = 16 * 1024;
 /**
  * Limit for the total size of unsent responses to all clients, in bytes. When it is exceeded, the client with the
  * largest backlog is disconnected.
@@ -90,7 +92,8 @@ export class ClientServer {
       node,
       commands: pick(node.machine.commands, options.commands ?? [], 'serve.commands'),
       views: pick<View>(node.machine.views, options.views ?? [], 'serve.views'),
-      inputs: new ClientShares(inputBytesMax, inputShareBytesMin),
+      inputs: new ClientShares(inputBytesMax, shareBytesMin),
+      watches: new ClientShares(watchBytesMax, shareBytesMin),
     };
     this.#upgrades = new WebSocketServer({
       noServer: true,

@@ -34,6 +34,8 @@ export interface Offer {
   readonly views: ReadonlyMap<string, View>;
   /** Memory for the inputs of open requests. */
   readonly inputs: ClientShares<ServedClient>;
+  /** Memory for the watches that have an input or a position. */
+  readonly watches: ClientShares<ServedClient>;
 }
 
 /** Maximum number of open calls, reads and subscriptions of one client. */
@@ -56,6 +58,8 @@ export class ServedClient {
   readonly #calls = new Turns();
   /** Views are read one after the other, so that other clients get their turns. */
   readonly #reads = new Turns();
+  /** So are the first values of watches, so that each is counted before the next is made. */
+  readonly #watchStarts = new Turns();
   readonly #pace = { readyMs: 0 };
   /** The token of the first call. A connection cannot get further shares of memory by changing it. */
   #token: string | undefined;
@@ -182,10 +186,26 @@ export class ServedClient {
     const select = (state: never) =>
       from === undefined ? view?.(state, input) : pageOf(view?.(state, input), from);
     const id = Buffer.from(encode([name, input, from])).toString('latin1');
-    // The next value is read only after this one was written to the network, so a slow client skips values.
-    for await (const value of reads.watchView(id, select, this.#pace, signal)) {
-      await this.#send([number, 'value', value]);
-      if (from !== undefined && Array.isArray(value) && value.length > 0) return;
+    const values = reads.watchView(id, select, this.#pace, signal);
+    // All clients share one query of a view without an input. Of the others, a client can create any number.
+    const isShared = input === undefined && from === undefined;
+    const { watches } = this.#offer;
+    let heldBytes = 0;
+    try {
+      let next = await (isShared ? values.next() : this.#watchStarts.take(() => values.next()));
+      // The next value is read only after this one was written to the network, so a slow client skips values.
+      for (; next.done !== true; next = await values.next()) {
+        const { value } = next.value;
+        const bytes = isShared ? 0 : next.value.bytes;
+        if (bytes > heldBytes && !watches.fits(this, bytes)) throw overloaded;
+        watches.add(this, bytes - heldBytes);
+        heldBytes = bytes;
+        await this.#send([number, 'value', value]);
+        if (from !== undefined && Array.isArray(value) && value.length > 0) return;
+      }
+    } finally {
+      watches.add(this, -heldBytes);
+      await values.return(undefined);
     }
   }
 
@@ -243,7 +263,7 @@ async function validInput(
 
 const overloaded = new SynodError({
   code: 'OVERLOADED',
-  message: `this client has ${openMax} open requests, or their inputs exceed its share of the node's memory: wait until some are answered`,
+  message: `this client has ${openMax} open requests, or they exceed its share of the node's memory: wait for answers, or end watches`,
   retryable: true,
 });
 

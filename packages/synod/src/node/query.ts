@@ -24,6 +24,9 @@ const pauseFactor = 4;
 /** Pauses begin when they add up to this many milliseconds, so that a cheap query reports each change at once. */
 const burstMs = 20;
 
+/** Memory for each container that a query has read, in bytes. */
+const containerBytes = 128;
+
 /** A function of the state, with its latest result. */
 export class Query {
   readonly select: (state: never) => unknown;
@@ -33,6 +36,8 @@ export class Query {
   readonly reads = new Map<Container, Set<Key> | 'all'>();
   /** Duration of the last run, in milliseconds. */
   costMs = 0;
+  /** Approximate memory for the result of the last run, its encoding and what it has read, in bytes. */
+  bytes = 0;
   /** Number of watches that use the query. */
   watches = 0;
   /** Functions that are called when the result is outdated. */
@@ -69,6 +74,7 @@ export class Queries {
     const startMs = this.#clock.now();
     const value = this.#state.read(query.select, (container, key) => this.#read(query, container, key));
     query.selected = { value, bytes: encode(value) };
+    query.bytes = 2 * query.selected.bytes.length + containerBytes * query.reads.size;
     this.#current.add(query);
     const nowMs = this.#clock.now();
     // The shorter of two runs counts, so that a garbage collection does not delay the next value.

@@ -89,17 +89,19 @@ export class Reads {
    *
    * @param id - Identifies the view and its input.
    * @param pace - Shared by all watches of the client.
+   * @returns Each value, with the approximate memory that its query holds, in bytes.
    */
   async *watchView(
     id: string,
     select: (state: never) => unknown,
     pace: Pace,
     signal: AbortSignal,
-  ): AsyncGenerator<unknown, undefined> {
+  ): AsyncGenerator<{ readonly value: unknown; readonly bytes: number }, undefined> {
     const query = this.#views.get(id) ?? new Query(select);
     this.#views.set(id, query);
     try {
-      yield* this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, pace);
+      for await (const value of this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, pace))
+        yield { value, bytes: query.bytes };
     } finally {
       if (query.watches === 0) this.#views.delete(id);
     }
@@ -147,7 +149,7 @@ export class Reads {
     let last: Uint8Array | undefined;
     query.watches++;
     try {
-      while (!this.#isClosed && signal?.aborted !== true) {
+      while (!this.#isOver(signal)) {
         const selected = await this.#check(run, last === undefined ? undefined : staleMs, signal);
         if (selected === undefined) continue;
         const checkMs = this.#clock.now() + staleMs / checksPerStaleMs;
@@ -159,7 +161,9 @@ export class Reads {
           yield selected.value;
         }
         if (query.selected === selected) await this.#sleep(checkMs, signal, query);
-        await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
+        // Another watch with the same pace may have run meanwhile, which extends the pause.
+        do await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
+        while (Math.min(checkMs, pace.readyMs) >= this.#clock.now() + 1 && !this.#isOver(signal));
       }
       if (this.#failure !== undefined) throw this.#failure;
     } finally {
@@ -181,7 +185,7 @@ export class Reads {
     const isLimited = staleMs !== undefined && Number.isFinite(staleMs);
     const timeoutMs = isLimited ? staleMs - 2 * periodMs : callTimeoutMs;
     const outcome = await this.#read(run, periodMs, timeoutMs, signal).catch((cause: unknown) => {
-      if (this.#isClosed || signal?.aborted === true) return undefined;
+      if (this.#isOver(signal)) return undefined;
       if (!isSynodError(cause) || cause.code !== 'TIMED_OUT') throw cause;
       if (isLimited) throw new StaleError(staleMs, this.#running().replica.status().explanation, cause);
       return undefined;
@@ -189,12 +193,16 @@ export class Reads {
     return outcome?.();
   }
 
+  #isOver(signal: AbortSignal | undefined): boolean {
+    return this.#isClosed || signal?.aborted === true;
+  }
+
   /** Waits until a time, or until a query is outdated. Closing the node and aborting the signal also end the wait. */
   async #sleep(endMs: number, signal: AbortSignal | undefined, query?: Query): Promise<void> {
     const delayMs = endMs - this.#clock.now();
     // Without a delay, still wait for the end of the turn, so that all its changes count as one.
     if (delayMs < 1 && query === undefined) return await new Promise((resolve) => this.#defer(resolve));
-    if (this.#isClosed || signal?.aborted === true) return;
+    if (this.#isOver(signal)) return;
     await new Promise<void>((resolve) => {
       const wake = () => {
         stop?.();
