@@ -186,6 +186,8 @@ export class ClusterNode<Result> {
   submit(command: Uint8Array, { freesSpace = false }: SubmitOptions = {}): Promise<LogIndex> {
     const outcome = this.#inWindow(command, (bytes) => {
       const { leader } = this;
+      // The caller would take the result from the wrong state.
+      if (this.replica.divergence !== undefined) return Promise.reject(this.replica.divergence);
       if (leader === this.id) return this.#propose(bytes, freesSpace);
       if (leader === undefined) return Promise.reject(this.#noLeader());
       const method = freesSpace ? methods.submitFreeing : methods.submit;
@@ -327,6 +329,7 @@ export class ClusterNode<Result> {
   }
 
   async #propose(command: Uint8Array, freesSpace: boolean): Promise<LogIndex> {
+    if (this.replica.divergence !== undefined) throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.replica.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.replica.leader);
     const { prepare } = this.#parts.options;
     return (await this.replica.propose(prepare?.(command) ?? command, { freesSpace })).index;
@@ -344,7 +347,12 @@ export class ClusterNode<Result> {
     else if (event.type === 'membershipChanged')
       this.#parts.addresses.setMembership(event.membership, event.index);
     // Deferred, because the replica reports events in the middle of a step.
-    else if (event.type === 'leaderChanged') void Promise.resolve().then(() => this.#leaderChanged());
+    else if (event.type === 'leaderChanged' || this.#changesDivergence(event))
+      void Promise.resolve().then(() => this.#leaderChanged());
+  }
+
+  #changesDivergence(event: NodeEvent['event']): boolean {
+    return event.type === 'stateRepaired' || (event.type === 'stateDiverged' && event.differing.includes(this.id));
   }
 
   #leaderChanged(): void {
@@ -358,7 +366,7 @@ export class ClusterNode<Result> {
 
   #restartTask(task: (signal: AbortSignal) => void): void {
     this.#tasks.get(task)?.abort();
-    const run = this.leader === this.id ? new AbortController() : undefined;
+    const run = this.leader === this.id && this.replica.divergence === undefined ? new AbortController() : undefined;
     this.#tasks.set(task, run);
     if (run !== undefined) task(run.signal);
   }

@@ -142,6 +142,7 @@ export class PeerCalls {
       admit: (hello) => handler.admit(hello),
       onPeerUp: (peer) => handler.onPeerUp(peer),
       onRefused: (peer, refusal) => handler.onRefused(peer, refusal),
+      incarnationOf: (peer) => handler.incarnationOf?.(peer),
       onPeerDown: (peer, reason) => {
         this.#fail(({ to }) => (to === peer ? `the connection to ${peer} was lost: ${reason}` : undefined));
         handler.onPeerDown(peer, reason);

@@ -79,11 +79,7 @@ export function describeWaiting(
   for (const { peer, refusal } of host.admission.refusedBy)
     problemByPeer.set(peer, `it refused this node (${refusal.code}): ${refusal.reason}`);
   for (const { peer, refusal } of host.mismatches) problemByPeer.set(peer, refusal.reason);
-  const remedy =
-    replica.engine.kind === 'raft'
-      ? '. Use "synod resync --endpoint URL-OF-THIS-NODE"'
-      : `. To replace it, start a node NEW with --join and run "synod member replace ${host.id} NEW"`;
-  if (replica.diverged) return `${replica.explanation}${remedy}`;
+  if (replica.diverged) return replica.explanation;
   if (isRemoved) {
     return (
       `${host.id} is not a member of the cluster, because it was removed. Stop it, or add ` +

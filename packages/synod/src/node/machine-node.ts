@@ -199,8 +199,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #lead({ replica, platform }: ClusterNode<unknown>, signal: AbortSignal): void {
-    // A node whose state has diverged can still be elected, but as leader it would block the cluster.
-    if (this.#isClosed) return void replica.close().catch(() => undefined);
+    if (this.#isClosed) return;
     const tasks = new LeaderTasks({ ...this.#parts, clock: platform.clock }, replica, this.#machine);
     this.#tasks = tasks;
     signal.addEventListener('abort', () => {
@@ -210,7 +209,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #followEvents({ event }: NodeEvent): void {
-    // Stop answering calls, because a diverged state could give wrong results. The replica does not stop by itself.
+    // Until its state is compared after a restart, a diverged node lets calls wait. The node keeps voting.
     if (event.type === 'stateDiverged' && event.differing.includes(this.id)) this.#fail(diverged(this.id));
     // Deferred, because the replica is still processing the event.
     else if (event.type === 'leaderChanged')
