@@ -329,7 +329,8 @@ export class ClusterNode<Result> {
   }
 
   async #propose(command: Uint8Array, freesSpace: boolean): Promise<LogIndex> {
-    if (this.replica.divergence !== undefined) throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
+    if (this.replica.divergence !== undefined)
+      throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.replica.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.replica.leader);
     const { prepare } = this.#parts.options;
     return (await this.replica.propose(prepare?.(command) ?? command, { freesSpace })).index;
@@ -352,7 +353,9 @@ export class ClusterNode<Result> {
   }
 
   #changesDivergence(event: NodeEvent['event']): boolean {
-    return event.type === 'stateRepaired' || (event.type === 'stateDiverged' && event.differing.includes(this.id));
+    return (
+      event.type === 'stateRepaired' || (event.type === 'stateDiverged' && event.differing.includes(this.id))
+    );
   }
 
   #leaderChanged(): void {
@@ -366,7 +369,8 @@ export class ClusterNode<Result> {
 
   #restartTask(task: (signal: AbortSignal) => void): void {
     this.#tasks.get(task)?.abort();
-    const run = this.leader === this.id && this.replica.divergence === undefined ? new AbortController() : undefined;
+    const run =
+      this.leader === this.id && this.replica.divergence === undefined ? new AbortController() : undefined;
     this.#tasks.set(task, run);
     if (run !== undefined) task(run.signal);
   }

@@ -1,9 +1,7 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
-import { type Clock, isSynodError } from '@synod/core';
-import { AbortedError, OverloadedError, TimedOutError } from '@synod/replica';
+import { type Clock, isSynodError, type SynodError } from '@synod/core';
+import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '@synod/replica';
 
-/** Errors that are marked as retryable, but do not pass within the time of a request, or that a retry would worsen. */
-const lastingCodes: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'STATE_DIVERGED']);
 const delayMsMax = 40;
 /** Maximum number of requests that wait for their next attempt. */
 const waitingMax = 16_384;
@@ -34,12 +32,7 @@ export class Retries {
       try {
         return await attempt(Math.max(1, Math.ceil(leftMs)));
       } catch (error) {
-        if (
-          !isSynodError(error) ||
-          error.effect !== 'none' ||
-          !error.retryable ||
-          lastingCodes.has(error.code)
-        )
+        if (!isSynodError(error) || error.effect !== 'none' || !error.retryable || isLasting(error))
           throw error;
         if (this.#waiting.size >= waitingMax)
           throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
@@ -70,4 +63,10 @@ export class Retries {
   wake(): void {
     for (const end of this.#waiting) end();
   }
+}
+
+/** Returns whether a retryable error does not pass within the time of a request, or would be worsened by a retry. */
+function isLasting(error: SynodError): boolean {
+  if (error instanceof StateDivergedError) return !error.awaitsComparison;
+  return ['OVERLOADED', 'STORAGE_FULL', 'STATE_DIVERGED'].includes(error.code);
 }

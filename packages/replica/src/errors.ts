@@ -235,12 +235,14 @@ export class ReplicaFailedError extends SynodError {
 export class StateDivergedError extends SynodError {
   /** Index at which the states were compared. */
   readonly index: LogIndex;
+  /** Whether the state is about to be compared again, as after a restart. The refusal may then end within a second. */
+  readonly awaitsComparison: boolean;
 
   /**
    * @param index - Index at which the states were compared.
    * @param engine - Engine of the group. The recommended remedy depends on it.
    */
-  constructor(id: NodeId, index: LogIndex, engine: EngineKind) {
+  constructor(id: NodeId, index: LogIndex, engine: EngineKind, awaitsComparison = false) {
     const resync = 'run "synod resync" for it (requestSnapshot() of its replica), or ';
     super({
       code: 'STATE_DIVERGED',
@@ -251,6 +253,7 @@ export class StateDivergedError extends SynodError {
       retryable: true,
     });
     this.index = index;
+    this.awaitsComparison = awaitsComparison;
   }
 }
 

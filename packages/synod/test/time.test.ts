@@ -36,6 +36,20 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(await follower?.read(isHeld)).toBe(false);
   });
 
+  it('on full disks, only the commands that delete data are accepted', async () => {
+    const list = machine({
+      initial: { items: [1, 2] },
+      commands: { add: (state) => state.items.push(3), remove: (state) => state.items.pop() },
+      freeingCommands: ['remove'],
+    });
+    const { start, pass, space } = manualCluster(engine, ['n1']);
+    space.isFull = true;
+    const node = await start('n1', list);
+    const answers = Promise.allSettled([node.commands.add(), node.commands.remove()]);
+    await pass(1000);
+    expect(await answers).toMatchObject([{ reason: { code: 'STORAGE_FULL' } }, { value: 2 }]);
+  });
+
   it.each([
     ['handler', 0, 2],
     ['initial state', 1, 1],
@@ -65,5 +79,17 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
       pass(5000),
     ]);
     expect(await right.commands.add()).toBe(2);
+
+    await wrong.stop();
+    const restarted = await start('n3', counter(unused, step));
+    const answers = Promise.allSettled([restarted.read(({ total }) => total), restarted.commands.add()]);
+    await pass(1500);
+    expect(await answers).toMatchObject(
+      [1, 2].map(() => ({ reason: { code: 'STATE_DIVERGED', effect: 'none' } })),
+    );
+    await restarted.stop();
+    const total = (await start('n3', counter(0, 1))).read((state) => state.total);
+    await pass(1500);
+    expect(await total).toBe(2);
   });
 });

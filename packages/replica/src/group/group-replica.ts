@@ -565,7 +565,14 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
 
   /** Stops answering, leading, and taking and sending snapshots. Resolves when this is recorded. */
   #diverge(index: LogIndex): Promise<void> {
-    this.#diverged ??= new StateDivergedError(this.id, index, this.#parts.engine.kind);
+    const { engine, digest } = this.#parts;
+    const awaitsComparison = this.#check.needsResult && digest !== undefined;
+    this.#diverged = new StateDivergedError(
+      this.id,
+      this.#diverged?.index ?? index,
+      engine.kind,
+      awaitsComparison,
+    );
     this.#check.isDiverged = true;
     this.#reads.endAll(this.#diverged);
     // Their results would come from the wrong state.

@@ -1,6 +1,14 @@
 /** Defines state machines whose handlers are plain functions. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import {
+  describeValue,
+  parseArray,
+  parseChoice,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseObject,
+} from '@synod/core/internal';
 
 /** A result that a handler can return: any plain data, but no promise. */
 export type Result =
@@ -119,6 +127,8 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;
   /** Validators of inputs. They run on the node that receives the call, before the command is sent. */
   readonly schemas?: CommandSchemas<NoInfer<Commands>>;
+  /** Names of the commands that delete data. They are accepted even on a full disk, which they can thereby free. */
+  readonly freeingCommands?: readonly string[];
   /**
    * Named queries that web pages and other clients can read and watch. Each takes the state and, if it wants, an input.
    * See the option `serve` of `open`.
@@ -158,6 +168,8 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly timers: Readonly<Record<string, unknown>>;
   /** Validators of inputs. */
   readonly schemas: Readonly<Record<string, unknown>>;
+  /** Names of the commands that are accepted on a full disk. */
+  readonly freeingCommands: readonly string[];
   /** Queries that clients can read and watch. */
   readonly views: Views;
   /** Validators of the inputs of views. */
@@ -231,7 +243,7 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
   definition: MachineDefinition<State, Timers, Commands, Old, Views>,
 ): Machine<State, Commands, Views> {
   const { initial, commands, timers = {}, schemas = {} } = parseKnown(definition, 'the definition', parts);
-  const { previous, migrate, viewSchemas = {}, log = printLine } = definition;
+  const { previous, migrate, viewSchemas = {}, freeingCommands = [], log = printLine } = definition;
   parseFunction(log, 'log');
   if (previous !== undefined) parseMachine(previous, 'previous');
   const views = definition.views ?? ({} as Views & object);
@@ -249,6 +261,8 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     parseFunction(handler, `the timer ${name}`);
   for (const [name, view] of Object.entries(parseObject(views, 'views')))
     parseFunction(view, `the view ${name}`);
+  for (const name of parseArray(freeingCommands, 'freeingCommands'))
+    parseChoice(name, 'an element of freeingCommands', Object.keys(commands));
   parseSchemas(schemas, 'schemas', commands);
   parseSchemas(viewSchemas, 'viewSchemas', views);
   return {
@@ -256,6 +270,7 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     commands,
     timers: { ...timers },
     schemas: { ...schemas },
+    freeingCommands: [...freeingCommands],
     views,
     viewSchemas: { ...viewSchemas },
     version,
@@ -270,6 +285,7 @@ const parts = [
   'commands',
   'timers',
   'schemas',
+  'freeingCommands',
   'views',
   'viewSchemas',
   'version',

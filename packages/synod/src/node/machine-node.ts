@@ -68,7 +68,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       clock,
       token: Array.from({ length: 4 }, () => random.uint32().toString(16)).join('-'),
       version: parts.machine.version,
-      send: (attempt, request) => this.#send(attempt, request),
+      freeingCommands: parts.machine.freeingCommands,
+      send: (attempt, request, freesSpace) => this.#send(attempt, request, freesSpace),
       explain: () => this.#explain(),
     });
     this.commands = this.#callsOf(parts.machine);
@@ -181,11 +182,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /** Sends a request to the leader, which can be this node. */
-  #send(attempt: number, request: Uint8Array): NodeId | undefined {
+  #send(attempt: number, request: Uint8Array, freesSpace: boolean): NodeId | undefined {
     const { leader } = this;
     if (leader === undefined) return undefined;
     this.#opened()
-      .submit(request)
+      .submit(request, { freesSpace })
       .catch((error: unknown) => {
         if (isSynodError(error)) this.#calls.refused(attempt, error);
         else throw error;

@@ -24,11 +24,13 @@ export interface CallParts {
   readonly token: string;
   /** Newest version of the machine that this node has. */
   readonly version: number;
+  /** Names of the commands that are accepted on a full disk. */
+  readonly freeingCommands?: readonly string[];
   /**
    * Sends a request to the leader. The attempt number is used to match a refusal to the request. Returns the node to
    * which the request was sent, or `undefined` if there is no leader or no connection.
    */
-  send(attempt: number, request: Uint8Array): NodeId | undefined;
+  send(attempt: number, request: Uint8Array, freesSpace: boolean): NodeId | undefined;
   /** Explains what the cluster is waiting for. */
   explain(): string;
 }
@@ -51,6 +53,8 @@ interface OpenCall {
 /** Calls that were sent together. */
 interface Batch {
   readonly numbers: readonly number[];
+  /** Whether all of its commands are accepted on a full disk. */
+  readonly freesSpace: boolean;
   /** Number of calls in the batch that have no answer yet. */
   open: number;
 }
@@ -164,6 +168,8 @@ export class OpenCalls {
       if (call === undefined) continue;
       if (call.attempts.at(-1) === attempt) this.#isStalled = true;
       if (error.effect === 'none') call.attempts = call.attempts.filter((each) => each !== attempt);
+      // A deletion that was refused only because of other commands in its batch is sent again without them.
+      if (error.code === 'STORAGE_FULL' && !batch?.freesSpace && this.#frees(call.command)) continue;
       if (finalCodes.includes(error.code) && call.attempts.length === 0) this.#take(number)?.reject(error);
     }
   }
@@ -302,14 +308,19 @@ export class OpenCalls {
     const attempt = ++this.#attempts;
     const numbers = calls.map(({ number }) => number);
     // Record the batch before sending it, so that even an immediate refusal can be matched to the batch.
-    this.#batches.set(attempt, { numbers, open: numbers.length });
+    const freesSpace = calls.every((call) => this.#frees(call));
+    this.#batches.set(attempt, { numbers, freesSpace, open: numbers.length });
     for (const number of numbers) {
       const call = this.#calls.get(number);
       if (call !== undefined) call.attempts = [...call.attempts, attempt];
       this.#sent = number;
     }
-    this.#sentTo = this.#parts.send(attempt, request);
+    this.#sentTo = this.#parts.send(attempt, request, freesSpace);
     if (this.#sentTo === undefined) this.refused(attempt, notSent);
+  }
+
+  #frees({ name }: Command): boolean {
+    return this.#parts.freeingCommands?.includes(name) === true;
   }
 
   #open(): void {
@@ -317,7 +328,12 @@ export class OpenCalls {
     if (nowMs < this.#openAgainMs) return;
     this.#openAgainMs = nowMs + openAgainMs;
     const { id: node, token, version } = this.#parts;
-    const sentTo = this.#parts.send(++this.#attempts, encodeRequest({ type: 'open', node, token, version }));
+    // Deletions need a session too.
+    const sentTo = this.#parts.send(
+      ++this.#attempts,
+      encodeRequest({ type: 'open', node, token, version }),
+      true,
+    );
     if (sentTo === undefined) this.#openAgainMs = Number.NEGATIVE_INFINITY;
   }
 

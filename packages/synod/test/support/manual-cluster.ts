@@ -11,11 +11,14 @@ import { MachineNode } from '../../src/node/machine-node.js';
 export function manualCluster(engine: EngineKind, founders: readonly string[]) {
   const [clock, network] = [new ManualClock(), new MemoryNetwork()];
   const storages = new Map<string, MemoryNodeStorage>();
+  const space = { isFull: false, reserveLeft: 1, retry: () => Promise.resolve() };
   return {
+    /** State of all disks. */
+    space,
     async start<State, Commands>(id: string, machine: Machine<State, Commands>) {
       const storage =
         storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${storages.size + 1}`.padStart(32, '0'));
-      storages.set(id, storage);
+      storages.set(id, Object.assign(storage, { space }));
       const node = new MachineNode({
         machine,
         timeOfDay: () => 1e12 + clock.now(),
