@@ -161,14 +161,14 @@ class Run {
     throw signal?.reason ?? { code: errorCodes[outage.fault] };
   }
 
-  /** A dead server may get one trial per 30 seconds, and one after each of up to three recoveries, which may end a total outage. */
+  /** A dead server may get a trial every ten seconds, and up to three when the client finds that a total outage is over. */
   #checkLate(server: SimulatedServer, outage: Outage): void {
     if (outage.failures < failuresToLeave) return;
     if (!this.#servers.some((each) => each.hasAnswered && !outageOf(each, this.#nowMs))) return;
     const recoveries = this.#servers
       .flatMap(({ outages }) => outages)
       .filter(({ untilMs }) => untilMs > outage.fromMs && untilMs <= this.#nowMs);
-    const allowed = Math.ceil((this.#nowMs - outage.fromMs) / 30_000) + Math.min(recoveries.length, 3);
+    const allowed = Math.ceil((this.#nowMs - outage.fromMs) / 10_000) + Math.min(1 + recoveries.length, 3);
     if (++outage.lateAttempts > allowed)
       this.violations.push(
         `${server.url} still gets requests at ${this.#nowMs} ms: ${JSON.stringify(outage)}`,

@@ -73,11 +73,14 @@ export async function takeTurns<Candidate, Round>(
  * @param repeat - Does the measured work `count` times.
  * @returns The processor time of all threads per repetition, in nanoseconds.
  */
-export function nanosecondsEach(repeat: (count: number) => void, durationMs: number): number {
+export async function nanosecondsEach(
+  repeat: (count: number) => void | Promise<void>,
+  durationMs: number,
+): Promise<number> {
   const start = process.cpuUsage();
   let done = 0;
   for (let batch = 1; cpuSeconds(start) * 1000 < durationMs; batch = Math.min(batch * 2, 10_000)) {
-    repeat(batch);
+    await repeat(batch);
     done += batch;
   }
   return (cpuSeconds(start) * 1e9) / done;

@@ -15,11 +15,11 @@ export async function measureIntegrity({ durationMs }: BenchOptions): Promise<Ro
   const rows: Row[] = [];
   for (const bytes of [64, 1024, 64 * 1024]) {
     const input = Uint8Array.from({ length: bytes }, (_, place) => (place * 167 + (place >> 6)) & 0xff);
-    const results = await takeTurns(checksums, rounds, ([, checksum]) => {
+    const results = await takeTurns(checksums, rounds, async ([, checksum]) => {
       const repeat = (count: number): void => {
         for (let call = 0; call < count; call++) checksum(input);
       };
-      return bytes / nanosecondsEach(repeat, durationMs / checksums.length / rounds);
+      return bytes / (await nanosecondsEach(repeat, durationMs / checksums.length / rounds));
     });
     for (const { candidate, median, ofFirst } of results)
       rows.push({

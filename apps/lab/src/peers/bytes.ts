@@ -1,0 +1,75 @@
+/** Compares the binary codec of `@synod/core` and the checksum of `@synod/integrity` with their peers. */
+import { ByteReader, ByteWriter } from '@synod/core';
+import { crc32c } from '@synod/integrity';
+import { bundle, type Comparison, ownDirectory, repeating } from './comparison.js';
+
+type Checksum = (data: Uint8Array) => number;
+
+interface Protobuf {
+  readonly Writer: {
+    create(): Record<'uint32' | 'string' | 'bytes', (value: unknown) => void> & { finish(): Uint8Array };
+  };
+  readonly Reader: { create(bytes: Uint8Array): Record<'uint32' | 'string' | 'bytes', () => unknown> };
+}
+
+/** The peer is the writer and reader of protobuf.js, used without a schema. */
+export const core: Comparison = {
+  peers: ['protobufjs@8.8.1'],
+  imports: [
+    ['@synod/core', 'ByteWriter, ByteReader'],
+    ['protobufjs/minimal', 'Writer, Reader'],
+  ],
+  jobs(require) {
+    const { Writer, Reader }: Protobuf = require('protobufjs/minimal');
+    const data = new Uint8Array(64);
+    const ours = () => {
+      const writer = new ByteWriter();
+      writer.varint(1_000_000);
+      writer.string('node-1');
+      writer.bytes(data);
+      const reader = new ByteReader(writer.take());
+      return [reader.varint(), reader.string(), reader.bytes()];
+    };
+    const theirs = () => {
+      const writer = Writer.create();
+      writer.uint32(1_000_000);
+      writer.string('node-1');
+      writer.bytes(data);
+      const reader = Reader.create(writer.finish());
+      return [reader.uint32(), reader.string(), reader.bytes()];
+    };
+    return {
+      'write and read a number, a name and 64 bytes': {
+        '@synod/core': repeating(ours),
+        protobufjs: repeating(theirs),
+      },
+    };
+  },
+};
+
+/** The peers are the fastest CRC-32C that we found, which is native, and a widely used one in JavaScript. */
+export const integrity: Comparison = {
+  peers: ['@node-rs/crc32@1.10.8', 'crc-32@1.2.2'],
+  imports: [
+    ['@synod/integrity', 'crc32c'],
+    ['crc-32/crc32c', 'buf'],
+  ],
+  async jobs(require) {
+    // A module from a data URL cannot find the optional native package.
+    const { text } = await bundle('@synod/integrity', 'crc32c', ownDirectory);
+    const alone: { readonly crc32c: Checksum } = await import(
+      `data:text/javascript,${encodeURIComponent(text)}`
+    );
+    const checksums = Object.entries<Checksum>({
+      '@synod/integrity': alone.crc32c,
+      '@synod/integrity with native code': crc32c,
+      '@node-rs/crc32': require('@node-rs/crc32').crc32c,
+      'crc-32': require('crc-32/crc32c').buf,
+    });
+    const job = (length: number) => {
+      const data = Uint8Array.from({ length }, (_, place) => place * 167);
+      return Object.fromEntries(checksums.map(([name, checksum]) => [name, repeating(() => checksum(data))]));
+    };
+    return { 'CRC-32C of 64 B': job(64), 'CRC-32C of 64 KiB': job(65_536) };
+  },
+};
