@@ -112,6 +112,25 @@ it('a request that was never sent is retried even if the budget is exhausted', a
   for (let request = 0; request < 2; request++) expect(await (await client('/')).text()).toBe('e');
 });
 
+it.each([
+  ['one server fails, all requests find the other', 'http://a/', 0, 1500],
+  ['both servers fail, the budget limits the retries', 'http://', 1000, 1300],
+])('in a burst of 1000 requests: if %s', async (_, failing, failed, attemptsMost) => {
+  let attempts = 0;
+  const fetch = async (url: unknown) => {
+    attempts++;
+    return new Response(null, { status: String(url).startsWith(failing) ? 503 : 200 });
+  };
+  const client = balancedFetch(['http://a', 'http://b'], {
+    strategy: new RoundRobin(),
+    fetch,
+    nowMs: () => 0,
+  });
+  const responses = await Promise.all(Array.from({ length: 1000 }, () => client('/')));
+  expect(responses.filter(({ ok }) => !ok)).toHaveLength(failed);
+  expect(attempts).toBeLessThanOrEqual(attemptsMost);
+});
+
 it('the default strategy respects priorities', async () => {
   const fetch = async (url: unknown) => new Response(String(url));
   const client = balancedFetch([{ url: 'http://far', priority: 1 }, 'http://near'], { fetch });

@@ -9,6 +9,7 @@ import { type OutgoingRequest, readOutgoing } from './outgoing-request.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
 import {
   type BalancedFetchOptions,
+  type Balancing,
   checkFetchOptions,
   fetchNames,
   resolveBalancing,
@@ -115,10 +116,7 @@ export function balancedFetch(
         return last.response;
       }
       if (attempts >= retriesMax || !isRetryable(outgoing, last)) return unwrap(last);
-      if (!hasUntried(balancer, tried)) return unwrap(last);
-      // The budget limits the load on the servers, to which a request that was never sent has not added.
-      const isFree = last.type === 'error' && last.wasNeverSent;
-      if (!isFree && !budget.tryRetry(nowMs())) return unwrap(last);
+      if (!admitRetry(balancing, budget, tried, last)) return unwrap(last);
     }
   };
 
@@ -141,8 +139,26 @@ function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, la
   return last.isServerFault && (isIdempotent || last.wasNeverSent);
 }
 
-function hasUntried(balancer: Balancer<ServerEndpoint>, tried: readonly string[]): boolean {
-  return balancer.status().some(({ endpoint, weight }) => weight > 0 && !tried.includes(endpoint.id));
+/**
+ * Returns whether a server is left for a retry and the budget allows it. The budget protects working servers from
+ * getting the same request repeatedly, so two kinds of retry are free: that of a request that was never sent, and that
+ * from an ejected server to one without failures. Otherwise the end of one busy server could exhaust the budget.
+ */
+function admitRetry(
+  { balancer, health, nowMs }: Balancing,
+  budget: RetryBudget,
+  tried: readonly string[],
+  last: AttemptResult,
+): boolean {
+  const servers = balancer.status();
+  const untried = servers.filter(({ endpoint, weight }) => weight > 0 && !tried.includes(endpoint.id));
+  if (untried.length === 0) return false;
+  if (last.type === 'error' && last.wasNeverSent) return true;
+  if (servers.some(({ endpoint, share }) => share === 0 && endpoint.id === tried.at(-1))) {
+    const suspects = new Set(health.suspects?.());
+    if (untried.some(({ endpoint, share }) => share > 0 && !suspects.has(endpoint.id))) return true;
+  }
+  return budget.tryRetry(nowMs());
 }
 
 function unwrap(result: AttemptResult): Response {

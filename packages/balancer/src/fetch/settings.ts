@@ -44,8 +44,8 @@ export interface BalancedFetchOptions extends BalancingOptions {
    */
   readonly retriesMax?: number;
   /**
-   * Limits the retries of requests that may have reached a server. Clients of the same servers can share one budget.
-   * Default: a new `RetryBudget` with its defaults.
+   * Limits retries, except those of requests that were never sent and those from an ejected server to one without
+   * failures. Clients of the same servers can share one budget. Default: a new `RetryBudget` with its defaults.
    */
   readonly budget?: RetryBudget;
   /** Sends idempotent requests to a second server if the first is slow. Default: no hedging. */
@@ -62,6 +62,7 @@ export interface BalancedFetchOptions extends BalancingOptions {
 /** Settings with the defaults filled in. */
 export interface Balancing {
   readonly balancer: Balancer<ServerEndpoint>;
+  readonly health: Health;
   readonly silentServers: SilentServers;
   readonly nowMs: () => number;
   readonly isFailure: (status: number) => boolean;
@@ -92,6 +93,7 @@ export function resolveBalancing(
   for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) parseFunction(value, name);
   return {
     balancer: new Balancer({ endpoints: endpointsOf(servers), strategy, health }),
+    health,
     silentServers: new SilentServers(),
     nowMs: () => {
       const now: unknown = nowMs();

@@ -1,0 +1,21 @@
+/** Runs each example of the README, and compares its output with its `// prints:` comments. */
+import { readFileSync } from 'node:fs';
+import { cleanUp, reservePorts, Subprocess } from '@synod/testing/processes';
+import { afterAll, expect, it } from 'vitest';
+import { startServers } from './servers.js';
+
+const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
+const examples = [...readme.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code = '']) => code);
+
+afterAll(cleanUp);
+
+it.each([...examples.entries()])('example %i prints what it says', async (_, example) => {
+  const [servers, firstPort] = [await startServers(3), await reservePorts(3)];
+  const input = example
+    .replace(/\b810(\d)\b/g, (_port, number) => String(firstPort + Number(number) - 1))
+    .replace(/http:\/\/10\.0\.0\.(\d):8080/g, (_url, number) => servers[Number(number) - 1]?.url ?? '');
+  const cwd = new URL('..', import.meta.url);
+  const output = await new Subprocess([process.execPath, '--input-type=module'], { input, cwd }).result();
+  for (const server of servers) await server.stop();
+  expect(output).toBe([...example.matchAll(/\/\/ prints: (.*\n)/g)].map(([, line]) => line).join(''));
+});
