@@ -22,19 +22,17 @@ export const balancer: Comparison = {
     ['undici', 'BalancedPool'],
     ['load-balancers', 'P2cBalancer'],
   ],
-  async jobs(require, closed) {
+  async jobs(loadPeer, closed) {
     const urls = [await serve(closed), await serve(closed), await serve(closed)];
-    const {
-      Agent,
-      BalancedPool,
-    }: Record<'Agent' | 'BalancedPool', new (urls?: string[]) => Dispatcher> = require('undici');
+    const { Agent, BalancedPool }: Record<'Agent' | 'BalancedPool', new (urls?: string[]) => Dispatcher> =
+      loadPeer('undici');
     const request = (dispatcher: Dispatcher) =>
       inTurn(
         async () => (await dispatcher.request({ origin: 'http://service', method: 'GET', path: '/' })).body,
       );
     const get = balancedFetch(urls);
     const ours = new Balancer({ endpoints: urls.map((id) => ({ id })), strategy: new PowerOfChoices() });
-    const theirs: { pick(): number } = new (require('load-balancers').P2cBalancer)(urls.length);
+    const theirs: { pick(): number } = new (loadPeer('load-balancers').P2cBalancer)(urls.length);
     const pickAndEnd = () => {
       const pick = ours.pick({ nowMs: 0 });
       if (pick.type === 'picked') ours.done(pick, { result: 'success', nowMs: 0 });

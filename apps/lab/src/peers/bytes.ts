@@ -19,8 +19,8 @@ export const core: Comparison = {
     ['@synod/core', 'ByteWriter, ByteReader'],
     ['protobufjs/minimal', 'Writer, Reader'],
   ],
-  jobs(require) {
-    const { Writer, Reader }: Protobuf = require('protobufjs/minimal');
+  jobs(loadPeer) {
+    const { Writer, Reader }: Protobuf = loadPeer('protobufjs/minimal');
     const data = new Uint8Array(64);
     const ours = () => {
       const writer = new ByteWriter();
@@ -54,7 +54,7 @@ export const integrity: Comparison = {
     ['@synod/integrity', 'crc32c'],
     ['crc-32/crc32c', 'buf'],
   ],
-  async jobs(require) {
+  async jobs(loadPeer) {
     // A module from a data URL cannot find the optional native package.
     const { text } = await bundle('@synod/integrity', 'crc32c', ownDirectory);
     const alone: { readonly crc32c: Checksum } = await import(
@@ -63,8 +63,8 @@ export const integrity: Comparison = {
     const checksums = Object.entries<Checksum>({
       '@synod/integrity': alone.crc32c,
       '@synod/integrity with native code': crc32c,
-      '@node-rs/crc32': require('@node-rs/crc32').crc32c,
-      'crc-32': require('crc-32/crc32c').buf,
+      '@node-rs/crc32': loadPeer('@node-rs/crc32').crc32c,
+      'crc-32': loadPeer('crc-32/crc32c').buf,
     });
     const job = (length: number) => {
       const data = Uint8Array.from({ length }, (_, place) => place * 167);

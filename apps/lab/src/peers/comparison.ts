@@ -12,10 +12,10 @@ export interface Comparison {
   /**
    * Prepares the jobs.
    *
-   * @param require - Loads the installed peers.
+   * @param loadPeer - Loads the installed peers.
    * @param closed - Aborts after the last job, for releasing sockets.
    */
-  jobs(require: NodeJS.Require, closed: AbortSignal): Jobs | Promise<Jobs>;
+  jobs(loadPeer: NodeJS.Require, closed: AbortSignal): Jobs | Promise<Jobs>;
 }
 
 /** For each job, the candidates that do it. Times are given relative to the first. */

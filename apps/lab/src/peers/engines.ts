@@ -51,10 +51,10 @@ export const raft: Comparison = {
     ['@synod/raft', 'createRaftEngine, raftMessageCodec'],
     ['@coaty/consensus.raft', 'RaftController'],
   ],
-  jobs: (require) =>
+  jobs: (loadPeer) =>
     jobsOf({
       '@synod/raft': ownCluster(new InMemoryCluster({ create: createRaftEngine, codec: raftMessageCodec })),
-      '@coaty/consensus.raft': coatyCluster(require),
+      '@coaty/consensus.raft': coatyCluster(loadPeer),
     }),
 };
 
@@ -65,12 +65,12 @@ export const paxos: Comparison = {
     ['@synod/paxos', 'createMultiPaxosEngine, multiPaxosMessageCodec'],
     ['paxos', 'default'],
   ],
-  jobs: (require) =>
+  jobs: (loadPeer) =>
     jobsOf({
       '@synod/paxos': ownCluster(
         new InMemoryCluster({ create: createMultiPaxosEngine, codec: multiPaxosMessageCodec }),
       ),
-      paxos: paxosCluster(require),
+      paxos: paxosCluster(loadPeer),
     }),
 };
 
@@ -99,11 +99,11 @@ function ownCluster(cluster: InMemoryCluster): Cluster {
   };
 }
 
-function coatyCluster(require: NodeJS.Require): Cluster {
+function coatyCluster(loadPeer: NodeJS.Require): Cluster {
   // The engine imports SQLite without using it, and the native code has not been built.
-  writeFileSync(require.resolve('sqlite3'), '');
-  const part = (name: string) => require(`@coaty/consensus.raft/ported/${name}`);
-  require('@coaty/consensus.raft');
+  writeFileSync(loadPeer.resolve('sqlite3'), '');
+  const part = (name: string) => loadPeer(`@coaty/consensus.raft/ported/${name}`);
+  loadPeer('@coaty/consensus.raft');
   const { Message, MessageType } = part('raftpb/raft.pb');
   const limits = { electionTick: 10, heartbeatTick: 1, maxSizePerMsg: 2 ** 20, maxInflightMsgs: 256 };
   const nodes = ids.map((id) => {
@@ -137,8 +137,8 @@ function coatyCluster(require: NodeJS.Require): Cluster {
   };
 }
 
-function paxosCluster(require: NodeJS.Require): Cluster {
-  const Paxos: new (nowMs: number, id: string, options: object) => PaxosNode = require('paxos');
+function paxosCluster(loadPeer: NodeJS.Require): Cluster {
+  const Paxos: new (nowMs: number, id: string, options: object) => PaxosNode = loadPeer('paxos');
   const nodes = ids.map((id) => new Paxos(0, id, { parliamentSize: ids.length }));
   const queues = nodes.map((node) => ({
     node,
