@@ -15,6 +15,7 @@ import { type Machine, parseMachine } from './machine/machine.js';
 import { MachineNode } from './node/machine-node.js';
 import type { Node } from './node/node.js';
 import { NodeWarnings } from './node/node-warnings.js';
+import { openReplayFile, ReplayGuard, setupOf } from './node/replay-guard.js';
 import { parseEngine } from './options.js';
 
 /** How quickly the nodes react to a silent leader. Use the same values on all nodes. */
@@ -143,6 +144,7 @@ export async function open<State, Commands, Views>(
   if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
   if (typeof directory !== 'string' || directory === '')
     throw new InvalidArgumentError("directory is missing: set it to this node's data directory");
+  const setup = setupOf(machine);
   const address = await ownAddress(options);
   const platform = await openSystemPlatform({
     id,
@@ -158,10 +160,13 @@ export async function open<State, Commands, Views>(
   });
   const warnings = new NodeWarnings(id);
   const addresses = Object.entries({ ...peers, ...(address === undefined ? {} : { [id]: address }) });
+  const isChecked = process.env.NODE_ENV !== 'production';
+  const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
   const node = new MachineNode({
     machine,
+    replay,
     timeOfDay: Date.now,
-    isChecked: process.env.NODE_ENV !== 'production',
+    isChecked,
     node: {
       id,
       platform,
@@ -176,7 +181,8 @@ export async function open<State, Commands, Views>(
       },
     },
   });
-  await node.open();
+  const { replica } = await node.open();
+  if (isChecked) replay.snapshotOften(replica);
   warnings.follow(node.failed);
   try {
     if (options.serve !== undefined) await node.serve(options.serve);

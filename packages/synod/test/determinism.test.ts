@@ -67,8 +67,8 @@ it('a simulation checks timers with a long delay, and migrations', async () => {
   await expect(simulate(late, options)).rejects.toThrow(/Math.random/);
   const next = machine({
     previous: late,
-    initial: {},
-    migrate: () => new Date(),
+    initial: { at: new Date(0) },
+    migrate: () => ({ at: new Date() }),
     commands: { run: () => 0 },
   });
   await expect(simulate(next, options)).rejects.toThrow(/migration from version 1.*new Date/);

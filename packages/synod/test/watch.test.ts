@@ -139,7 +139,7 @@ it('every kind of change outdates every kind of query that it affects', () => {
     const all = selects.map((select) => new Query(select));
     const values = () => all.map((query) => queries.run(query, { readyMs: 0 }).value);
     values();
-    expect(state.execute('change', undefined, false).type).toBe('done');
+    expect(state.execute('change', undefined).type).toBe('done');
     expect(values(), `${change}`).toEqual(selects.map((select) => state.read(select)));
   }
 });

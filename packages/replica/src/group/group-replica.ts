@@ -301,6 +301,13 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#driver.step({ type: 'requestSnapshot' });
   }
 
+  async takeSnapshot(): Promise<void> {
+    // A snapshot that is in progress may lack the latest commands.
+    await this.#taker.idle();
+    this.shortenLog();
+    await this.#taker.idle();
+  }
+
   retime(timing: EngineTiming): void {
     // The engine is called directly and not through the driver, because an invalid value is an error of the caller and
     // not a failure of the engine.

@@ -356,6 +356,13 @@ export interface Replica<Result> {
   requestSnapshot(): void;
 
   /**
+   * Stores a snapshot of the current state, so that a restart does not apply the commands up to here again. Resolves when
+   * the attempt has ended, and never rejects: a failure is reported by the event `snapshotFailed`. Does nothing if the
+   * stored snapshot is up to date, or if the replica is not running, has diverged, or is being restored.
+   */
+  takeSnapshot(): Promise<void>;
+
+  /**
    * Changes the timing of the protocol until the replica is closed. Make the same change on all nodes. The length of a
    * tick is not affected.
    *

@@ -137,6 +137,11 @@ export class SnapshotTaker {
     void this.#inProgress?.then(ended);
   }
 
+  /** Resolves when the snapshot in progress, if any, has ended. */
+  async idle(): Promise<void> {
+    await this.#inProgress;
+  }
+
   /** Abandons the snapshot in progress. Resolves when all of its storage operations are done. */
   async abandon(reason: string): Promise<void> {
     this.#abandoned ??= reason;

@@ -24,6 +24,8 @@ export interface MachineListener {
   timerFailed(error: SynodError): void;
   /** A command was applied. */
   changed(): void;
+  /** An entry was applied completely. Unlike the other methods, this one may throw to stop the node. */
+  applied?(index: LogIndex): void;
 }
 
 /** The state machine that runs on each node. */
@@ -47,6 +49,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
 
   /** Applies an entry. If the entry is a command without a session, returns its outcome. */
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
+    let outcome: Outcome | undefined;
     try {
       const { stamp, request } = decodeEntry(entry);
       // Upgrade before any timer fires, so that the migration gets the same state on which the leader tested it.
@@ -56,15 +59,16 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       this.state.advance(stamp);
       this.#clients.expire(uptimeMs, this.state.uptimeMs);
       this.#kept.expire(uptimeMs, this.state.uptimeMs);
-      if (request.type === 'direct') return this.#execute(request.command);
-      this.#handle(index, request);
+      if (request.type === 'direct') outcome = this.#execute(request.command);
+      else this.#handle(index, request);
     } catch (error) {
       // Skip an entry that cannot be decoded. This is deterministic, because decoding fails on every node.
       if (!(error instanceof DecodeError)) throw error;
     } finally {
       this.#listener.changed();
     }
-    return undefined;
+    this.#listener.applied?.(index);
+    return outcome;
   }
 
   digest(): number {

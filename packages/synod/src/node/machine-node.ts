@@ -20,10 +20,12 @@ import type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './n
 import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
 import { Reads } from './reads.js';
+import type { ReplayGuard } from './replay-guard.js';
 
 /** The machine, and the options of the node that runs it. */
 export interface NodeParts<State, Commands> extends Omit<LeaderParts, 'clock'> {
   readonly machine: Machine<State, Commands>;
+  readonly replay?: ReplayGuard;
   readonly node: Omit<NodeOptions<unknown>, 'machine' | 'prepare'>;
 }
 
@@ -60,6 +62,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       restored: () => this.#calls.restored((session) => this.#machine.answersOf(session)),
       timerFailed: (error) => warn(`${error.message}. Its changes were dropped`),
       changed: () => this.#changed(),
+      applied: (index) => this.#checkReplay(index),
     });
     this.#reads = new Reads(this.#machine.state, () => this.#running(), platform);
     if (parts.isChecked) this.#machine.state.checks = new NodeChecks(warn);
@@ -139,7 +142,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async close(): Promise<void> {
-    await this.#opened().close({ drain: () => this.#calls.idle(drainMs) });
+    const node = this.#opened();
+    const snapshot = () => this.#parts.replay?.snapshot(node.replica);
+    await node.close({ drain: () => this.#calls.idle(drainMs).then(snapshot) });
     await this.stop();
   }
 
@@ -222,6 +227,14 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#tasks?.changed();
   }
 
+  #checkReplay(index: number): void {
+    const error = this.#parts.replay?.applied(index, this.#machine.state);
+    if (error === undefined) return;
+    this.#fail(error);
+    // Also stops the replica, so that it never takes a snapshot of this state.
+    throw error;
+  }
+
   #ended(node: ClusterNode<unknown>): void {
     const cause: SynodError = node.ended.reason;
     if (node.state === 'closed') this.#end(cause);
@@ -242,6 +255,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #end(error: SynodError): void {
     this.#isClosed = true;
+    this.#parts.replay?.close(error.code === 'STATE_DIVERGED');
     this.#calls.end(error);
     this.#tasks?.stop();
     this.#tasks = undefined;

@@ -238,7 +238,11 @@ export class Reads {
         ? await node.replica.read(run, { timeoutMs: leftMs, ...abort })
         : (await node.replica.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, ...abort }))
             .value;
-    return await node.retry(attempt, { timeoutMs, ...abort });
+    return await node.retry(attempt, { timeoutMs, ...abort }).catch((error: unknown) => {
+      // If the node has failed meanwhile, this throws the reason.
+      this.#running();
+      throw error;
+    });
   }
 }
 

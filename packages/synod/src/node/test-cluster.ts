@@ -8,6 +8,7 @@ import { type Machine, parseMachine } from '../machine/machine.js';
 import { parseEngine } from '../options.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
+import { memoryReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
 
 /** Options of {@link openCluster}. */
 export interface ClusterOptions {
@@ -103,6 +104,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   readonly #ids: readonly NodeId[];
   readonly #network = new MemoryNetwork();
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
+  readonly #replays = new Map<NodeId, string>();
   /** Number of storages so far. */
   #disks = 0;
   readonly #nodes = new Map<NodeId, MachineNode<State, Commands>>();
@@ -190,6 +192,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
       machine: parseMachine(machine),
       timeOfDay: Date.now,
       isChecked: true,
+      replay: new ReplayGuard(setupOf(machine), memoryReplayFile(this.#replays, id), true),
       node: {
         id,
         platform: memoryPlatform(id, this.#network, storage),
@@ -205,6 +208,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   }
 
   #addDisk(id: NodeId): void {
+    this.#replays.delete(id);
     this.#storages.set(id, new MemoryNodeStorage(String(++this.#disks).padStart(32, '0')));
   }
 

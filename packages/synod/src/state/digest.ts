@@ -96,7 +96,6 @@ export function beforeReplace(list: unknown[], elements: readonly unknown[]): vo
   const summary = Summarized.of(list);
   if (summary === undefined) return;
   const known = summary.elements ?? [];
-  for (const element of known) if (typeof element !== 'number') element.parent = undefined;
   const hashes = new Array<Summary | number>(elements.length);
   let sum: number = seeds.list;
   let searches = 0;
@@ -162,7 +161,7 @@ function release(value: unknown): number {
 }
 
 function attach(parent: Summary, key: number, child: Summary): number {
-  child.parent = parent;
+  if (child.parent !== parent) child.parent = parent;
   child.key = key;
   return child.sum;
 }
@@ -191,6 +190,9 @@ function update(changed: Summary, newSum: number): void {
   for (let summary: Summary | undefined = changed; summary !== undefined; summary = summary.parent) {
     const old = summary.sum;
     summary.sum = sum;
+    // A command can remove an element from its array and then change it.
+    const siblings: Summary['elements'] = summary.parent?.elements;
+    if (siblings !== undefined && siblings[summary.key] !== summary) return;
     sum = ((summary.parent?.sum ?? 0) + term(summary.key, sum) - term(summary.key, old)) | 0;
   }
 }

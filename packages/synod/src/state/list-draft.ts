@@ -39,6 +39,8 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
    */
   readonly #depth: number | undefined;
   #changed: unknown[] | undefined;
+  /** Number of objects that were inserted. Some may have been removed again. */
+  #inserted = 0;
   /** Whether a date or byte array was read. */
   #hasCopies = false;
 
@@ -107,6 +109,7 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
   insert(value: unknown): unknown {
     if (typeof value !== 'object' || value === null) return copyPlain(value, 'a new element');
     const stored = this.#owner.receive(value);
+    this.#inserted++;
     return this.#depth === undefined ? stored : new Inserted(stored);
   }
 
@@ -148,13 +151,16 @@ export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Ed
     if (this.#hasCopies)
       for (const [position, element] of this.#list.entries()) {
         const copy = this.#owner.changedCopy(element);
-        if (copy !== undefined) this.#writable()[position] = new Inserted(copy);
+        if (copy !== undefined) this.#writable()[position] = this.insert(copy);
       }
     const list = this.#changed;
     if (list === undefined) return false;
-    for (let position = 0; position < list.length; position++) {
+    // From the end, where most elements are inserted.
+    for (let position = list.length - 1; position >= 0 && this.#inserted > 0; position--) {
       const element = list[position];
-      if (element instanceof Inserted) list[position] = copyPlain(element.value, 'the state', this.#depth);
+      if (!(element instanceof Inserted)) continue;
+      list[position] = copyPlain(element.value, 'the state', this.#depth);
+      this.#inserted--;
     }
     return true;
   }
