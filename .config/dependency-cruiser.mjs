@@ -24,7 +24,6 @@ const clusterFolders = [
   'log',
   'signals',
   'explain',
-  'members',
   'client',
   'backup',
   'node',

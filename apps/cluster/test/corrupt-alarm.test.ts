@@ -1,10 +1,11 @@
 /** The alarm `CORRUPT` of `synod etcd`, from the divergence of the leader to the documented recovery. */
+
+import { numericIdOf } from '@synod/etcd-server';
 import { KvStateMachine } from '@synod/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readEtcdFlags } from '../src/etcd/etcd-flags.js';
 import { readEtcdOptions } from '../src/etcd/etcd-options.js';
-import { numericIdOf } from '../src/members/etcd-addresses.js';
 import { startNode } from '../src/node/node-host.js';
 
 const key = btoa('key');
@@ -79,7 +80,7 @@ async function startMembers(engine: string) {
       ETCD_INITIAL_CLUSTER: numbers.map((other) => `m${other}=${urlOf(other)}`).join(),
       ETCD_BCRYPT_COST: '4',
     });
-    const { options } = await readEtcdOptions(flags);
+    const options = await readEtcdOptions(flags);
     const node = await startNode(options);
     onTestFinished(() => node.close());
     await node.etcd.publish(`m${n}`, [node.clientUrl]);

@@ -6,7 +6,6 @@ import * as http from 'node:http';
 import * as path from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { joinCluster } from '../src/node/join-cluster.js';
 import { Program, readJson, runSynod } from './cluster-process.js';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -118,7 +117,9 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
       path.join(data, 'n2'),
       ...listen,
     ]);
-    expect(await refused(joining)).toMatch(/created with n1, but .* created with n2: set --data to an empty/);
+    expect(await refused(joining)).toMatch(
+      /founded with n2, but .* founded with n1: join with an empty directory/,
+    );
     expect(await (await fetch(`${url}/v1/members`)).json()).toMatchObject({ members: [{ id: 'n1' }] });
   });
 });
@@ -127,25 +128,19 @@ describe('nodes that join at the same time', () => {
   it('all become members', async () => {
     const url = await urlOf(start('n1', 'raft', { peers: ['n1'] }));
     await put([url], 'before');
-    const flags = {
-      join: url,
-      engine: 'raft',
-      tickMs: '50',
-      electionTicks: '10',
-      heartbeatTicks: '2',
-      snapshotEntries: '9',
-      retainedEntries: '9',
-      recordBytesMax: '4096',
-    };
-    const join = (id: string, at: number) =>
-      joinCluster({
-        ...flags,
-        id,
-        data: path.join(data, id),
-        listen: `127.0.0.1:${ports[at + 1]}`,
-        clientListen: `127.0.0.1:${at + 1}`,
-      });
-    await Promise.all(['n2', 'n3'].map(join));
+    const clientPort = await reservePorts(2);
+    // One node names the client address of the member, and the other its peer address.
+    const joining = [url, `ws://127.0.0.1:${ports[0]}`].map((member, at) => {
+      const id = `n${at + 2}`;
+      const listen = [
+        '--listen',
+        `127.0.0.1:${ports[at + 1]}`,
+        '--client-listen',
+        `127.0.0.1:${clientPort + at}`,
+      ];
+      return new Program(['node', '--id', id, '--join', member, '--data', path.join(data, id), ...listen]);
+    });
+    await Promise.all(joining.map(urlOf));
     expect(await (await fetch(`${url}/v1/members`)).json()).toHaveProperty('members.length', 3);
   });
 });

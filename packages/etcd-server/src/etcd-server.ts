@@ -1,17 +1,16 @@
-/** Composes etcd's services on one replica, and runs their periodic work. */
+/** Composes etcd's services on one node, and runs their periodic work. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { isSynodError, type NodeId } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { type Clock, isSynodError, type NodeId } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/internal';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
-import type { HostEvent, Replica } from '@synod/replica';
+import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
-import type { PeerCalls } from './replication/batched-calls.js';
+import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
-import { type ProposalListener, ReplicatedKv, type WriteOptions } from './replication/replicated-kv.js';
+import { ReplicatedKv } from './replication/replicated-kv.js';
 import { authService } from './services/auth-service.js';
-import { Backend, type EtcdMembers } from './services/backend.js';
+import { Backend } from './services/backend.js';
 import { CallGate } from './services/call-gate.js';
 import { clusterService } from './services/cluster-service.js';
 import { GuardedStore } from './services/guarded-store.js';
@@ -25,25 +24,24 @@ import type { EtcdServices } from './wire/messages.js';
 
 /** Options of {@link EtcdServer}. */
 export interface EtcdServerOptions {
-  /** The replica that applies commands to `machine`. */
-  readonly replica: Replica<KvResult>;
+  /** The node that applies commands to `machine`. */
+  readonly node: ClusterNode<KvResult>;
   /** The store, created with `widestKvLimits`. The server checks its own limits before it proposes a command. */
   readonly machine: KvStateMachine;
-  /** Forwards writes and lease renewals to the leader. */
-  readonly transport: PeerCalls;
-  /** Lists and changes the members. */
-  readonly members: EtcdMembers;
   /** Settings that differ from the defaults. */
   readonly settings?: Partial<EtcdSettings>;
-  /** Observes writes, for tracing. */
-  readonly onProposal?: ProposalListener | undefined;
+  /** Names and peer URLs of members, for the time until they have published them. Default: none. */
+  readonly initialMembers?: readonly NamedMember[];
+  /** Whether to refuse to add a voter while any other voter is disconnected. Default `true`. */
+  readonly isStrict?: boolean;
 }
 
 const tickMs = 100;
+const retryMs = 20;
 const healthTimeoutMs = 1000;
 
 /**
- * Implements etcd's v3 API on a replica. Every node of the group must run an instance. The server opens no port: pass
+ * Implements etcd's v3 API on a node. Every node of the cluster must run an instance. The server opens no port: pass
  * its `services` to {@link ClientProtocols}. Alternatively, {@link startEtcd} creates the servers and opens their
  * ports.
  */
@@ -52,44 +50,36 @@ export class EtcdServer {
   readonly services: EtcdServices;
   /** The store, for other APIs on this node. */
   readonly store: GuardedStore;
+  /** The members, as etcd's clients see them. */
+  readonly members: ClusterMembers;
   readonly #backend: Backend;
   readonly #expiry: LeaseExpiry;
   readonly #watch: WatchService;
   readonly #compactor: AutoCompactor | undefined;
   readonly #gate: CallGate;
-  readonly #timer: NodeJS.Timeout;
   readonly #unsubscribe: () => void;
-  #leaderSeenMs = performance.now();
+  readonly #clock: Clock;
+  #cancelTick: () => void;
+  #leaderSeenMs: number;
   /** Revision up to which the space of compacted history has been freed. */
   #reclaimed = 0;
 
   /**
-   * @param options - The replica and the settings.
+   * @param options - The node, its store and the settings.
    * @throws InvalidArgumentError when a setting is unknown or out of range.
    */
   constructor(options: EtcdServerOptions) {
-    const {
-      replica,
-      machine,
-      transport,
-      members,
-      settings: given,
-      onProposal,
-    } = parseKnown(options, 'options', [
-      'replica',
-      'machine',
-      'transport',
-      'members',
-      'settings',
-      'onProposal',
-    ]);
-    const settings = resolveSettings(given);
-    const kv = new ReplicatedKv(replica, machine, transport, 5000 + 2 * settings.electionTimeoutMs);
-    kv.onProposal = onProposal;
-    const backend = new Backend(kv, members, settings);
+    parseKnown(options, 'options', ['node', 'machine', 'settings', 'initialMembers', 'isStrict']);
+    const { node, machine, initialMembers = [], isStrict = true } = options;
+    const settings = resolveSettings(options.settings);
+    this.#clock = parseObject(node, 'node').platform.clock;
+    this.#leaderSeenMs = this.#clock.now();
+    const kv = new ReplicatedKv(node, machine, 5000 + 2 * settings.electionTimeoutMs);
+    this.members = new ClusterMembers(kv, initialMembers, isStrict);
+    const backend = new Backend(kv, this.members, settings);
     this.#backend = backend;
     this.store = new GuardedStore(backend);
-    this.#expiry = new LeaseExpiry(kv, transport, settings.electionTimeoutMs);
+    this.#expiry = new LeaseExpiry(kv, settings.electionTimeoutMs);
     this.#watch = new WatchService(backend);
     this.#compactor = settings.autoCompaction && new AutoCompactor(kv, settings.autoCompaction);
     const services = {
@@ -102,10 +92,13 @@ export class EtcdServer {
       Lock: lockService(backend),
       Election: electionService(backend),
     };
-    this.#gate = new CallGate(services, () => replica.leader !== undefined);
+    // An ordinary election or a transfer of the leadership does not fail the calls that require a leader.
+    const hasLeader = () =>
+      node.leader !== undefined || this.#clock.now() - this.#leaderSeenMs < settings.electionTimeoutMs;
+    this.#gate = new CallGate(services, hasLeader);
     this.services = this.#gate.services;
-    this.#unsubscribe = replica.onEvent((event) => this.#handleEvent(event));
-    this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
+    this.#unsubscribe = node.onEvent((event) => this.#handleEvent(event));
+    this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
   }
 
   /** The settings, with all defaults filled in. */
@@ -124,17 +117,24 @@ export class EtcdServer {
    */
   async ready(): Promise<void> {
     const { kv, machine, settings } = this.#backend;
-    for (;;) {
-      try {
-        await kv.barrier();
-        if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
-          await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
-        return;
-      } catch (error) {
-        if (!isSynodError(error) || !(error.retryable || error.code === 'OUTCOME_UNKNOWN')) throw error;
-        await sleep(tickMs);
-      }
-    }
+    await this.#repeat(async () => {
+      await kv.barrier();
+      if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
+        await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
+      return true;
+    });
+  }
+
+  /**
+   * Waits like {@link EtcdServer.ready}, and publishes this member's name and client URLs. Resolves when the member has
+   * the role with which it was added.
+   */
+  async publish(name: string, clientURLs: readonly string[]): Promise<void> {
+    await this.ready();
+    await this.#repeat(async () => {
+      await this.members.publish(name, clientURLs);
+      return !this.members.awaitsVote(this.#backend.kv.node.id);
+    });
   }
 
   /** Returns whether no alarm is active and a linearizable read succeeds within one second. */
@@ -163,35 +163,41 @@ export class EtcdServer {
     return true;
   }
 
-  /**
-   * Applies a command of `@synod/kv` at most once, from any node, without checking permissions.
-   *
-   * @throws CommandRefusedError when the store refuses the command, or another SynodError whose `effect` says whether
-   * the command may have been applied.
-   */
-  propose(command: Uint8Array, options?: WriteOptions): Promise<KvResult> {
-    return this.#backend.kv.write(() => command, options);
-  }
-
   /** Whether clients must authenticate as a user. */
   get isAuthEnabled(): boolean {
     return this.#backend.access.accounts.isEnabled;
   }
 
-  /** Ends all streams and pending writes. The replica and the transport stay open. */
+  /** Ends all streams and pending writes. The node stays open. */
   close(): void {
-    clearInterval(this.#timer);
+    this.#cancelTick();
     this.#unsubscribe();
     this.#gate.close();
     this.#expiry.close();
     this.#backend.kv.close();
   }
 
-  #tick(nowMs: number): void {
+  /** Repeats a step until it returns `true`, also after errors that pass. The step must be idempotent. */
+  async #repeat(step: () => Promise<boolean>): Promise<void> {
+    const { ended } = this.#backend.kv.node;
+    for (; ; ended.throwIfAborted()) {
+      try {
+        if (await step()) return;
+      } catch (error) {
+        if (!isSynodError(error) || !(error.retryable || error.code === 'OUTCOME_UNKNOWN')) throw error;
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(retryMs, resolve));
+    }
+  }
+
+  #tick(): void {
+    this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
+    const nowMs = this.#clock.now();
     const { kv, machine, settings } = this.#backend;
     kv.tick(nowMs);
     this.#expiry.tick(nowMs);
     this.#watch.tick(nowMs);
+    this.members.tick();
     this.#compactor?.tick(nowMs);
     if (this.#reclaimed !== machine.compactRevision && !machine.reclaim())
       this.#reclaimed = machine.compactRevision;
@@ -205,7 +211,7 @@ export class EtcdServer {
    * Handles an event of the replica. Any call to the replica is deferred, because the replica emits events in the
    * middle of a step.
    */
-  #handleEvent({ event }: HostEvent): void {
+  #handleEvent({ event }: NodeEvent): void {
     if (event.type === 'termChanged') this.#backend.term = event.to;
     else if (event.type === 'storageFull') this.#backend.isDiskFull = true;
     else if (event.type === 'storageHasSpace') this.#backend.isDiskFull = false;
@@ -213,12 +219,7 @@ export class EtcdServer {
     else if (event.type === 'leaderChanged') {
       this.#backend.term = event.term;
       this.#expiry.reset();
-      queueMicrotask(() => {
-        this.#expiry.tick(performance.now());
-        // Serializable reads need one read barrier after startup. Request the barrier now, so that these reads work
-        // even if the quorum is lost before the first request.
-        if (event.leader !== undefined) this.#backend.kv.readable().catch(() => {});
-      });
+      queueMicrotask(() => this.#expiry.tick(this.#clock.now()));
     }
   }
 

@@ -7,9 +7,15 @@
 export { mayEnableAuth } from './auth/accounts.js';
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
-export type { PeerCalls } from './replication/batched-calls.js';
-export type { ProposalListener, WriteOptions } from './replication/replicated-kv.js';
-export type { EtcdMember, EtcdMembers } from './services/backend.js';
+export type { ClusterMembers, EtcdMember, NamedMember } from './members/cluster-members.js';
+export {
+  deriveClusterName,
+  deriveNodeId,
+  type EtcdUrl,
+  numericIdOf,
+  parseEtcdUrl,
+  transportAddressOf,
+} from './members/member-addresses.js';
 export { type CallInterceptor, deferredServices } from './services/call-gate.js';
 export type { GuardedStore, StoreCaller } from './services/guarded-store.js';
 export {

@@ -1,22 +1,19 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer, type Server } from 'node:http';
+import { type AddressInfo, createServer as createListener, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EngineKind, EngineStart } from '@synod/core';
+import type { EngineKind, NodeId } from '@synod/core';
 import { parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
-import { MemoryNodeStorage } from '@synod/core/memory';
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
-import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { ClosedError, NotReadyError, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
-import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
+import { type ClusterNode, memoryPlatform, openNode, timingDefaults } from '@synod/node';
+import { ClosedError, NotReadyError } from '@synod/replica';
 import { EtcdServer } from './etcd-server.js';
-import type { EtcdMembers } from './services/backend.js';
+import type { NamedMember } from './members/cluster-members.js';
 import { type EtcdSettings, resolveSettings, sizeLimits } from './settings.js';
 import { ClientProtocols } from './wire/client-protocols.js';
-import { RpcError, status } from './wire/rpc.js';
 
 /** Options of {@link startEtcd}. */
 export interface StartEtcdOptions {
@@ -24,10 +21,7 @@ export interface StartEtcdOptions {
   readonly nodes?: number;
   /** Consensus protocol. Default `raft`. */
   readonly engine?: EngineKind;
-  /**
-   * Client port of the first node; the others use the following ports. Default 0: any free ports, which the system may
-   * give to another socket while a node is stopped. To rule that out, use `reservePorts` of `@synod/testing/processes`.
-   */
+  /** Client port of the first node; the others use the following ports. Default 0: any free ports. */
   readonly port?: number;
   /** Limits, compaction and authentication. The default of `electionTimeoutMs` is 500 here. */
   readonly settings?: Partial<EtcdSettings>;
@@ -46,6 +40,14 @@ export interface Etcd {
    * seconds.
    */
   leader(): Promise<EtcdNode>;
+  /**
+   * Starts one more node, and resolves when it serves clients. If a client has added a member with `MemberAdd` that has
+   * not started yet, the node becomes that member. Otherwise it is added as a voter. To remove, update or promote a
+   * member, use the client's API.
+   *
+   * @throws RpcError when the cluster refuses the addition, for example because a voter is stopped.
+   */
+  addNode(): Promise<EtcdNode>;
   /** Stops all nodes and discards the data. */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
@@ -58,19 +60,18 @@ export interface EtcdNode {
   readonly name: string;
   /** Client URL. It stays the same after a restart. */
   readonly endpoint: string;
-  /** Stops the node and drops its connections, as a crash does. Its log is kept. */
+  /** Stops the node and drops its connections, as a crash does. Its log is kept. Its port resets new connections. */
   stop(): Promise<void>;
-  /** Starts a stopped node. Resolves when it listens; it then catches up in the background. */
+  /** Starts a stopped node. Resolves when it accepts connections; it then catches up in the background. */
   start(): Promise<void>;
 }
 
 const loopback = '127.0.0.1';
-const electionTicks = 10;
 const leaderTimeoutMs = 10_000;
 
 /**
  * Starts a cluster that speaks etcd's v3 API on loopback ports, and resolves when it accepts writes. It creates no
- * files and no processes. For durable data, TLS and changing members, use the command `synod etcd`.
+ * files and no processes. For durable data and TLS, use the command `synod etcd`.
  *
  * @param options - Number of nodes, engine, port and settings.
  * @throws InvalidArgumentError when an option is wrong, and Node's `EADDRINUSE` error when `port` is in use.
@@ -103,31 +104,28 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
 }
 
 class Cluster implements Etcd {
-  readonly nodes: readonly Node[];
+  readonly nodes: Node[];
   readonly engine: EngineKind;
   readonly settings: EtcdSettings;
+  readonly founders: readonly NamedMember[];
+  readonly network = new MemoryNetwork({
+    clusterId: randomBytes(8).toString('hex'),
+    defer: setImmediate,
+    laneBytesMax: Number.POSITIVE_INFINITY,
+  });
   isClosed = false;
-  readonly members: EtcdMembers = {
-    clusterId: randomBytes(8).readBigUInt64BE(),
-    idOf: (name) => BigInt(name.slice(1)),
-    list: () =>
-      this.nodes.map(({ name, peerUrl, endpoint }) => ({
-        ID: this.members.idOf(name),
-        name,
-        peerURLs: [peerUrl],
-        clientURLs: [endpoint],
-        isLearner: false,
-      })),
-    add: refuseChange,
-    remove: refuseChange,
-    update: refuseChange,
-    promote: refuseChange,
-  };
+  readonly #port: number;
 
   constructor(length: number, port: number, engine: EngineKind, settings: EtcdSettings) {
     this.engine = engine;
     this.settings = settings;
-    this.nodes = Array.from({ length }, (_, at) => new Node(this, `n${at + 1}`, port === 0 ? 0 : port + at));
+    this.#port = port;
+    this.founders = Array.from({ length }, (_, at) => ({
+      id: nodeIdOf(BigInt(at + 1)),
+      name: `n${at + 1}`,
+      peerURLs: [peerUrlOf(at)],
+    }));
+    this.nodes = this.founders.map(({ id }, at) => this.#createNode(id, at));
   }
 
   get endpoint(): string {
@@ -140,60 +138,69 @@ class Cluster implements Etcd {
 
   async open(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start()));
-    const running = this.nodes.flatMap((node) => node.running ?? []);
-    await Promise.all(running.map(({ host }) => host.admitted));
-    running[0]?.replica.campaign();
-    await Promise.all(running.map(({ server }) => server.ready()));
+    await Promise.all(this.nodes.map((node) => node.publish()));
+    await Promise.all(this.nodes.map(({ running }) => running?.node.barrier()));
   }
 
-  /** Tells all running nodes the current peer addresses. */
-  connect(): void {
-    const peers = this.nodes
-      .filter(({ running }) => running)
-      .map(({ name, peerUrl }) => ({ id: name, address: peerUrl }));
-    for (const { running } of this.nodes) running?.transport.updatePeers(peers);
-  }
-
-  async leader(): Promise<EtcdNode> {
+  async leader(): Promise<Node> {
     for (const endMs = performance.now() + leaderTimeoutMs; performance.now() < endMs; await sleep(10)) {
       if (this.isClosed) throw new ClosedError('the cluster');
-      const leader = this.nodes.find(({ running }) => running?.replica.isLeader);
+      const leader = this.nodes.find(({ running }) => running?.node.replica.isLeader);
       if (leader !== undefined) return leader;
     }
     throw new NotReadyError(`no leader was elected in ${leaderTimeoutMs} ms: start a majority of the nodes`);
   }
 
+  async addNode(): Promise<EtcdNode> {
+    const members = (await this.leader()).running?.server.members;
+    if (members === undefined) throw new ClosedError('the leader');
+    const waiting = members.list().find(({ ID }) => !this.nodes.some(({ id }) => id === nodeIdOf(ID)));
+    const memberId = waiting?.ID ?? (await members.add([peerUrlOf(this.nodes.length)], false));
+    const node = this.#createNode(nodeIdOf(memberId), this.nodes.length);
+    this.nodes.push(node);
+    await node.start();
+    await node.publish();
+    return node;
+  }
+
   async close(): Promise<void> {
     this.isClosed = true;
-    await Promise.all(this.nodes.map((node) => node.stop()));
+    await Promise.all(this.nodes.map((node) => node.close()));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+
+  #createNode(id: NodeId, position: number): Node {
+    return new Node(this, id, `n${position + 1}`, this.#port === 0 ? 0 : this.#port + position);
+  }
 }
 
 interface RunningParts {
-  readonly transport: WebSocketTransport;
-  readonly host: ReplicaHost;
-  readonly replica: Replica<KvResult>;
+  readonly node: ClusterNode<KvResult>;
   readonly server: EtcdServer;
+  /** Serves the connections that the node's port accepts. It does not listen itself. */
+  readonly http: Server;
+  readonly protocols: ClientProtocols;
 }
 
 class Node implements EtcdNode {
+  readonly id: NodeId;
   readonly name: string;
-  peerUrl = '';
   running: RunningParts | undefined;
   readonly #cluster: Cluster;
+  /** Stays open while the node is stopped, so that no other socket can get its port. */
+  readonly #listener = createListener({ noDelay: true }, (socket) => this.#accept(socket));
+  readonly #sockets = new Set<Socket>();
   #port: number;
   #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'));
-  /** Functions that release what was opened, in the order of opening. */
-  readonly #closers: (() => unknown)[] = [];
   /** Ensures that calls of `start` and `stop` run one at a time. */
   #lastChange: Promise<void> = Promise.resolve();
 
-  constructor(cluster: Cluster, name: string, port: number) {
+  constructor(cluster: Cluster, id: NodeId, name: string, port: number) {
     this.#cluster = cluster;
+    this.id = id;
     this.name = name;
     this.#port = port;
   }
@@ -204,62 +211,45 @@ class Node implements EtcdNode {
 
   start(): Promise<void> {
     const started = this.#lastChange.then(() => this.#open());
-    this.#lastChange = started.catch(() => this.#close());
+    this.#lastChange = started.catch(() => undefined);
     return started;
   }
 
   stop(): Promise<void> {
-    this.#lastChange = this.#lastChange.then(() => this.#close());
+    this.#lastChange = this.#lastChange.then(() => this.#stop());
     return this.#lastChange;
   }
 
-  async #open(): Promise<void> {
-    const { nodes, engine, members, settings, isClosed } = this.#cluster;
-    if (isClosed) throw new ClosedError('the cluster');
-    if (this.running !== undefined) return;
-    const { messageBytesMax, commandBytesMax, transport: limits } = sizeLimits(settings.requestBytesMax);
-    const id = this.name;
-    const transport = createWebSocketTransport({
-      clusterId: String(members.clusterId),
-      id,
-      listen: { host: loopback, port: 0 },
-      peers: [],
-      limits,
-    });
-    this.#storage = this.#storage.reopen();
-    const tickMs = Math.ceil(settings.electionTimeoutMs / electionTicks);
-    const host = await openReplicaHost({
-      id,
-      membershipIds: nodes.map(({ name }) => name),
-      storage: this.#storage,
-      transport,
-      tickMs,
-    });
-    this.#closers.push(() => host.close());
-    const machine = new KvStateMachine(widestKvLimits);
-    const group = { stateMachine: machine, limits: { commandBytesMax } };
-    const timed = (start: EngineStart) => ({ ...start, electionTicks });
-    const replica =
-      engine === 'raft'
-        ? host.openGroup({
-            ...group,
-            codec: raftMessageCodec,
-            createEngine: (start) => createRaftEngine(timed(start)),
-          })
-        : host.openGroup({
-            ...group,
-            codec: multiPaxosMessageCodec,
-            createEngine: (start) => createMultiPaxosEngine(timed(start)),
-          });
-    const server = new EtcdServer({ replica, machine, transport, members, settings });
-    this.#closers.push(() => server.close());
-    await this.#listen(server, messageBytesMax);
-    this.running = { transport, host, replica, server };
-    this.peerUrl = transport.address?.url ?? '';
-    this.#cluster.connect();
+  /** Resolves when the other members know this one's name and URL, and it has the role with which it was added. */
+  async publish(): Promise<void> {
+    await this.running?.server.publish(this.name, [this.endpoint]);
   }
 
-  async #listen(server: EtcdServer, messageBytesMax: number): Promise<void> {
+  async close(): Promise<void> {
+    await this.stop();
+    if (this.#listener.listening) await once(this.#listener.close(), 'close');
+  }
+
+  async #open(): Promise<void> {
+    const { founders, engine, settings, network, isClosed } = this.#cluster;
+    if (isClosed) throw new ClosedError('the cluster');
+    if (this.running !== undefined) return;
+    if (!this.#listener.listening) await once(this.#listener.listen(this.#port, loopback), 'listening');
+    this.#port = (this.#listener.address() as AddressInfo).port;
+    this.#storage = this.#storage.reopen();
+    const platform = memoryPlatform(this.id, network, this.#storage);
+    const { messageBytesMax, commandBytesMax } = sizeLimits(settings.requestBytesMax);
+    const machine = new KvStateMachine(widestKvLimits);
+    const node = await openNode({
+      id: this.id,
+      machine,
+      platform,
+      engine,
+      founders: founders.map(({ id }) => id),
+      timing: { tickMs: Math.ceil(settings.electionTimeoutMs / timingDefaults.electionTicks) },
+      limits: { commandBytesMax },
+    });
+    const server = new EtcdServer({ node, machine, settings, initialMembers: founders });
     const protocols = new ClientProtocols({
       services: server.services,
       isServing: () => true,
@@ -270,25 +260,30 @@ class Node implements EtcdNode {
         response.writeHead(404).end('404 page not found\n');
     });
     protocols.attach(http);
-    await once(http.listen(this.#port, loopback), 'listening');
-    this.#port = (http.address() as AddressInfo).port;
-    this.#closers.push(() => {
-      const closed = once(http.close(), 'close');
-      http.closeAllConnections();
-      protocols.close();
-      return closed;
-    });
+    this.running = { node, server, http, protocols };
   }
 
-  async #close(): Promise<void> {
+  #accept(socket: Socket): void {
+    if (this.running === undefined) return void socket.on('error', () => undefined).resetAndDestroy();
+    this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
+    this.running.http.emit('connection', socket);
+  }
+
+  async #stop(): Promise<void> {
+    const { running } = this;
     this.running = undefined;
-    for (const close of this.#closers.splice(0).reverse()) await close();
+    running?.protocols.close();
+    for (const socket of this.#sockets) socket.destroy();
+    running?.server.close();
+    await running?.node.stop();
   }
 }
 
-function refuseChange(): never {
-  throw new RpcError(
-    status.unimplemented,
-    'the members of an in-process cluster are fixed: use `synod etcd` to change members',
-  );
+function nodeIdOf(memberId: bigint): NodeId {
+  return memberId.toString(16).padStart(16, '0');
+}
+
+/** Returns a URL for the member list. Nothing listens there, because the nodes are connected in memory. */
+function peerUrlOf(position: number): string {
+  return `http://n${position + 1}.invalid:2380`;
 }

@@ -110,9 +110,14 @@ async function findFounders<Result>(
   addresses: AddressBook,
 ): Promise<readonly NodeId[]> {
   const { id, join, platform } = options;
-  const recorded = platform.storage.incarnations.identity?.founders;
+  const { identity } = platform.storage.incarnations;
+  const recorded = identity?.founders;
   const saved = platform.network?.savedMembers;
   if (join === undefined) return recorded ?? options.founders ?? saved?.founders ?? [id];
+  // The host refuses the storage of another node or cluster. Such a node must not be added first.
+  const { clusterId } = platform.transport;
+  if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))
+    return identity.founders;
   // A founder with an address that it does not know may be in the directory of another cluster. If it simply started,
   // it could acknowledge writes as the leader of that cluster.
   const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);

@@ -7,12 +7,12 @@ import type { HostStatus, ReplicaStatus } from '@synod/replica';
 import type { PlatformEvent } from './platform.js';
 
 /** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
-export interface WaitingEvent {
+export type WaitingEvent = {
   /** Whether the node still waits. */
   readonly type: 'waiting' | 'waitingEnded';
   /** The reason, as a line for a log. */
   readonly message: string;
-}
+};
 
 /**
  * Time for which a node must wait before the reason is reported, in milliseconds. Normal elections and restarts finish

@@ -1,7 +1,7 @@
 /** Client of the REST interface, for the commands. */
 import type { IncomingMessage } from 'node:http';
 import { describeThrown } from '@synod/core/internal';
-import type { MemberRequest } from '../members/member-request.js';
+import type { MemberRequest } from '@synod/node';
 import { encodeKey } from '../rest/key-encoding.js';
 import type { MembersDocument, PutDocument, ReadDocument } from '../rest/rest-documents.js';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '../rest/rest-errors.js';

@@ -4,12 +4,13 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger, parseNodeId } from '@synod/core/internal';
+import { formatTerm } from '@synod/node';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
 import type { BackupSummary } from '../backup/backup-format.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
-import { formatTerm, parseEngineKind } from '../node/engine-choice.js';
+import { parseEngineKind } from '../node/node-options.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
 import { formatAmount } from '../signals/quantities.js';

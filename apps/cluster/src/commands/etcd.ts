@@ -7,7 +7,6 @@ import { IncarnationLostError } from '@synod/replica';
 import { type EtcdFlags, readEtcdFlags } from '../etcd/etcd-flags.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
-import { removeMemberRecord, writeMemberRecord } from '../etcd/member-record.js';
 import { describeError } from '../exit-codes.js';
 import { isEnabled, type LogLevel, type LogThreshold, logLevels, logLineOf } from '../log/log-lines.js';
 import { withDataOption } from '../node/directory-owner.js';
@@ -32,11 +31,10 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const requested = shutdownRequested();
   const { log, threshold } = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);
-  const start = await Promise.race([readEtcdOptions(flags), requested]).catch((error: unknown) => {
+  const options = await Promise.race([readEtcdOptions(flags), requested]).catch((error: unknown) => {
     throw withDataOption(error, data);
   });
-  if (start === undefined) return;
-  const { options, newRecord } = start;
+  if (options === undefined) return;
   for (const note of flags.notes) log('warn', note);
   log(
     'info',
@@ -44,15 +42,12 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   );
   const node = await Promise.race([startNode(options, threshold), requested]);
   if (node === undefined) return;
-  if (newRecord !== undefined) await writeMemberRecord(data, newRecord);
   logProgress(node, options, log);
   const removed = node.etcd
     .removed()
     .then(() => log('warn', 'the member has been permanently removed from the cluster'));
-  await runUntil(node, Promise.race([requested, removed])).catch(async (error: unknown) => {
-    if (!(error instanceof IncarnationLostError)) throw error;
-    await removeMemberRecord(data);
-    throw lostDirectory(options);
+  await runUntil(node, Promise.race([requested, removed])).catch((error: unknown) => {
+    throw error instanceof IncarnationLostError ? lostDirectory(options) : error;
   });
   log('info', 'stopped');
 }

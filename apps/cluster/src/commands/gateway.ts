@@ -35,20 +35,22 @@ export function addGatewayCommand(program: Command): void {
       'after',
       `
 Example:
-  $ synod gateway --nodes n1=http://10.0.0.1:8701,n2=http://10.0.0.2:8701,n3=http://10.0.0.3:8701 --listen 0.0.0.0:8700`,
+  $ synod gateway --nodes n1=http://10.0.0.1:8701,n2=http://10.0.0.2:8701,n3=http://10.0.0.3:8701 \\
+      --listen 0.0.0.0:8700 --token-file tokens`,
     )
     .action(runGateway);
 }
 
 async function runGateway(flags: GatewayFlags): Promise<void> {
   const requested = shutdownRequested();
+  const listen = parseHostPort(flags.listen, '--listen');
   const gateway = await startGateway({
     nodes: parseNodeAddresses(flags.nodes, '--nodes', 'http', 'https'),
-    ...parseHostPort(flags.listen, '--listen'),
+    ...listen,
     listenOption: '--listen',
     strategy: parseStrategy(flags.strategy),
     version,
-    security: readClientPortSecurity(flags),
+    security: readClientPortSecurity(flags, listen.host),
     nodeSecurity: readClientSecurity(flags),
     dashboardDirectory: fileURLToPath(new URL('./dashboard', import.meta.url)),
   });

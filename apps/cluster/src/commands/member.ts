@@ -1,9 +1,9 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
 import { parseInteger, parseNodeId } from '@synod/core/internal';
+import type { MemberRequest } from '@synod/node';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import type { RestClient } from '../client/rest-client.js';
-import type { MemberRequest } from '../members/member-request.js';
 import type { MembersDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { alignColumns, failure, paintFor, printLine } from './terminal.js';

@@ -17,7 +17,7 @@ import {
   logLineOf,
 } from '../log/log-lines.js';
 import { limitHeapGrowth } from '../node/heap-settings.js';
-import { type JoinFlags, joinCluster, lostDiskError } from '../node/join-cluster.js';
+import { type JoinFlags, lostDiskError, readJoinOptions } from '../node/join-cluster.js';
 import { startNode } from '../node/node-host.js';
 import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-options.js';
 import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
@@ -37,7 +37,7 @@ export function addNodeCommand(program: Command): void {
     )
     .option(
       '--join <url>',
-      'address of a node or gateway of the running cluster to join, instead of --cluster, --peers and --engine',
+      'peer or client address of a node, or address of a gateway, of the running cluster to join, instead of --cluster, --peers and --engine',
     )
     .requiredOption('--client-listen <host:port>', 'address to listen on for clients')
     .requiredOption('--data <dir>', 'data directory of this node')
@@ -89,7 +89,7 @@ type Flags = Omit<NodeFlags, 'cluster' | 'peers'> &
 async function readOptions(flags: Flags): Promise<NodeOptions> {
   const { join, cluster, peers } = flags;
   if (join !== undefined) {
-    if (peers === undefined && cluster === undefined) return await joinCluster({ ...flags, join });
+    if (peers === undefined && cluster === undefined) return await readJoinOptions({ ...flags, join });
     throw new InvalidArgumentError(
       '--join cannot be combined with --cluster and --peers: omit both when joining',
     );
@@ -126,8 +126,11 @@ async function runNode(flags: Flags): Promise<void> {
     log({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
   } catch (cause) {
     const error =
-      options !== undefined && cause instanceof IncarnationLostError
-        ? lostDiskError({ ...joinFlagsOf(options, cause.peer), ...flags }, cause)
+      options !== undefined && isSynodError(cause) && cause.code === 'INCARNATION_LOST'
+        ? lostDiskError(
+            { ...joinFlagsOf(options, cause instanceof IncarnationLostError ? cause.peer : ''), ...flags },
+            cause,
+          )
         : cause;
     report({
       type: 'failed',

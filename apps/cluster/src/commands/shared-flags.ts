@@ -1,6 +1,8 @@
 /** Options that several commands share: timing, snapshots, recordings, certificates and tokens. */
+
+import { snapshotDefaults, timingDefaults } from '@synod/node';
 import { type Command, Option } from 'commander';
-import { recordBytesMaxDefault, snapshotDefaults, timingDefaults } from '../node/node-options.js';
+import { recordBytesMaxDefault } from '../node/node-options.js';
 import { storeHelp } from '../node/store-choice.js';
 
 /**
@@ -60,7 +62,11 @@ export function addClientPortFlags(command: Command): Command {
     .option('--cert <file>', 'certificate for clients, in PEM; clients then use https://')
     .option('--key <file>', 'private key of the certificate, in PEM')
     .option('--client-ca <file>', 'certificate authorities of clients; clients must present a certificate')
-    .option('--token-file <file>', 'tokens, one per line; clients must send one of them');
+    .option('--token-file <file>', 'tokens, one per line; clients must send one of them')
+    .option(
+      '--insecure-allow-any-client',
+      'beyond loopback, let anyone who can connect read and change everything',
+    );
 }
 
 /**
@@ -79,7 +85,8 @@ export function addPeerSecurityFlags(command: Command): Command {
     .option(
       '--peer-token-file <file>',
       'secrets shared by all nodes, one per line; the first is used, all are accepted',
-    );
+    )
+    .option('--insecure-allow-any-peer', 'beyond loopback, let anyone who can connect join the cluster');
 }
 
 /**

@@ -1,7 +1,8 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
+
+import { formatTerm } from '@synod/node';
 import type { Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
-import { formatTerm } from '../node/engine-choice.js';
 import type { ClusterDocument, NodeStatusDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';

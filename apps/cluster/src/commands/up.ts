@@ -124,7 +124,8 @@ export function readClusterOptions(
 function readSecurityFlags(flags: ClusterFlags): ClusterSecurityFlags {
   const { peerCert, peerKey, peerCa, peerTokenFile, cert, key, clientCa, tokenFile, cacert } = flags;
   const all = { peerCert, peerKey, peerCa, peerTokenFile, cert, key, clientCa, tokenFile, cacert };
-  return Object.fromEntries(Object.entries(all).filter(([, file]) => file !== undefined));
+  const files = Object.fromEntries(Object.entries(all).filter(([, file]) => file !== undefined));
+  return { ...files, insecureAllowAnyClient: flags.insecureAllowAnyClient === true };
 }
 
 async function runUp(flags: UpFlags): Promise<void> {

@@ -10,7 +10,7 @@ afterAll(() => fs.rm(data, { recursive: true }));
 
 async function read(line: string, environment: NodeJS.ProcessEnv = {}) {
   const flags = await readEtcdFlags(line.match(/\S+/g) ?? [], { ETCD_DATA_DIR: data, ...environment });
-  return { ...(await readEtcdOptions(flags)).options, notes: flags.notes.join('\n') };
+  return { ...(await readEtcdOptions(flags)), notes: flags.notes.join('\n') };
 }
 
 test('without flags, ports and ids are those of etcd', async () => {

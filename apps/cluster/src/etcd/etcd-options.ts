@@ -2,28 +2,18 @@
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/internal';
 import type { EtcdSettings } from '@synod/etcd-server';
+import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import { widestKvLimits } from '@synod/kv';
+import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';
-import { type EtcdUrl, parseEtcdUrl, transportAddressOf } from '../members/etcd-addresses.js';
-import { parseEngineKind } from '../node/engine-choice.js';
-import { type NodeOptions, type NodeTiming, snapshotDefaults, timingDefaults } from '../node/node-options.js';
+import { type NodeOptions, parseEngineKind, parseSkipCommands } from '../node/node-options.js';
 import { parseStoreKind } from '../node/store-choice.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { version } from '../version.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';
 import { readEtcdTls } from './etcd-tls.js';
 import type { FlagName } from './flag-table.js';
-import { createMemberRecord, type MemberRecord, readMemberRecord } from './member-record.js';
-
-/** What a member needs to start. */
-interface EtcdStart {
-  readonly options: NodeOptions;
-  /**
-   * Set only at the first start. Store the record only after the node has started, so that a failed start does not
-   * record wrong flags.
-   */
-  readonly newRecord: MemberRecord | undefined;
-}
+import { readMemberRecord } from './member-record.js';
 
 /**
  * Maximum number of client connections. It is higher than for `synod node`, because each etcd client and each JSON
@@ -50,23 +40,21 @@ export function dataDirectoryOf(flags: EtcdFlags): string {
  * @param flags - The flags. Warnings are added to their notes.
  * @throws SynodError naming the first invalid flag, or when the cluster cannot be joined.
  */
-export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
+export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
   const data = dataDirectoryOf(flags);
   const timing = readTiming(flags);
   const settings = readSettings(flags);
   const ports = await readPorts(flags, data);
-  const stored = await readMemberRecord(data);
-  const record = stored ?? (await createMemberRecord(flags, data, ports.peerSecurity));
-  const { id, cluster, engine, index, members } = record;
+  const { id, cluster, engine, founders, names, ...known } = await readMemberRecord(
+    flags,
+    data,
+    ports.peerSecurity,
+  );
   if (flags.has('engine') && parseEngineKind(flags.text('engine')) !== engine)
     flags.notes.push(`--engine has no effect: the cluster was created with ${engine}`);
-  const isSecure = ports.peerSecurity.tls !== undefined;
-  const urls = members.map(
-    (member) => [member.id, { peer: transportAddressOf(member.peerURLs, isSecure) }] as const,
-  );
   const clientURLs = flags.list('advertise-client-urls');
   for (const url of clientURLs) parseEtcdUrl(url, '--advertise-client-urls');
-  const options: NodeOptions = {
+  return {
     id,
     cluster,
     engine,
@@ -76,15 +64,15 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
     ...ports,
     // Left empty, because addresses given here would override those set by "etcdctl member update".
     peers: [],
-    founders: index === 0 ? members.map((member) => member.id) : undefined,
-    addressesAtJoin: { index, urls: new Map(urls) },
+    founders,
+    initialMembers: known,
     clientUrls: new Map(clientURLs.filter((url) => url.startsWith('http')).map((url) => [id, url])),
     snapshots: {
       ...snapshotDefaults,
       snapshotEntries: flags.integer('snapshot-count', 0) || snapshotDefaults.snapshotEntries,
     },
     store: parseStoreKind(flags.text('store')),
-    skipCommands: [],
+    skipCommands: parseSkipCommands(flags.text('skip-command') || undefined),
     ...(flags.text('record') === ''
       ? {}
       : {
@@ -93,7 +81,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
     etcd: {
       name: flags.text('name'),
       clientURLs,
-      initialMembers: members,
+      initialMembers: names,
       settings,
       connectionsMax,
       isStrict: flags.has('strict-reconfig-check'),
@@ -103,7 +91,6 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<EtcdStart> {
         : {}),
     },
   };
-  return { options, newRecord: stored === undefined ? record : undefined };
 }
 
 type Ports = Pick<NodeOptions, 'client' | 'peer' | 'additional' | 'clientSecurity' | 'peerSecurity'>;
@@ -133,7 +120,8 @@ async function readPorts(flags: EtcdFlags, data: string): Promise<Ports> {
     peer,
     additional: { clients, peers, metrics: listenAddresses(metricsUrls) },
     clientSecurity: hosts.includes('*') ? clientTls : { ...clientTls, hosts },
-    peerSecurity: await readEtcdTls(flags, 'peer', peerUrls, data),
+    // As in etcd, credentials are optional. The node warns if other machines can reach it without them.
+    peerSecurity: { ...(await readEtcdTls(flags, 'peer', peerUrls, data)), allowsAnyPeer: true },
   };
 }
 

@@ -13,6 +13,10 @@ export const supportedFlags = {
     String(recordBytesMaxDefault),
     'size of the recording at which its oldest files are deleted',
   ],
+  'skip-command': [
+    '',
+    'log positions INDEX@TERM of commands that stop the store, to leave out on every member',
+  ],
   'config-file': ['', 'YAML file that is read instead of all flags and variables'],
   'listen-client-urls': ['http://localhost:2379', 'URLs to listen on for clients'],
   'advertise-client-urls': ['', 'URLs at which clients reach this member (default: the listen URLs)'],

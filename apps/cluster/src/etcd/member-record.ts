@@ -1,89 +1,46 @@
 /**
  * Determines the member identity and the cluster of this process. At the first start, both come from the
- * `--initial-*` flags, a restored snapshot or the running cluster. The result is stored in the data directory, and
+ * `--initial-*` flags, a restored snapshot or the running cluster. The node saves the result in its data directory, and
  * later starts ignore these flags, as etcd does.
  */
-import * as fs from 'node:fs/promises';
-import * as http from 'node:http';
-import * as https from 'node:https';
-import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError, isNodeId, type NodeId, SynodError } from '@synod/core';
-import { readRestoredEtcdDirectory } from '@synod/etcd-server';
-import { createDirectory } from '@synod/storage-wal';
+import { InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
+import {
+  deriveClusterName,
+  deriveNodeId,
+  type NamedMember,
+  parseEtcdUrl,
+  readRestoredEtcdDirectory,
+  transportAddressOf,
+} from '@synod/etcd-server';
+import type { SavedMembers } from '@synod/node';
+import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
-import { BodyBudget, readBody } from '../http/http-request.js';
-import { deriveClusterName, deriveNodeId, parseEtcdUrl } from '../members/etcd-addresses.js';
-import {
-  type ClusterDescription,
-  descriptionPath,
-  isClusterDescription,
-  type NamedMember,
-} from '../members/etcd-members.js';
-import { readIfExists, writeJsonFile } from '../node/cluster-directory.js';
-import { parseEngineKind } from '../node/engine-choice.js';
+import { describePeer } from '../node/join-cluster.js';
+import { parseEngineKind } from '../node/node-options.js';
 import { seedNode } from '../offline/restore-cluster.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 
-/** The identity of a member, and the description of its cluster at the time of the member's first start. */
-export interface MemberRecord extends ClusterDescription {
-  readonly id: NodeId;
-}
-
-const fileName = 'etcd-member.json';
-
-/**
- * Reads the record of a data directory.
- *
- * @param data - The directory.
- * @returns `undefined` before the first start.
- * @throws InvalidArgumentError when the file is damaged.
- */
-export async function readMemberRecord(data: string): Promise<MemberRecord | undefined> {
-  const file = path.join(data, fileName);
-  const text = await readIfExists(file);
-  if (text === undefined) return undefined;
-  const record = parseJson(text);
-  const id = fieldOf(record, 'id');
-  if (isClusterDescription(record) && isNodeId(id)) return { ...record, id };
-  throw new InvalidArgumentError(
-    `${file} is damaged: remove it, and restart the member with its original flags`,
-  );
+/** The identity of a member and its cluster, and the names that the flags give to the members. */
+export interface MemberRecord extends SavedMembers {
+  readonly names: readonly NamedMember[];
 }
 
 /**
- * Stores a record durably.
- *
- * @param data - The data directory.
- */
-export async function writeMemberRecord(data: string, record: MemberRecord): Promise<void> {
-  await createDirectory(data);
-  await writeJsonFile(path.join(data, fileName), record);
-}
-
-/**
- * Deletes the record, so that the next start reads the `--initial-*` flags again.
- *
- * @param data - The data directory of a member that was never admitted.
- */
-export async function removeMemberRecord(data: string): Promise<void> {
-  await fs.rm(path.join(data, fileName), { force: true });
-}
-
-/**
- * Returns the record for a first start. Imports the data if `etcdctl snapshot restore` has created the directory.
+ * Returns the record. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
  * @param security - TLS settings for connections to other members.
  * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
  */
-export async function createMemberRecord(
+export async function readMemberRecord(
   flags: EtcdFlags,
   data: string,
   security: PeerSecurity,
 ): Promise<MemberRecord> {
+  const saved = await readMemberFile(data);
+  if (saved !== undefined) return withNames(saved, flags);
   const restored = await readRestoredEtcdDirectory(data);
   if (restored !== undefined) {
     const founders = restored.members.map(({ id, name, peerURLs }) => ({
@@ -92,12 +49,10 @@ export async function createMemberRecord(
       peerURLs,
     }));
     const record = foundingRecord(flags, founders, security);
-    await seedNode(
-      data,
-      founders.map(({ id }) => id),
-      record.engine,
-      restored.machine,
-    );
+    await seedNode(data, record.founders, record.engine, restored.machine);
+    // The flags do not give these ids, so they are saved before the node is admitted.
+    const { names: _, ...members } = record;
+    await writeMemberFile(data, members);
     return record;
   }
   const members = initialMembers(flags);
@@ -110,7 +65,28 @@ export async function createMemberRecord(
     );
   if (flags.choice('initial-cluster-state', ['new', 'existing']) === 'new') return founding;
   const others = members.flatMap((member) => (member === own ? [] : member.peerURLs));
-  return await findAddedMember(own.peerURLs, others, security);
+  return withNames(await findAddedMember(own.peerURLs, others, security), flags);
+}
+
+/** Names the members after those in the flags that have the same address. */
+function withNames(saved: SavedMembers, flags: EtcdFlags): MemberRecord {
+  try {
+    const names = initialMembers(flags).flatMap((named) => {
+      const id = idAt(saved, named.peerURLs);
+      return id === undefined ? [] : [{ ...named, id }];
+    });
+    return { ...saved, names };
+  } catch {
+    // After the first start, the flags need not be valid.
+    return { ...saved, names: [] };
+  }
+}
+
+function idAt({ members }: Pick<SavedMembers, 'members'>, peerURLs: readonly string[]): NodeId | undefined {
+  const addresses = peerURLs.flatMap((url) =>
+    [true, false].map((isSecure) => transportAddressOf([url], isSecure)),
+  );
+  return members.find(({ address = '' }) => addresses.includes(address))?.id;
 }
 
 function foundingRecord(
@@ -133,8 +109,13 @@ function foundingRecord(
     id: ownMember(flags, members).id,
     cluster: deriveClusterName(members.map(({ id }) => id)),
     engine: parseEngineKind(flags.text('engine') || 'raft'),
+    founders: members.map(({ id }) => id),
     index: 0,
-    members,
+    members: members.map(({ id, peerURLs }) => ({
+      id,
+      address: transportAddressOf(peerURLs, scheme === 'https://'),
+    })),
+    names: members,
   };
 }
 
@@ -176,9 +157,7 @@ function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMemb
  * added.
  */
 const joinTimeoutMs = 10_000;
-const requestTimeoutMs = 2_000;
 const retryMs = 250;
-const descriptionBytesMax = 1024 * 1024;
 
 /**
  * `--initial-cluster-state existing`: asks the running members for the id that "etcdctl member add" has assigned.
@@ -193,17 +172,19 @@ async function findAddedMember(
   ownUrls: readonly string[],
   otherUrls: readonly string[],
   security: PeerSecurity,
-): Promise<ClusterDescription & { readonly id: NodeId }> {
+): Promise<SavedMembers> {
   const endMs = performance.now() + joinTimeoutMs;
   let problem = '--initial-cluster must also list the running members';
   while (otherUrls.length > 0 && performance.now() < endMs) {
-    const answers = await Promise.allSettled(otherUrls.map((url) => fetchDescription(url, security)));
+    const answers = await Promise.allSettled(
+      otherUrls.map((url) => describePeer(transportAddressOf([url], security.tls !== undefined), security)),
+    );
     // Use the newest answer, because a member that is behind may still list a removed member with the same URL.
     const [newest] = answers
       .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
       .sort((left, right) => right.index - left.index);
-    const own = newest?.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));
-    if (newest !== undefined && own !== undefined) return { ...newest, id: own.id };
+    const id = newest && idAt(newest, ownUrls);
+    if (newest !== undefined && id !== undefined) return { ...newest, id };
     const failures = answers.flatMap((answer, at) =>
       answer.status === 'rejected' ? [`${otherUrls[at]}: ${describeError(answer.reason)}`] : [],
     );
@@ -214,24 +195,4 @@ async function findAddedMember(
     await sleep(retryMs);
   }
   throw new SynodError({ code: 'NODE_NOT_FOUND', message: `cannot join the existing cluster: ${problem}` });
-}
-
-async function fetchDescription(
-  url: string,
-  { tls, policy, isUnverified }: PeerSecurity,
-): Promise<ClusterDescription> {
-  const options = {
-    agent: false,
-    signal: AbortSignal.timeout(requestTimeoutMs),
-    rejectUnauthorized: isUnverified !== true,
-    ...tls?.material,
-    ...policy?.protocol,
-  };
-  const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-    (tls === undefined ? http : https).get(url + descriptionPath, options, resolve).on('error', reject);
-  });
-  const body = String(await readBody(response, descriptionBytesMax, new BodyBudget(descriptionBytesMax)));
-  const description = parseJson(body);
-  if (isClusterDescription(description)) return description;
-  throw new Error(`status ${response.statusCode}, ${JSON.stringify(body.slice(0, 200))}`);
 }

@@ -1,5 +1,7 @@
 /** Routes of the gateway that inject and heal faults. The JSON documents are described in rest-documents.ts. */
+
 import type { NodeId } from '@synod/core';
+import { isLoopback } from '@synod/node/system';
 import { checkHost, checkOrigin } from '../http/client-access.js';
 import type { EventFeed } from '../http/event-feed.js';
 import type { HttpRequest } from '../http/http-request.js';
@@ -37,7 +39,7 @@ function authorize({ faults, host, security }: FaultParts, request: HttpRequest)
     throw new RestError({ code: 'FAULTS_DISABLED', message });
   }
   checkHost(request, host);
-  if (security?.tokens !== undefined || /^(localhost|::1|127(\.\d+){3})$/.test(host)) return faults;
+  if (security?.tokens !== undefined || isLoopback(host)) return faults;
   const message = `fault injection needs a token, because other machines can reach ${host}: start the cluster with --token-file`;
   throw new RestError({ code: 'FAULTS_DISABLED', message });
 }

@@ -7,13 +7,13 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
+import type { NodeTiming, SnapshotPolicy } from '@synod/node';
 import { urlOf } from '../addresses.js';
 import { faultsOfNode } from '../faults/node-faults.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
 import type { ReadStrategy } from '../gateway/node-balancer.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
-import type { NodeTiming, SnapshotPolicy } from '../node/node-options.js';
 import type { RecordingPolicy } from '../node/recording-files.js';
 import type { StoreKind } from '../node/store-choice.js';
 import type { ActiveFault } from '../rest/rest-documents.js';
@@ -95,9 +95,10 @@ export interface LocalCluster {
  */
 export async function startLocalCluster(options: LocalClusterOptions): Promise<LocalCluster> {
   const { host, port, exactPort, data, strategy } = options;
+  const gatewayFlags = securityOf('gateway', options.security);
+  const security = readClientPortSecurity(gatewayFlags, host);
   const identity = await openClusterDirectory(data, options.nodes, options.engine);
   const ports = await choosePorts(host, identity.nodes.length, port, exactPort);
-  const gatewayFlags = securityOf('gateway', options.security);
   const clientSecurity = readClientSecurity(gatewayFlags);
   const scheme = gatewayFlags.cert === undefined ? 'http' : 'https';
   const clientUrls = new Map(
@@ -113,7 +114,7 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
     port: ports.gateway,
     strategy,
     version,
-    security: readClientPortSecurity(gatewayFlags),
+    security,
     nodeSecurity: clientSecurity,
     dashboardDirectory: fileURLToPath(new URL('./dashboard', import.meta.url)),
     processOf: (id) => processes.get(id)?.document(),
@@ -137,7 +138,10 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
 }
 
 function securityOf(id: string, flags: ClusterSecurityFlags): ClusterSecurityFlags {
-  const entries = Object.entries(flags).map(([name, file]) => [name, String(file).replaceAll('{id}', id)]);
+  const entries = Object.entries(flags).map(([name, value]) => [
+    name,
+    typeof value === 'string' ? value.replaceAll('{id}', id) : value,
+  ]);
   return Object.fromEntries(entries);
 }
 

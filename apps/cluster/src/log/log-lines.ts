@@ -32,6 +32,7 @@ export interface LogThreshold {
 const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
   started: ['info', '{message}'],
   waiting: ['warn', '{message}'],
+  unprotected: ['warn', '{message}'],
   waitingEnded: ['info', '{message}'],
   admitted: ['info', 'admitted by its peers'],
   stopped: ['info', 'stopped'],

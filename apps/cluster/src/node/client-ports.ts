@@ -29,6 +29,7 @@ export class ClientPorts {
   readonly urls: string[] = [];
   readonly #options: NodeOptions;
   readonly #etcd: EtcdMember;
+  readonly #started: Promise<void>;
   readonly #monitoring: HttpServer;
   readonly #protocols: ClientProtocols;
 
@@ -36,15 +37,18 @@ export class ClientPorts {
    * @param restRoutes - Routes of the REST interface.
    * @param etcd - The etcd services of the node.
    * @param connectionsMax - Maximum number of client connections.
+   * @param started - Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not.
    */
   constructor(
     options: NodeOptions,
     restRoutes: readonly HttpRoute[],
     etcd: EtcdMember,
     connectionsMax: number,
+    started: Promise<void>,
   ) {
     this.#options = options;
     this.#etcd = etcd;
+    this.#started = started;
     const { tls, ...rules } = options.clientSecurity;
     const security = tls === undefined ? rules : { ...rules, tls: tls.material };
     const routes = [
@@ -72,6 +76,7 @@ export class ClientPorts {
         () => etcd.server,
         tracing()?.traceCalls(etcd.metrics.intercept) ?? etcd.metrics.intercept,
       ),
+      started,
       isServing: () => etcd.server !== undefined,
       messageBytesMax,
       ...(streamsMax === undefined ? {} : { streamsMax }),
@@ -150,17 +155,21 @@ export class ClientPorts {
     return [
       ...(this.#options.etcd?.servesJson === false
         ? []
-        : [{ method: 'POST', path: '/v3*', handler: gateway } as const]),
+        : [{ method: 'POST', path: '/v3*', handler: gateway } as const].map((route) =>
+            this.#afterStart(route),
+          )),
       { method: 'GET', path: '/health', handler: probe },
       { method: 'GET', path: '/version', handler: probe },
     ];
   }
 
-  /** A stale read needs no leader, so it must wait until this node knows whether authentication is enabled. */
+  /** Lets the requests for the store wait for the start of the node. */
   #afterStart(route: HttpRoute): HttpRoute {
     const handler: HttpHandler = async (request, outgoing) => {
+      if (this.#etcd.server === undefined) await this.#started;
+      // A stale read needs no leader, so it must wait until this node knows whether authentication is enabled.
       if (this.#etcd.isStarting && request.query.get('consistency') === 'stale')
-        await this.#etcd.caughtUp(readTimeoutMs(request), false);
+        await this.#etcd.caughtUp(readTimeoutMs(request), true);
       return await route.handler(request, outgoing);
     };
     return { ...route, handler };

@@ -1,127 +1,55 @@
 /**
- * Checks that a node's data directory belongs to the node and cluster given on the command line. The directory records
- * its owner when the node is first admitted, so swapped volumes, copied directories and mistyped lists are detected
- * before any message is sent.
+ * The owner of a data directory. A node refuses a directory that belongs to another node or cluster; this file says so in
+ * the terms of the command line.
  */
 import * as fs from 'node:fs/promises';
-import {
-  type EngineKind,
-  InvalidArgumentError,
-  isSynodError,
-  type Membership,
-  type NodeId,
-  type NodeIdentity,
-  SynodError,
-} from '@synod/core';
-import { openWalDirectory } from '@synod/storage-wal';
-import type { MembersDocument } from '../rest/rest-documents.js';
-import type { NodeOptions } from './node-options.js';
-
-/** The data directory belongs to a different node or cluster than the command line says. Nothing was changed in it. */
-export class WrongDirectoryError extends SynodError {
-  /** @param message - Names the option, its value, the value in the directory, and the remedy. */
-  constructor(message: string) {
-    super({ code: 'IDENTITY_MISMATCH', message });
-  }
-}
+import { InvalidArgumentError, isSynodError, type NodeIdentity, SynodError } from '@synod/core';
+import { PeersMismatchError } from '@synod/node';
+import { UnprotectedNodeError } from '@synod/node/system';
+import { IdentityMismatchError } from '@synod/replica';
 
 /**
- * Compares the owner of a data directory with the command line.
+ * Rewrites an error of a node's start so that the message names the options of the command line.
  *
- * @param recorded - Identity stored in the directory; `undefined` when the directory is new, or was created before
- * identities were stored.
- * @returns The founding members, or `undefined` when the node joins a cluster and does not know them yet.
- * @throws WrongDirectoryError when the directory belongs to another node or cluster.
+ * @param data - The data directory.
  */
-export function foundersFor(
-  recorded: NodeIdentity | undefined,
-  { id, cluster, data, founders }: Pick<NodeOptions, 'id' | 'cluster' | 'data' | 'founders'>,
-): readonly NodeId[] | undefined {
-  if (recorded === undefined) return founders;
-  if (recorded.id !== id) {
-    throw new WrongDirectoryError(
-      `--id is ${id}, but ${data} is the directory of ${recorded.id}: directories were swapped or copied. ` +
-        `Set --data to the directory of ${id}`,
+export function withOptionNames(error: unknown, data: string): unknown {
+  if (error instanceof UnprotectedNodeError)
+    return new InvalidArgumentError(
+      `other machines can reach the peer port at ${error.host}, so anyone could join the cluster, read all data and remove ` +
+        'all members: add --peer-token-file or --peer-cert. On a network that you trust completely, add --insecure-allow-any-peer',
     );
-  }
-  if (recorded.clusterId !== undefined && recorded.clusterId !== cluster) {
-    throw new WrongDirectoryError(
-      `--cluster is ${cluster}, but ${data} belongs to cluster ${recorded.clusterId}: use --cluster ` +
-        `${recorded.clusterId}, or set --data to the directory of a node of ${cluster}`,
-    );
-  }
-  return recorded.founders;
+  const message = describeMismatch(error, data);
+  return message === undefined
+    ? withDataOption(error, data)
+    : new SynodError({ code: 'IDENTITY_MISMATCH', message });
 }
 
-/**
- * Checks a directory before its node is added to a cluster. If the directory belonged to another cluster, the node
- * would resume its role there, and could acknowledge writes as that cluster's leader.
- *
- * @param id - Value of `--id`.
- * @param data - The directory. It is created if it does not exist.
- * @param joined - The cluster at the address of `--join`.
- * @throws WrongDirectoryError when the directory belongs to another node or cluster.
- */
-export async function checkJoiningDirectory(
-  id: NodeId,
-  data: string,
-  { cluster, founders }: MembersDocument,
-): Promise<void> {
-  const storage = await openWalDirectory(data).catch((error: unknown) => {
-    throw withDataOption(error, data);
-  });
-  const { identity } = storage.incarnations;
-  await storage.close();
-  if (identity === undefined) return;
-  const recorded = `${identity.id} of cluster ${identity.clusterId ?? cluster}, created with ${listOf(identity.founders)}`;
-  const given = `${id} of cluster ${cluster}, created with ${listOf(founders)}`;
-  if (recorded === given) return;
-  throw new WrongDirectoryError(
-    `--join would start ${given}, but ${data} is the directory of ${recorded}: set --data to an empty directory`,
-  );
-}
-
-/**
- * Compares `--peers` with the members in the log. The option only provides addresses and cannot change the members. A
- * differing list is refused, because the operator probably meant it as a membership change.
- *
- * @param founders - The founding members.
- * @param membership - Current members according to the local log.
- * @param options - Options from the command line.
- * @throws WrongDirectoryError when the list matches neither the founding nor the current members.
- */
-export function checkPeers(
-  founders: readonly NodeId[],
-  membership: Membership,
-  { id, data, peers }: Pick<NodeOptions, 'id' | 'data' | 'peers'>,
-): void {
-  // A node that joined later may list any nodes that it knows.
-  if (peers.length === 0 || !founders.includes(id)) return;
-  const configured = listOf(peers.map((peer) => peer.id));
-  const members = listOf(membership.members.map((member) => member.id));
-  if (configured === listOf(founders) || configured === members) return;
-  const recorded =
-    members === listOf(founders) ? members : `${listOf(founders)} and now has the members ${members}`;
-  throw new WrongDirectoryError(
-    `--peers contains ${configured}, but the cluster of ${data} was created with ${recorded}: members are stored in the log, and ` +
+function describeMismatch(error: unknown, data: string): string | undefined {
+  if (error instanceof PeersMismatchError)
+    return (
+      `--peers contains ${error.given}, but the cluster of ${data} was created with ${error.recorded}: members are stored in the log, and ` +
       `--peers cannot change them. Set --peers to these nodes, then use "synod member add ID=URL" or "synod member ` +
       'remove ID". To combine nodes that were created as separate clusters, keep the directory of one of them, and start the ' +
-      'others with empty directories and --join URL',
-  );
-}
-
-/**
- * Returns the error for a log that was written by a different engine than `--engine` says.
- *
- * @param recorded - The engine that wrote the log.
- * @param engine - Value of `--engine`.
- * @param data - The directory.
- */
-export function wrongEngine(recorded: string, engine: EngineKind, data: string): WrongDirectoryError {
-  return new WrongDirectoryError(
-    `--engine is ${engine}, but ${recorded} wrote the log in ${data}: use --engine ${recorded}. To change ` +
-      `the engine, write the state to a file with "synod backup FILE" and create a new cluster from it with "synod restore ` +
-      `FILE --data DIR --engine ${engine}"`,
+      'others with empty directories and --join URL'
+    );
+  if (!(error instanceof IdentityMismatchError)) return undefined;
+  const { option, given, recorded } = error;
+  if (option === 'id')
+    return (
+      `--id is ${given}, but ${data} is the directory of ${recorded}: directories were swapped or copied. ` +
+      `Set --data to the directory of ${given}`
+    );
+  if (option === 'clusterId')
+    return (
+      `--cluster is ${given}, but ${data} belongs to cluster ${recorded}: use --cluster ` +
+      `${recorded}, or set --data to the directory of a node of ${given}, or to an empty directory to join it`
+    );
+  if (option !== 'engine') return undefined;
+  return (
+    `--engine is ${given}, but ${recorded} wrote the log in ${data}: use --engine ${recorded}. To change ` +
+    `the engine, write the state to a file with "synod backup FILE" and create a new cluster from it with "synod restore ` +
+    `FILE --data DIR --engine ${given}"`
   );
 }
 
@@ -141,10 +69,6 @@ export function withDataOption(error: unknown, data: string): unknown {
   return new InvalidArgumentError(
     `--data: ${data} cannot be used (${error.message}): use a directory that this user can write to`,
   );
-}
-
-function listOf(ids: readonly NodeId[]): string {
-  return [...ids].sort().join(', ');
 }
 
 /**

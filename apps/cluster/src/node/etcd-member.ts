@@ -9,38 +9,25 @@ import {
   etcdVersion,
   type MethodName,
   mayEnableAuth,
-  type ProposalListener,
   RpcError,
   status,
 } from '@synod/etcd-server';
 import type { KvResult, KvStateMachine } from '@synod/kv';
+import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
-import type { HttpHandler, WebSocketTransport } from '@synod/transport-ws';
 import type { HttpRequest } from '../http/http-request.js';
-import { type ClusterDescription, ClusterMembers, descriptionPath } from '../members/etcd-members.js';
-import type { MemberService } from '../members/member-service.js';
-import type { NodeUrls } from '../members/node-addresses.js';
 import type { NodeStatusDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 
-/** The components of a node whose replica is open. */
-interface OpenNode {
-  readonly replica: Replica<KvResult>;
-  readonly transport: WebSocketTransport;
-  readonly service: MemberService;
-  readonly onProposal: ProposalListener | undefined;
-  urlsOf(id: NodeId): NodeUrls;
-}
-
 /** The store and the services of a node whose replica is open. */
 export interface OpenMember {
+  readonly node: ClusterNode<KvResult>;
   readonly replica: Replica<KvResult>;
   readonly machine: KvStateMachine;
   readonly server: EtcdServer;
-  readonly members: ClusterMembers;
 }
 
 /**
@@ -49,10 +36,8 @@ export interface OpenMember {
  */
 const plainSettings = { keepsHistory: false, corruptAlarm: false };
 const noNames = new MemberNames([]);
-/** Time between checks for new voters and for the removal of this member, in milliseconds. */
-const maintenanceMs = 250;
-/** Time between attempts to publish this member's name and client URLs, in milliseconds. */
-const retryMs = 20;
+/** Time between checks for the removal of this member, and between attempts to publish it, in milliseconds. */
+const checkMs = 250;
 
 /** The etcd side of a node. */
 export class EtcdMember {
@@ -64,7 +49,6 @@ export class EtcdMember {
   /** Highest index at which the recovered snapshot or log may enable authentication. */
   #authIndex = 0;
   #wasReady = false;
-  #isClosed = false;
 
   /** @param machine - Its store. */
   constructor(options: NodeOptions, machine: KvStateMachine) {
@@ -84,8 +68,10 @@ export class EtcdMember {
    * enable authentication.
    */
   get isStarting(): boolean {
-    if (this.#options.etcd === undefined && this.#open !== undefined)
-      this.#wasReady ||= this.#open.replica.status().appliedIndex >= this.#authIndex;
+    if (this.#open !== undefined)
+      this.#wasReady ||=
+        this.#open.node.hasCaughtUp ||
+        (this.#options.etcd === undefined && this.#open.replica.status().appliedIndex >= this.#authIndex);
     return !this.#wasReady;
   }
 
@@ -96,30 +82,11 @@ export class EtcdMember {
   }
 
   /** Starts the services. */
-  open({ replica, transport, service, urlsOf, onProposal }: OpenNode): void {
-    const { cluster, etcd } = this.#options;
+  open(node: ClusterNode<KvResult>): void {
+    const { settings = plainSettings, initialMembers = [], isStrict = true } = this.#options.etcd ?? {};
     const machine = this.#machine;
-    const members: ClusterMembers = new ClusterMembers({
-      cluster,
-      replica,
-      machine,
-      service,
-      urlsOf,
-      initial: etcd?.initialMembers ?? [],
-      isStrict: etcd?.isStrict ?? true,
-      connected: () => transport.connected(),
-      propose: (command) => server.propose(command),
-    });
-    const server = new EtcdServer({
-      replica,
-      machine,
-      transport,
-      members,
-      onProposal,
-      settings: etcd?.settings ?? plainSettings,
-    });
-    this.#open = { replica, machine, server, members };
-    void this.#repeatUntil(() => members.promoteNewVoters().then(() => false), maintenanceMs);
+    const server = new EtcdServer({ node, machine, settings, initialMembers, isStrict });
+    this.#open = { node, replica: node.replica, machine, server };
   }
 
   /**
@@ -189,30 +156,23 @@ export class EtcdMember {
 
   /**
    * Publishes this member's name and client URLs. Resolves when the member serves clients and has the role with which
-   * it was added.
+   * it was added, and never if the node ends first.
    */
   async publish(name: string, clientURLs: readonly string[]): Promise<void> {
-    await this.#repeatUntil(async () => {
-      if (this.#open === undefined) return false;
-      const { server, members } = this.#open;
-      await server.ready();
-      this.#wasReady = true;
-      await members.publish(name, clientURLs);
-      return !members.awaitsVote(this.#options.id);
-    }, retryMs);
+    const { node, server } = this.opened();
+    // Errors such as a full disk pass, and the node reports them itself.
+    while (
+      !(await server.publish(name, clientURLs).then(
+        () => true,
+        () => false,
+      ))
+    )
+      await (node.ended.aborted ? new Promise(() => {}) : sleep(checkMs, undefined, { ref: false }));
   }
 
   /** Resolves when this node knows that its removal is committed. */
   async removed(): Promise<void> {
-    const { id, addressesAtJoin } = this.#options;
-    await this.#repeatUntil(() => {
-      if (this.#open === undefined) return false;
-      const { membership, membershipIndex = 0, commitIndex } = this.#open.replica.status().engine;
-      const ids = [...membership.members.map((member) => member.id), ...(membership.outgoingVoters ?? [])];
-      return (
-        membershipIndex > (addressesAtJoin?.index ?? 0) && membershipIndex <= commitIndex && !ids.includes(id)
-      );
-    }, maintenanceMs);
+    while (!this.opened().node.status().isRemoved) await sleep(checkMs, undefined, { ref: false });
   }
 
   /** Returns the fields of the node's status that come from its role as an etcd member. */
@@ -220,7 +180,7 @@ export class EtcdMember {
     const open = this.#open;
     const members = open?.replica.status().engine.membership.members.map(({ id }) => ({
       id,
-      clientUrl: open.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
+      clientUrl: open.server.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
     }));
     return {
       memberId: this.#options.etcd && this.#options.id,
@@ -234,53 +194,19 @@ export class EtcdMember {
     const { etcd, id: own } = this.#options;
     if (etcd === undefined) return noNames;
     if (this.#open === undefined) return new MemberNames(etcd.initialMembers);
-    const { replica, members } = this.#open;
+    const { replica, server } = this.#open;
     const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
-    return new MemberNames([...ids].map((id) => members.describe(id)));
+    return new MemberNames([...ids].map((id) => server.members.describe(id)));
   }
 
   /** Returns the name of a member; `undefined` until the replica is open. */
   nameOf(id: NodeId): string | undefined {
-    return this.#open?.members.describe(id).name;
+    return this.server?.members.describe(id).name;
   }
-
-  /** Answers a joining member on the peer port. */
-  readonly describeCluster: HttpHandler = (request, response, certificateNames) => {
-    const answer = (code: number, body: string): void =>
-      void response.writeHead(code, { connection: 'close' }).end(body);
-    if (request.url !== descriptionPath) return answer(404, 'this port is for members, not for clients');
-    if (this.#open === undefined) return answer(503, 'the member is starting');
-    const { replica, members } = this.#open;
-    const { membership, membershipIndex: index = 0 } = replica.status().engine;
-    // Check the certificate against the newest member first, because that member most likely sent the request.
-    const ids = membership.members.map(({ id }) => id).reverse();
-    if (certificateNames !== undefined && !ids.some(certificateNames))
-      return answer(403, 'the certificate is not accepted for any member');
-    const { cluster, engine } = this.#options;
-    const description: ClusterDescription = {
-      cluster,
-      engine,
-      index,
-      members: ids.map((id) => members.describe(id)),
-    };
-    answer(200, JSON.stringify(description));
-  };
 
   /** Stops the services. */
   close(): void {
-    this.#isClosed = true;
     this.#open?.server.close();
-  }
-
-  /** Repeats a step until it returns `true`. Never resolves if the member is closed first. */
-  async #repeatUntil(step: () => boolean | Promise<boolean>, pauseMs: number): Promise<void> {
-    while (!this.#isClosed) {
-      // A step fails while there is no leader. The error is ignored, because the node already reports the missing
-      // leader.
-      if (await Promise.resolve(step()).catch(() => false)) return;
-      await sleep(pauseMs, undefined, { ref: false });
-    }
-    await new Promise(() => {});
   }
 }
 

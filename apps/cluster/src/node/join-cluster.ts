@@ -1,30 +1,23 @@
-/**
- * Joins a new node to a running cluster. The node requests the cluster's name, engine and members from any node or
- * gateway, and is added as a learner. It stores the response, so that later starts do not need to contact that node or
- * gateway.
- */
-import * as fs from 'node:fs/promises';
+/** The options of a node that joins a running cluster, and the instructions for replacing a lost node. */
 import * as path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
+import { InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
 import { parseNodeId } from '@synod/core/internal';
+import type { MemberList, NodeUrls } from '@synod/node';
+import { describeCluster, readMemberFile } from '@synod/node/system';
 import { isWildcard, parseHostPort, parseUrl, urlOf } from '../addresses.js';
 import { RestClient } from '../client/rest-client.js';
-import type { NodeUrls } from '../members/node-addresses.js';
-import type { MembersDocument } from '../rest/rest-documents.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
+import { describeError } from '../exit-codes.js';
+import { transportTls } from '../security/peer-tls.js';
 import {
   type ClientPortFlags,
   type ClientSecurityFlags,
+  type PeerSecurity,
   type PeerSecurityFlags,
   readClientPortSecurity,
   readClientSecurity,
   readPeerSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
-import { writeJsonFile } from './cluster-directory.js';
-import { checkJoiningDirectory } from './directory-owner.js';
-import { parseEngineKind } from './engine-choice.js';
 import { type EngineFlags, type NodeOptions, readEngineFlags } from './node-options.js';
 
 /** Options of `synod node --join`, as parsed from the command line. */
@@ -43,23 +36,17 @@ export interface JoinFlags extends EngineFlags, PeerSecurityFlags, ClientPortFla
   readonly data: string;
 }
 
-/** Response of the cluster to the join, stored as `join.json` in the data directory. */
-interface JoinRecord {
-  readonly members: MembersDocument;
-  /** Addresses with which the node was added. */
-  readonly own: NodeUrls;
-}
-
-const fileName = 'join.json';
+/** The cluster to join, and the peer address of a member unless the node has already joined. */
+type JoinTarget = Pick<NodeOptions, 'cluster' | 'engine' | 'join'>;
 
 /**
  * Returns the options of a node that joins, or has already joined.
  *
  * @param flags - Options from the command line.
  * @throws InvalidArgumentError naming the first invalid option.
- * @throws SynodError when the cluster cannot be reached or refuses the node.
+ * @throws SynodError when the cluster cannot be reached.
  */
-export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
+export async function readJoinOptions(flags: JoinFlags): Promise<NodeOptions> {
   const id = parseNodeId(flags.id, '--id');
   if (flags.listen === undefined)
     throw new InvalidArgumentError(
@@ -68,7 +55,7 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
   const peer = parseHostPort(flags.listen, '--listen');
   const client = parseHostPort(flags.clientListen, '--client-listen');
   const peerSecurity = readPeerSecurity(flags);
-  const clientSecurity = readClientPortSecurity(flags);
+  const clientSecurity = readClientPortSecurity(flags, client.host);
   const own = {
     peer: addressOf(peerSecurity.tls === undefined ? 'ws' : 'wss', peer, '--listen', flags.advertise),
     client: addressOf(
@@ -78,76 +65,73 @@ export async function joinCluster(flags: JoinFlags): Promise<NodeOptions> {
       flags.advertise,
     ),
   };
-  const { members } = await retryConflicts(() => recordOf(id, own, flags));
-  const urls = members.members.map((member): [NodeId, NodeUrls] => [
-    member.id,
-    {
-      ...(member.peerUrl === undefined ? {} : { peer: member.peerUrl }),
-      ...(member.clientUrl === undefined ? {} : { client: member.clientUrl }),
-    },
-  ]);
   return {
     id,
-    cluster: members.cluster,
     peers: [{ id, url: own.peer }],
     founders: undefined,
-    addressesAtJoin: { index: members.index, urls: new Map(urls) },
     peer,
     client,
     clientUrls: new Map([[id, own.client]]),
     data: flags.data,
     ...readEngineFlags(flags),
-    engine: members.engine,
+    ...(await findCluster(id, own, flags, peerSecurity)),
     peerSecurity,
     clientSecurity,
     version,
   };
 }
 
-/**
- * Retries a join for up to 30 seconds while it conflicts with other membership changes, as happens when several nodes
- * start at once.
- */
-async function retryConflicts(join: () => Promise<JoinRecord>): Promise<JoinRecord> {
-  const deadline = performance.now() + 30_000;
-  for (;;) {
-    try {
-      return await join();
-    } catch (error) {
-      const isConflict = isSynodError(error) && ['CONFLICT', 'NOT_READY'].includes(error.code);
-      if (!isConflict || performance.now() > deadline) throw error;
-      await sleep(100);
-    }
+/** Asks the address in `--join`, unless the node has already joined with the same addresses. */
+async function findCluster(
+  id: NodeId,
+  own: NodeUrls,
+  flags: JoinFlags,
+  security: PeerSecurity,
+): Promise<JoinTarget> {
+  const endpoint = parseUrl(flags.join, '--join', 'ws', 'wss', 'http', 'https');
+  const saved = await readMemberFile(flags.data);
+  const { address, clientUrl } = saved?.members.find((member) => member.id === id) ?? {};
+  if (saved?.founders.includes(id) === false && address === own.peer && clientUrl === own.client)
+    return { cluster: saved.cluster, engine: saved.engine };
+  if (endpoint.startsWith('ws')) {
+    const { cluster, engine } = await describePeer(endpoint, security, id);
+    return { cluster, engine, join: endpoint };
   }
-}
-
-/** Joins the cluster, unless the node has already joined with the same addresses. */
-async function recordOf(id: NodeId, own: NodeUrls, flags: JoinFlags): Promise<JoinRecord> {
-  const file = path.join(flags.data, fileName);
-  const stored = await readRecord(file);
-  if (stored !== undefined && stored.own.peer === own.peer && stored.own.client === own.client) return stored;
-  const endpoint = parseUrl(flags.join, '--join', 'http', 'https');
   const client = new RestClient(endpoint, undefined, readClientSecurity(flags));
   try {
-    const before = await client.members({ type: 'list' }, true);
-    if (stored === undefined && before.members.some((member) => member.id === id && member.role === 'voter'))
-      throw voterWithoutDisk(flags);
-    await checkJoiningDirectory(id, flags.data, before);
-    const members = await client.members({ type: 'set', id, urls: own, ifIndex: before.index }, true);
-    const record = { members, own };
-    await writeJsonFile(file, record);
-    return record;
+    const { cluster, engine, leader, members } = await client.members({ type: 'list' }, true);
+    const others = members.filter((member) => member.id !== id);
+    return { cluster, engine, join: (others.find((member) => member.id === leader) ?? others[0])?.peerUrl };
   } finally {
     client.close();
   }
 }
 
-function voterWithoutDisk(flags: JoinFlags): InvalidArgumentError {
-  const { id, data } = flags;
-  return new InvalidArgumentError(
-    `--id is ${id}, which is already a voter of the cluster, but ${data} has no join record. If this is the directory of ` +
-      `${id}, start the node without --join. If its disk was lost, ${describeReplacement(flags)}`,
-  );
+/**
+ * Asks the member at a peer address for its cluster.
+ *
+ * @param id - This node, if it knows its id.
+ * @throws SynodError when the member cannot be reached or refuses.
+ */
+export async function describePeer(
+  address: string,
+  security: PeerSecurity,
+  id?: NodeId,
+): Promise<MemberList> {
+  const none = () => undefined;
+  const tls = security.tls && transportTls(security, security.tls.material, none, none);
+  return await describeCluster(address, {
+    token: security.tokens,
+    tls,
+    ...(id === undefined ? {} : { id }),
+  }).catch((error: unknown) => {
+    if (error instanceof SynodError) throw error;
+    throw new SynodError({
+      code: 'NODE_UNREACHABLE',
+      message: `${address}: ${describeError(error)}`,
+      retryable: true,
+    });
+  });
 }
 
 /**
@@ -168,28 +152,6 @@ function addressOf(
     );
   }
   return urlOf(scheme, advertised ?? host, port);
-}
-
-async function readRecord(file: string): Promise<JoinRecord | undefined> {
-  let text: string;
-  try {
-    text = await fs.readFile(file, 'utf8');
-  } catch {
-    return undefined;
-  }
-  const record = parseJson(text);
-  if (isRecord(record))
-    return { ...record, members: { ...record.members, engine: parseEngineKind(record.members.engine) } };
-  throw new InvalidArgumentError(`${file} is damaged: remove it, and start the node with --join again`);
-}
-
-function isRecord(value: unknown): value is JoinRecord {
-  const members = fieldOf(value, 'members');
-  return (
-    typeof fieldOf(members, 'cluster') === 'string' &&
-    Array.isArray(fieldOf(members, 'members')) &&
-    typeof fieldOf(fieldOf(value, 'own'), 'peer') === 'string'
-  );
 }
 
 const clientOptions = ['cacert', 'cert', 'key', 'tokenFile'] as const;
@@ -235,11 +197,12 @@ export function describeReplacement(node: LostNode): string {
   // be writable.
   const data = path.join(path.basename(node.data) === node.id ? path.dirname(node.data) : node.data, id);
   const { join = 'URL' } = node;
+  const endpoint = join.startsWith('ws') ? 'URL' : join;
   const sentences = [
     `start a node with a new id with "synod node${formatOptions({ ...node, id, data, join }, nodeOptions)}", and then run ` +
-      `"synod member replace ${node.id} ${id} --endpoint ${quote(join)}${formatOptions(node, clientOptions)}"`,
+      `"synod member replace ${node.id} ${id} --endpoint ${quote(endpoint)}${formatOptions(node, clientOptions)}"`,
   ];
-  if (node.join === undefined) sentences.push('For URL, use the client address of a running node or gateway');
+  if (endpoint === 'URL') sentences.push('For URL, use the client address of a running node or gateway');
   if (node.peerCert !== undefined) sentences.push(`The certificate in --peer-cert must be issued for ${id}`);
   if (node.cert !== undefined && node.cacert === undefined)
     sentences.push('Add --cacert to both commands if the certificate authority is private');

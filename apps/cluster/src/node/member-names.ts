@@ -3,7 +3,7 @@
  * its events, so gateways, the dashboard and commands see only names.
  */
 import { isNodeId, type NodeId } from '@synod/core';
-import type { MemberRequest } from '../members/member-request.js';
+import type { MemberRequest } from '@synod/node';
 
 /** Fields that programs compare across nodes, so they must not depend on the names that a node knows. */
 const untranslated: readonly string[] = ['memberId', 'founders'];

@@ -1,6 +1,7 @@
 /** Routes of a node's REST interface. The JSON documents are described in rest-documents.ts. */
 
 import { parseInteger } from '@synod/core/internal';
+import { type MemberList, type MemberRequest, parseMemberRequest } from '@synod/node';
 import type { MetricValues } from '@synod/telemetry';
 import type { Observation } from '../explain/cluster-view.js';
 import { explainRoute } from '../explain/explain-route.js';
@@ -9,7 +10,6 @@ import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
 import { metricsAnswer } from '../http/metrics-text.js';
 import { type LogThreshold, logLevelRoutes } from '../log/log-lines.js';
-import { type MemberRequest, parseMemberRequest } from '../members/member-request.js';
 import { isServing } from '../rest/operator-notices.js';
 import type {
   LogDocument,
@@ -44,7 +44,7 @@ export interface NodeParts {
    *
    * @throws RestError `STARTING` while the node is starting.
    */
-  members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument>;
+  members(request: MemberRequest, timeoutMs: number): Promise<MemberList>;
   /** Gives access to the node's recording. */
   readonly recordings: RecordingSource;
   /** Streams backups. */
@@ -124,7 +124,14 @@ export function nodeRoutes(parts: NodeParts): readonly HttpRoute[] {
 }
 
 async function members(parts: NodeParts, request: HttpRequest, memberRequest: object): Promise<HttpAnswer> {
-  const document = await parts.members(parseMemberRequest(memberRequest), readTimeoutMs(request));
+  const list = await parts.members(parseMemberRequest(memberRequest), readTimeoutMs(request));
+  const document: MembersDocument = {
+    ...list,
+    members: list.members.map(({ address, ...member }) => ({
+      ...member,
+      ...(address && { peerUrl: address }),
+    })),
+  };
   return json(document, document.waitsFor === undefined ? 200 : 202, { ...noStore, 'synod-node': parts.id });
 }
 

@@ -1,29 +1,11 @@
-/**
- * Composition root of a node: connects storage, transport, consensus engine, replica, key-value store and client
- * interfaces. These components do not depend on each other; only this module knows them all.
- */
-
-import {
-  type ConsensusEngine,
-  type EngineMessage,
-  type EngineStart,
-  type LogIndex,
-  type Membership,
-  type NodeId,
-  Random,
-} from '@synod/core';
-import { invariant } from '@synod/core/internal';
-import { type ProposalListener, sizeLimits } from '@synod/etcd-server';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
-import {
-  type HostEvent,
-  IdentityMismatchError,
-  openReplicaHost,
-  type Replica,
-  type ReplicaHost,
-} from '@synod/replica';
-import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { createWebSocketTransport, type TransportTls, type WebSocketTransport } from '@synod/transport-ws';
+/** The node of the program: the key-value store on `openNode`, with its client ports and its observers. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ConsensusEngine, EngineMessage, EngineStart, LogIndex, NodeId } from '@synod/core';
+import { sizeLimits } from '@synod/etcd-server';
+import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { type ClusterNode, type EngineChoice, type NodeEvent, type NodeUrls, openNode } from '@synod/node';
+import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';
+import type { TransportTls } from '@synod/transport-ws';
 import { isWildcard, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { answerStatusCalls, observeCluster } from '../explain/explain-route.js';
@@ -32,10 +14,8 @@ import { type NodeConnections, nodeConnections } from '../http/http-limits.js';
 import { withListenOption } from '../http/listeners.js';
 import { isNoteworthy, RepeatedEvents } from '../log/frequent-events.js';
 import { type LogThreshold, logLineOf } from '../log/log-lines.js';
-import { MemberService } from '../members/member-service.js';
-import { NodeAddresses, type NodeUrls } from '../members/node-addresses.js';
 import { snapshotFailedProblem, stateDivergedProblem, storageFullProblem } from '../rest/operator-notices.js';
-import type { EventDocument, NodeState, NodeStatusDocument, ResyncDocument } from '../rest/rest-documents.js';
+import type { EventDocument, NodeStatusDocument, ResyncDocument } from '../rest/rest-documents.js';
 import { RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { transportTls } from '../security/peer-tls.js';
@@ -43,10 +23,8 @@ import type { TlsMaterial } from '../security/security-files.js';
 import { NodeSignals } from '../signals/node-signals.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { ClientPorts } from './client-ports.js';
-import { checkPeers, foundersFor, withDataOption, wrongEngine } from './directory-owner.js';
-import { type EngineChoice, withEngine } from './engine-choice.js';
-import { credentialsOf, EtcdMember, type OpenMember } from './etcd-member.js';
-import { campaignIfLeaderLost, leadIfAlone, transferLeadership } from './leadership.js';
+import { withOptionNames } from './directory-owner.js';
+import { credentialsOf, EtcdMember } from './etcd-member.js';
 import { LogTail } from './log-tail.js';
 import { nodeRoutes } from './node-api.js';
 import { LiveBackups } from './node-downloads.js';
@@ -54,7 +32,6 @@ import { NodeMetrics } from './node-metrics.js';
 import type { NodeOptions } from './node-options.js';
 import { NodeRecording } from './node-recording.js';
 import { StoreFile } from './store-choice.js';
-import { describeWaiting, PeerProblems, WaitingReport } from './waiting-report.js';
 
 /** A running node. */
 export interface RunningNode {
@@ -80,7 +57,7 @@ export interface RunningNode {
 }
 
 /**
- * Starts a node. Its REST interface starts first and returns `STARTING` until storage, transport and replica are ready.
+ * Starts a node. Its client ports open first, so that diagnostics are reachable while it reads its log.
  *
  * @param logThreshold - The log level, which the REST interface can change.
  * @throws SynodError when an address cannot be bound or the storage cannot be used. In that case, all resources are
@@ -90,12 +67,13 @@ export async function startNode(
   options: NodeOptions,
   logThreshold: LogThreshold = { level: 'info' },
 ): Promise<RunningNode> {
-  const node = withEngine(options.engine, (engine) => new Node(options, engine, logThreshold));
+  const node = new Node(options, logThreshold);
   try {
     await node.open();
   } catch (error) {
     await node.close();
-    throw error;
+    const option = options.etcd === undefined ? '--listen and --peers' : '--listen-peer-urls';
+    throw withOptionNames(withListenOption(error, option), options.data);
   }
   return node;
 }
@@ -104,61 +82,42 @@ export async function startNode(
  * Minimum number of other nodes for which connections are reserved, because members can be added while the node runs.
  */
 const peersMin = 4;
-/** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
-const removalDelayMs = 5_000;
-/** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
-const transferTimeoutMs = 1_500;
 /**
- * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer may have to wait this long
- * until the leader reconnects to it.
+ * Time after the log was read for which gRPC connections wait until the node has caught up, in milliseconds. After that,
+ * a node without a quorum answers with errors.
  */
-const reconnectMsMax = 500;
+const catchUpMs = 5_000;
+const unprotected =
+  'other machines can reach the peer port without credentials, so anyone on the network can pose as a member and read ' +
+  'and change all data: use certificates for peers';
 
-class Node<Message extends EngineMessage> implements RunningNode {
+class Node implements RunningNode {
   readonly #options: NodeOptions;
-  readonly #engine: EngineChoice<Message>;
   readonly #startedMs = performance.now();
   readonly #storeFile: StoreFile | undefined;
   readonly #machine: KvStateMachine;
   readonly #log = new LogTail();
   readonly #metrics = new NodeMetrics();
-  #traceProposal: ProposalListener | undefined;
+  #traceProposal: ((outcome: Promise<LogIndex>) => void) | undefined;
   readonly #connections: NodeConnections;
   readonly #ports: ClientPorts;
   readonly etcd: EtcdMember;
-  #storage: WalStorage | undefined;
-  #transport: WebSocketTransport | undefined;
-  #host: ReplicaHost | undefined;
-  #replica: Replica<unknown> | undefined;
-  #recording: NodeRecording<Message> | undefined;
+  #platform: SystemPlatform | undefined;
+  #node: ClusterNode<KvResult> | undefined;
+  #recording: NodeRecording<EngineMessage> | undefined;
   readonly #certificates = new CertificatesInUse((event) => this.#publish(event));
-  readonly #peerProblems = new PeerProblems();
   readonly #signals: NodeSignals;
   readonly #repeated = new RepeatedEvents((event) => this.#emit(toPlainData(event)));
-  readonly #addresses: NodeAddresses;
-  #members: MemberService | undefined;
-  /** Disconnects removed members after {@link removalDelayMs}. */
-  #removalTimer: NodeJS.Timeout | undefined;
-  #waiting: NodeJS.Timeout | undefined;
-  #clientPort: number;
-  #state: NodeState = 'starting';
-  #reason = 'it is opening its storage';
+  #markStarted: () => void = () => undefined;
   readonly events = new EventFeed(Date.now());
 
-  constructor(options: NodeOptions, engine: EngineChoice<Message>, logThreshold: LogThreshold) {
+  constructor(options: NodeOptions, logThreshold: LogThreshold) {
     this.#options = options;
-    this.#engine = engine;
-    this.#clientPort = options.client.port;
-    this.#addresses = new NodeAddresses(
-      options.peerSecurity.tls === undefined ? 'ws' : 'wss',
-      configuredAddresses(options),
-      options.addressesAtJoin,
-    );
     this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
     this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
     this.#connections = nodeConnections(
-      Math.max(this.#addresses.peers(options.id).length, peersMin),
+      Math.max(options.peers.length, options.initialMembers?.members.length ?? 0, peersMin),
       undefined,
       options.etcd?.connectionsMax,
     );
@@ -167,38 +126,46 @@ class Node<Message extends EngineMessage> implements RunningNode {
       nodeRoutes({
         id: options.id,
         status: (withHash) => ({ ...this.#status(withHash), ...this.etcd.status() }),
-        store: () => this.#openStore(),
+        store: () => this.etcd.opened(),
         backups: new LiveBackups({ node: options.id, cluster: options.cluster, engine: options.engine }),
         recordings: {
           recording: () => this.#recording,
-          replica: () => this.#replica?.status(),
+          replica: () => this.#node?.replica.status(),
           authorize: (request) => this.etcd.authorizeRoot(credentialsOf(request)),
         },
         resync: () => this.#resync(),
         log: this.#log,
         observe: async () => ({
-          ...(await observeCluster(this.#transport, () => this.#status(false, true))),
+          ...(await observeCluster(this.#platform?.transport, () => this.#status(false, true))),
           etcd: options.etcd && this.etcd,
         }),
         logThreshold,
         events: this.events,
         metrics: () => ({
-          ...this.#metrics.values(this.#status(false), this.#transport?.stats(), this.#storage?.stats()),
+          ...this.#metrics.values(
+            this.#status(false),
+            this.#platform?.transport.stats(),
+            this.#platform?.storage.stats(),
+          ),
           ...this.etcd.metrics.values(this.etcd.server, this.#ports.etcdTraffic),
         }),
         etcdNames: options.etcd !== undefined,
         members: async (request, timeoutMs) =>
-          await this.#openMembers().execute(this.etcd.names().resolve(request), timeoutMs),
+          await this.etcd.opened().node.members.execute(this.etcd.names().resolve(request), timeoutMs),
       }),
       this.etcd,
       this.#connections.clients,
+      new Promise((resolve) => {
+        this.#markStarted = resolve;
+      }),
     );
     this.#signals = new NodeSignals({
       directory: options.data,
       traffic: this.#ports.server.traffic,
-      peers: () => this.#addresses.peers(options.id).filter(({ id }) => id !== options.id),
-      replica: () => this.#replica?.status(),
-      isDiskFull: () => this.#storage?.space.isFull === true,
+      peers: () =>
+        (this.#node?.knownPeers() ?? []).flatMap(({ id, address }) => (address ? [{ id, address }] : [])),
+      replica: () => this.#node?.replica.status(),
+      isDiskFull: () => this.#platform?.storage.space.isFull === true,
       publish: (event) => this.#publish(event),
     });
     this.#signals.onRoundTrip = (peer, ms) => this.#metrics.observeRoundTrip(peer, ms);
@@ -215,95 +182,88 @@ class Node<Message extends EngineMessage> implements RunningNode {
   get peerUrl(): string {
     const { host, port } = this.#options.peer;
     const scheme = this.#options.peerSecurity.tls === undefined ? 'ws' : 'wss';
-    return urlOf(scheme, reachableHost(host), this.#transport?.address?.port ?? port);
+    return urlOf(scheme, reachableHost(host), this.#platform?.transport.address?.port ?? port);
   }
 
   get failed(): Promise<never> {
-    return this.#host?.failed ?? new Promise(() => {});
+    return this.#node?.failed ?? new Promise(() => {});
   }
 
   async open(): Promise<void> {
-    const { id, cluster, data, timing, recording, etcd } = this.#options;
-    this.#clientPort = await this.#ports.listen();
-    this.#storage = await openWalDirectory(data, { onEvent: (event) => this.#publish(event) }).catch(
-      (error: unknown) => {
-        throw withDataOption(error, data);
-      },
+    const { id, engine, founders, join, initialMembers, timing, snapshots, skipCommands, etcd } =
+      this.#options;
+    const clientPort = await this.#ports.listen();
+    const platform = await this.#openPlatform();
+    const node = await openNode({
+      ...{ id, platform, engine, founders, join, initialMembers, timing, snapshots, skipCommands },
+      machine: this.#machine,
+      addresses: this.#addresses(clientPort),
+      joinNeedsAdd: etcd !== undefined,
+      limits: { commandBytesMax: sizeLimits(etcd?.settings.requestBytesMax).commandBytesMax },
+      wrapEngine: (created, choice, start) => this.#observeEngine(created, choice, start),
+      onSubmit: (outcome) => this.#traceProposal?.(outcome),
+      onEvent: (event) => this.#observe(event),
+    });
+    this.#node = node;
+    this.#metrics.follow(node.replica);
+    this.etcd.open(node);
+    void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(
+      this.#markStarted,
+      this.#markStarted,
     );
-    const founders = foundersFor(this.#storage.incarnations.identity, this.#options);
-    await this.#storeFile?.open(data, (event) => this.#publish(event));
-    const owner = { node: id, incarnation: this.#storage.incarnations.own };
-    if (recording !== undefined)
-      this.#recording = await NodeRecording.open(owner, recording, (event) => this.#publish(event));
-    this.#transport = this.#createTransport(this.#storage);
-    this.#followCertificates(this.#transport);
-    this.#startObserving(this.#transport);
-    this.#reason = 'it is waiting to be admitted by its peers';
-    this.#host = await openReplicaHost({
-      id,
-      ...(founders === undefined ? {} : { membershipIds: founders }),
-      storage: this.#storage,
-      transport: this.#transport,
-      tickMs: timing.tickMs,
-      onEvent: (event) => this.#publishHostEvent(event),
-    }).catch((error: unknown) => {
-      throw withListenOption(error, etcd === undefined ? '--listen and --peers' : '--listen-peer-urls');
-    });
-    this.#members = new MemberService({
-      id,
-      cluster,
-      engine: this.#options.engine,
-      host: this.#host,
-      transport: this.#transport,
-      incarnations: this.#storage.incarnations,
-      addresses: this.#addresses,
-      own: () => this.#ownUrls(),
-      replica: () => this.#replica,
-    });
-    this.#followHost(this.#host);
-    // A joining node waits for its peers in the background, because it must already respond to requests and be able to
-    // shut down.
-    if (founders === undefined)
-      this.#host.founders
-        .then(() => this.#openGroup())
-        .catch((error: unknown) => this.#setState('failed', describeError(error)));
-    else this.#openGroup();
   }
 
-  #createTransport(storage: WalStorage): WebSocketTransport {
-    const { id, cluster, peer, additional, peerSecurity, etcd } = this.#options;
-    return createWebSocketTransport({
-      clusterId: cluster,
+  async #openPlatform(): Promise<SystemPlatform> {
+    const { id, cluster, data, peer, peers, additional, peerSecurity, recording, etcd } = this.#options;
+    const platform = await openSystemPlatform({
       id,
+      cluster,
+      directory: data,
       listen: {
         host: peer.host,
         port: peer.port,
         additional: (additional?.peers ?? []).map(({ host, port }) => ({ host, port })),
       },
-      ...(peerSecurity.tls === undefined ? {} : { tls: this.#peerTls(peerSecurity.tls.material) }),
-      ...(peerSecurity.tokens === undefined ? {} : { token: peerSecurity.tokens }),
-      ...(etcd === undefined ? {} : { onRequest: this.etcd.describeCluster }),
-      peers: this.#addresses.peers(id),
+      address: peers.find((each) => each.id === id)?.url,
+      token: peerSecurity.tokens,
+      tls: peerSecurity.tls && this.#peerTls(peerSecurity.tls.material),
+      insecureAllowAnyPeer: peerSecurity.allowsAnyPeer,
       limits: {
-        ...sizeLimits(this.#options.etcd?.settings.requestBytesMax).transport,
+        ...sizeLimits(etcd?.settings.requestBytesMax).transport,
         pendingHandshakesMax: this.#connections.unauthenticated,
       },
-      reconnect: { capMs: reconnectMsMax },
-      random: new Random(`${storage.incarnations.own} ${Date.now()}`),
-      onEvent: (event) => {
-        this.#peerProblems.update(event);
-        this.#signals.observe(event);
-        this.#metrics.countTransportEvent(event);
-        this.#publish(event);
-      },
     });
+    this.#platform = platform;
+    if (platform.isUnprotected) this.#publish({ type: 'unprotected', message: unprotected });
+    await this.#storeFile?.open(data, (event) => this.#publish(event));
+    const owner = { node: id, incarnation: platform.storage.incarnations.own };
+    if (recording !== undefined)
+      this.#recording = await NodeRecording.open(owner, recording, (event) => this.#publish(event));
+    this.#followCertificates(platform);
+    this.#signals.start(platform.transport);
+    answerStatusCalls(platform.transport, id, () => this.#status(false, true));
+    return platform;
+  }
+
+  /** Returns the configured addresses. This node's client URL is one that others can reach, even with a wildcard. */
+  #addresses(clientPort: number): Record<NodeId, NodeUrls> {
+    const { id, peers, clientUrls, client, initialMembers } = this.#options;
+    const urls = new Map<NodeId, NodeUrls>(peers.map((each) => [each.id, { peer: each.url }]));
+    const own = urls.get(id)?.peer ?? initialMembers?.members.find((each) => each.id === id)?.address;
+    const host = isWildcard(client.host) ? new URL(own ?? this.peerUrl).hostname : client.host;
+    for (const [each, url] of new Map([
+      [id, urlOf(this.#ports.server.scheme, host, clientPort)],
+      ...clientUrls,
+    ]))
+      urls.set(each, { ...urls.get(each), client: url });
+    return Object.fromEntries(urls);
   }
 
   #peerTls(material: TlsMaterial): TransportTls {
     return transportTls(
       this.#options.peerSecurity,
       material,
-      (peer) => this.#addresses.of(peer).peer,
+      (peer) => this.#platform?.addressOf(peer) ?? this.#node?.urlsOf(peer).peer,
       (peer, reason) =>
         this.#publish({
           type: 'peerCertificateRefused',
@@ -312,87 +272,28 @@ class Node<Message extends EngineMessage> implements RunningNode {
     );
   }
 
-  #openGroup(): void {
-    const host = this.#host;
-    if (host === undefined) return;
-    try {
-      this.#startReplica(host);
-    } catch (error) {
-      const { engine, data } = this.#options;
-      if (error instanceof IdentityMismatchError && error.option === 'engine')
-        throw wrongEngine(error.recorded, engine, data);
-      throw error;
-    }
-  }
-
-  #startReplica(host: ReplicaHost): void {
-    const replica = host.openGroup({
-      createEngine: (start) => {
-        this.etcd.recovered(start.recovered);
-        return this.#traced(this.#log.watch(this.#makeEngine(start)));
-      },
-      codec: this.#engine.codec,
-      stateMachine: this.#machine,
-      snapshotEveryEntries: this.#options.snapshots.snapshotEntries,
-      limits: { commandBytesMax: sizeLimits(this.#options.etcd?.settings.requestBytesMax).commandBytesMax },
-      skipCommands: this.#options.skipCommands,
-    });
-    this.#replica = replica;
-    this.#metrics.follow(replica);
-    const { membership, membershipIndex = 0 } = replica.status().engine;
-    this.#followMembers(membership, membershipIndex);
-    const [transport, service] = [this.#transport, this.#members];
-    invariant(
-      transport !== undefined && service !== undefined,
-      'the transport and the member service must be created before the replica',
-    );
-    const urlsOf = (id: NodeId) => (id === replica.id ? this.#ownUrls() : this.#addresses.of(id));
-    this.etcd.open({ replica, transport, service, urlsOf, onProposal: this.#traceProposal });
-    host.admitted.then(
-      () => leadIfAlone(replica),
-      () => {},
-    );
-  }
-
-  #startObserving(transport: WebSocketTransport): void {
-    this.#signals.start(transport);
-    answerStatusCalls(transport, this.#options.id, () => this.#status(false, true));
-    const report = new WaitingReport((message) =>
-      this.#publish({ type: message.startsWith('waiting') ? 'waiting' : 'waitingEnded', message }),
-    );
-    this.#waiting = setInterval(() => report.update(this.#waitsFor(), performance.now()), 500);
-    this.#waiting.unref();
-  }
-
   async drain(): Promise<void> {
-    if (this.#state !== 'running' || this.#replica === undefined) return;
-    this.#setState('stopping', 'it is shutting down');
-    const replica = this.#replica;
-    const connected = () => this.#transport?.connected() ?? [];
-    await transferLeadership(replica, connected, transferTimeoutMs);
-    await this.#ports.drain();
-    // Another node that is shutting down may have transferred the leadership to this node in the meantime.
-    await transferLeadership(replica, connected, transferTimeoutMs / 2);
+    if (this.#node?.state === 'running') await this.#node.close({ drain: () => this.#ports.drain() });
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#waiting);
+    const hasFailed = this.#node?.state === 'failed';
     this.#signals.close();
-    clearTimeout(this.#removalTimer);
     this.#certificates.close();
     this.etcd.close();
     this.#metrics.close();
-    // The replica is closed first: this settles the pending requests, and the server can then send their responses.
-    const settled = this.#host?.close() ?? this.#storage?.close();
+    this.#markStarted();
+    // The node is closed first: this settles the pending requests, and the server can then send their responses.
+    const settled = this.#node?.stop() ?? this.#platform?.storage.close();
     try {
       await Promise.all([settled, this.#ports.close()]);
     } finally {
-      await this.#recording?.close('the node was closed', { hasFailed: this.#state === 'failed' });
+      await this.#recording?.close('the node was closed', { hasFailed });
       await this.#storeFile?.close();
     }
   }
 
-  #followCertificates(transport: WebSocketTransport): void {
+  #followCertificates({ transport }: SystemPlatform): void {
     const { peerSecurity, clientSecurity } = this.#options;
     if (clientSecurity.tls !== undefined)
       this.#certificates.followPort('port for clients', clientSecurity.tls, '--', (tls) =>
@@ -404,78 +305,25 @@ class Node<Message extends EngineMessage> implements RunningNode {
       );
   }
 
-  #makeEngine(start: EngineStart): ConsensusEngine<Message> {
-    const { electionTicks, heartbeatTicks } = this.#options.timing;
-    const limits = {
-      electionTicks,
-      heartbeatTicks,
-      retainedEntries: this.#options.snapshots.retainedEntries,
-    };
-    const engine = this.#engine.create({ ...start, ...limits });
-    const founders = this.#host?.status().founders ?? [];
-    checkPeers(founders, engine.status().membership, this.#options);
-    return (
-      this.#recording?.watch(
-        engine,
-        {
-          cluster: this.#options.cluster,
-          codec: this.#engine.codec,
-          commitIndexOf: this.#engine.commitIndexOf,
-          stateHash: () => this.#machine.digest(),
-        },
-        this.#options.timing,
-      ) ?? engine
-    );
-  }
-
-  #traced(engine: ConsensusEngine<Message>): ConsensusEngine<Message> {
-    const tracer = this.#transport && tracing()?.traceWrites(engine, this.#transport);
-    if (tracer === undefined) return engine;
-    this.#traceProposal = (proposal) => tracer.follow(proposal);
-    return tracer.engine;
-  }
-
-  #followHost(host: ReplicaHost): void {
-    host.admitted.then(
-      () => this.#setState('running', ''),
-      () => {},
-    );
-    host.failed.catch((error: unknown) => this.#setState('failed', describeError(error)));
-  }
-
-  /** Handles a membership change: connects new members immediately and disconnects removed ones after a delay. */
-  #followMembers(membership: Membership, index: LogIndex): void {
-    const { id } = this.#options;
-    const before = this.#addresses.peers(id);
-    this.#addresses.setMembership(membership, index);
-    const now = this.#addresses.peers(id);
-    const leaving = before.filter((peer) => !now.some((each) => each.id === peer.id));
-    this.#transport?.updatePeers([...now, ...leaving]);
-    clearTimeout(this.#removalTimer);
-    this.#removalTimer = setTimeout(
-      () => this.#transport?.updatePeers(this.#addresses.peers(id)),
-      removalDelayMs,
-    );
-    this.#removalTimer.unref();
-  }
-
-  /** Returns the addresses under which others reach this node, even if it listens on all interfaces. */
-  #ownUrls(): NodeUrls {
-    const { id, client } = this.#options;
-    const { peer = this.peerUrl, client: configured } = this.#addresses.of(id);
-    const host = isWildcard(client.host) ? new URL(peer).hostname : client.host;
-    return { peer, client: configured ?? urlOf(this.#ports.server.scheme, host, this.#clientPort) };
-  }
-
-  #openMembers(): MemberService {
-    if (this.#members !== undefined && this.#isServing) return this.#members;
-    throw this.#notReady();
+  #observeEngine<Message extends EngineMessage>(
+    created: ConsensusEngine<Message>,
+    { codec, commitIndexOf }: EngineChoice<Message>,
+    start: EngineStart,
+  ): ConsensusEngine<Message> {
+    const { cluster, timing } = this.#options;
+    this.etcd.recovered(start.recovered);
+    const recording = this.#recording as NodeRecording<Message> | undefined;
+    const subject = { cluster, codec, commitIndexOf, stateHash: () => this.#machine.digest() };
+    const engine = this.#log.watch(recording?.watch(created, subject, timing) ?? created);
+    const tracer = this.#platform && tracing()?.traceWrites(engine, this.#platform.transport);
+    this.#traceProposal = tracer && ((outcome) => tracer.follow(outcome));
+    return tracer?.engine ?? engine;
   }
 
   /** Replaces the local state with a snapshot from the leader. */
   #resync(): ResyncDocument {
     const { id, engine } = this.#options;
-    const replica = this.#replica;
+    const replica = this.#node?.replica;
     if (replica === undefined)
       throw new RestError({ code: 'STARTING', message: `node ${id} is starting`, retryable: true });
     if (engine === 'paxos') {
@@ -490,45 +338,19 @@ class Node<Message extends EngineMessage> implements RunningNode {
     return { node: id, requested: true };
   }
 
-  #waitsFor(): string | undefined {
-    if (this.#host === undefined || this.#state === 'failed') return undefined;
-    const { id: self } = this.#options;
-    const others = this.#addresses
-      .peers(self)
-      .map(({ id }) => id)
-      .filter((id) => id !== self);
-    return describeWaiting(this.#host.status(), this.#replica?.status(), others, this.#peerProblems);
-  }
-
-  #setState(state: NodeState, reason: string): void {
-    this.#state = state;
-    this.#reason = reason;
-  }
-
-  #openStore(): OpenMember {
-    if (this.#isServing) return this.etcd.opened();
-    throw this.#notReady();
-  }
-
-  get #isServing(): boolean {
-    return this.#state === 'running' || this.#state === 'stopping';
-  }
-
-  #notReady(): RestError {
-    const message = `node ${this.#options.id} is ${this.#state}: ${this.#reason}`;
-    return new RestError({ code: 'STARTING', message, retryable: true });
-  }
-
   /**
    * Returns the status. While authentication is enabled, client addresses are omitted by default, because anyone can
    * read the status without logging in as an etcd user.
    */
   #status(withHash: boolean, withClients = this.etcd.server?.isAuthEnabled === false): NodeStatusDocument {
-    const { id, cluster } = this.#options;
-    const { version } = this.#options;
-    const replica = this.#replica?.status();
-    const reason = this.#state === 'failed' ? this.#reason : (this.#waitsFor() ?? this.#reason);
-    const founders = this.#host?.status().founders;
+    const { id, cluster, version } = this.#options;
+    const {
+      state = 'starting',
+      reason,
+      host,
+      replica,
+    } = this.#node?.status() ?? { reason: 'it is opening its storage' };
+    const founders = host?.founders;
     return {
       id,
       cluster,
@@ -536,8 +358,8 @@ class Node<Message extends EngineMessage> implements RunningNode {
       version,
       pid: process.pid,
       uptimeMs: Math.round(performance.now() - this.#startedMs),
-      state: this.#state,
-      ...(reason === '' ? {} : { reason }),
+      state: state === 'closed' ? 'stopping' : state,
+      ...(reason === undefined ? {} : { reason }),
       ...this.#problems(),
       certificates: this.#certificates.certificates(),
       addresses: { peer: this.peerUrl, client: this.clientUrl },
@@ -549,11 +371,11 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   #problems(): Pick<NodeStatusDocument, 'problems'> {
-    const { diverged, snapshotFailure } = this.#replica?.status() ?? {};
+    const { diverged, snapshotFailure } = this.#node?.replica.status() ?? {};
     const problems = [
-      ...(this.#storage?.space.isFull === true ? [storageFullProblem] : []),
+      ...(this.#platform?.storage.space.isFull === true ? [storageFullProblem] : []),
       ...(diverged === true ? [stateDivergedProblem] : []),
-      ...(snapshotFailure === undefined || this.#storage?.space.isFull === true
+      ...(snapshotFailure === undefined || this.#platform?.storage.space.isFull === true
         ? []
         : [snapshotFailedProblem(snapshotFailure)]),
       ...this.#certificates.problems(),
@@ -562,22 +384,24 @@ class Node<Message extends EngineMessage> implements RunningNode {
   }
 
   #counters(withHash: boolean): Pick<NodeStatusDocument, 'replica' | 'storage' | 'transport' | 'keyValue'> {
-    if (this.#replica === undefined) return {};
-    const { engine: _, applied: __, ...runtime } = this.#replica.status();
+    const node = this.#node;
+    if (node === undefined) return {};
+    const { host, replica } = node.status();
+    const { engine: _, applied: __, ...runtime } = replica;
     const stats = this.#machine.stats();
     return {
-      replica: { ...runtime, ...this.#replica.metrics() },
-      storage: { ...this.#storage?.stats(), full: this.#storage?.space.isFull },
-      transport: { ...this.#transport?.stats(), admission: this.#host?.status().admission },
+      replica: { ...runtime, ...node.replica.metrics() },
+      storage: { ...this.#platform?.storage.stats(), full: this.#platform?.storage.space.isFull },
+      transport: { ...this.#platform?.transport.stats(), admission: host.admission },
       keyValue: withHash ? { ...stats, hash: this.#machine.hash() } : stats,
     };
   }
 
-  #publishHostEvent({ event }: HostEvent): void {
+  #observe({ event }: NodeEvent): void {
     if (event.type === 'saved') this.#signals.disk.saved(event.durationMs);
-    if (event.type === 'membershipChanged') this.#followMembers(event.membership, event.index);
-    if (event.type === 'leaderChanged') this.etcd.leaderChanged();
-    if (this.#replica !== undefined && this.#state === 'running') campaignIfLeaderLost(this.#replica, event);
+    else if (event.type === 'leaderChanged') this.etcd.leaderChanged();
+    this.#signals.observe(event);
+    this.#metrics.countTransportEvent(event);
     this.#publish(event);
   }
 
@@ -591,12 +415,6 @@ class Node<Message extends EngineMessage> implements RunningNode {
     const { level, message } = logLineOf(event);
     if (level !== 'debug') this.#recording.note(message);
   }
-}
-
-function configuredAddresses({ peers, clientUrls }: NodeOptions): ReadonlyMap<NodeId, NodeUrls> {
-  const urls = new Map<NodeId, NodeUrls>(peers.map(({ id, url }) => [id, { peer: url }]));
-  for (const [id, client] of clientUrls) urls.set(id, { ...urls.get(id), client });
-  return urls;
 }
 
 /** Converts an event to plain data: errors are not JSON-serializable, and cause chains can be cyclic. */

@@ -1,9 +1,10 @@
 /** Metrics of a node. They are defined in `@synod/telemetry`. */
 import type { NodeId } from '@synod/core';
+import type { NodeEvent } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import type { WalStats } from '@synod/storage-wal';
 import { Histogram, type MetricValues, ProcessMeter, ReplicaMeter } from '@synod/telemetry';
-import type { TransportEvent, TransportStats } from '@synod/transport-ws';
+import type { TransportStats } from '@synod/transport-ws';
 import { serverMetrics } from '../http/metrics-text.js';
 import type { NodeStatusDocument } from '../rest/rest-documents.js';
 
@@ -24,7 +25,7 @@ export class NodeMetrics {
   }
 
   /** Counts failed connections. */
-  countTransportEvent(event: TransportEvent): void {
+  countTransportEvent(event: NodeEvent['event']): void {
     if (event.type === 'retrying') this.#linkTo(event.peer).failures++;
   }
 

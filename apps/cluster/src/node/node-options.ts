@@ -2,7 +2,8 @@
 
 import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
 import { parseInteger, parseNodeId } from '@synod/core/internal';
-import type { EtcdSettings } from '@synod/etcd-server';
+import type { EtcdSettings, NamedMember } from '@synod/etcd-server';
+import type { KnownMembers, NodeTiming, SnapshotPolicy } from '@synod/node';
 import {
   type HostPort,
   type ListenAddress,
@@ -10,8 +11,6 @@ import {
   parseHostPort,
   parseNodeAddresses,
 } from '../addresses.js';
-import type { NamedMember } from '../members/etcd-members.js';
-import type { AddressesAtJoin } from '../members/node-addresses.js';
 import {
   type ClientPortFlags,
   type ClientPortSecurity,
@@ -21,27 +20,8 @@ import {
   readPeerSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
-import { parseEngineKind } from './engine-choice.js';
 import type { RecordingPolicy } from './recording-files.js';
 import { parseStoreKind, type StoreKind } from './store-choice.js';
-
-/** Timing of the consensus engine. */
-export interface NodeTiming {
-  /** Length of a tick in milliseconds. */
-  readonly tickMs: number;
-  /** Minimum election timeout in ticks. Each timeout is drawn at random between this value and twice this value. */
-  readonly electionTicks: number;
-  /** Time between a leader's heartbeats, in ticks. */
-  readonly heartbeatTicks: number;
-}
-
-/** When snapshots are taken and how much of the log is kept. */
-export interface SnapshotPolicy {
-  /** Number of applied entries between snapshots. */
-  readonly snapshotEntries: number;
-  /** Number of entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
-  readonly retainedEntries: number;
-}
 
 /** Options of a node that was started with etcd's flags. */
 interface EtcdMemberOptions {
@@ -71,13 +51,12 @@ export interface NodeOptions {
   readonly cluster: string;
   /** Peer addresses from the command line. They have precedence over the addresses in the log. */
   readonly peers: readonly NodeAddress[];
-  /**
-   * Founding members for a new data directory; `undefined` when the node joins a running cluster, which then supplies
-   * the list.
-   */
+  /** Founding members for a new data directory; `undefined` when the directory or the cluster supplies them. */
   readonly founders: readonly NodeId[] | undefined;
-  /** Addresses that the node received from the cluster when it joined. */
-  readonly addressesAtJoin?: AddressesAtJoin;
+  /** Peer address of a member through which the node joins. */
+  readonly join?: string | undefined;
+  /** Addresses for the first start, which member changes may replace. */
+  readonly initialMembers?: KnownMembers | undefined;
   /** Address to listen on for peers. */
   readonly peer: HostPort;
   /** Address for clients. */
@@ -109,15 +88,6 @@ export interface NodeOptions {
   /** Options of `synod etcd`. Without them, the etcd API is served with its defaults. */
   readonly etcd?: EtcdMemberOptions;
 }
-
-/**
- * Defaults, determined by experiments on a busy machine with two cores: failover takes about a second, and there are no
- * unnecessary elections.
- */
-export const timingDefaults: NodeTiming = { tickMs: 50, electionTicks: 10, heartbeatTicks: 2 };
-
-/** Defaults. */
-export const snapshotDefaults: SnapshotPolicy = { snapshotEntries: 10_000, retainedEntries: 5_000 };
 
 /** Default maximum number of bytes of a node's recording: 256 MiB. */
 export const recordBytesMaxDefault = 256 * 1024 ** 2;
@@ -185,18 +155,19 @@ export function readNodeOptions(flags: NodeFlags): NodeOptions {
     flags.clientUrls === undefined
       ? []
       : parseNodeAddresses(flags.clientUrls, '--client-urls', 'http', 'https');
+  const client = parseHostPort(flags.clientListen, '--client-listen');
   return {
     id,
     cluster: flags.cluster,
     peers,
     founders: peers.map((peer) => peer.id),
     peer: parseHostPort(listen, '--listen'),
-    client: parseHostPort(flags.clientListen, '--client-listen'),
+    client,
     clientUrls: new Map(urls.map((address) => [address.id, address.url])),
     data: flags.data,
     ...readEngineFlags(flags),
     peerSecurity,
-    clientSecurity: readClientPortSecurity(flags),
+    clientSecurity: readClientPortSecurity(flags, client.host),
     version,
   };
 }
@@ -230,13 +201,28 @@ export function readEngineFlags(flags: EngineFlags): {
     retainedEntries: parseInteger(Number(flags.retainedEntries), '--retained-entries', 0, 1_000_000_000),
   };
   const bytesMax = parseInteger(Number(flags.recordBytesMax), '--record-bytes-max', 4_096);
-  const skipCommands = (flags.skipCommand?.split(',') ?? []).map(readSkip);
+  const skipCommands = parseSkipCommands(flags.skipCommand);
   if (flags.record === undefined) return { engine, store, timing, snapshots, skipCommands };
   if (flags.record === '') throw new InvalidArgumentError('--record is empty: it must be a directory');
   return { engine, store, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
 }
 
-function readSkip(text: string): LogPosition {
+/**
+ * Parses the name of an engine.
+ *
+ * @throws InvalidArgumentError when there is no engine with this name.
+ */
+export function parseEngineKind(text: string): EngineKind {
+  if (text === 'raft' || text === 'paxos') return text;
+  throw new InvalidArgumentError(`--engine is ${JSON.stringify(text)}: it must be raft or paxos`);
+}
+
+/** Parses the value of `--skip-command`. */
+export function parseSkipCommands(list: string | undefined): readonly LogPosition[] {
+  return list?.split(',').map(parseSkip) ?? [];
+}
+
+function parseSkip(text: string): LogPosition {
   const [, index, term] = /^(\d+)@(\d+)$/.exec(text) ?? [];
   if (index !== undefined && term !== undefined) return { index: Number(index), term: Number(term) };
   throw new InvalidArgumentError(

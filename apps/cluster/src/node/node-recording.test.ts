@@ -6,13 +6,13 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
+import { timingDefaults } from '@synod/node';
 import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
 import type { ReplicaStatus } from '@synod/replica';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../http/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { recordingRoute } from './node-downloads.js';
-import { timingDefaults } from './node-options.js';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles } from './recording-files.js';
 

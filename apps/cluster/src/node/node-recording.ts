@@ -10,9 +10,8 @@ import {
   wrapEngine,
 } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
+import type { EngineChoice, NodeTiming } from '@synod/node';
 import { describeError } from '../exit-codes.js';
-import type { EngineChoice } from './engine-choice.js';
-import type { NodeTiming } from './node-options.js';
 import {
   type RecordingFile,
   RecordingFiles,

@@ -10,6 +10,7 @@ import {
   SynodError,
 } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
+import { withEngine } from '@synod/node';
 import { decodeHardState } from '@synod/raft';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { writeBackupFile } from '../backup/backup-file.js';
@@ -17,7 +18,7 @@ import { type BackupSummary, backupBytes } from '../backup/backup-format.js';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../node/cluster-directory.js';
 import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
-import { parseEngineKind, withEngine } from '../node/engine-choice.js';
+import { parseEngineKind } from '../node/node-options.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
 /** Options of an offline backup. */

@@ -12,7 +12,7 @@ import {
   replayRun,
   type SkippedBytes,
 } from '@synod/core/recording';
-import { type EngineChoice, withEngine } from '../node/engine-choice.js';
+import { type EngineChoice, withEngine } from '@synod/node';
 import { recordingExtension } from '../node/recording-files.js';
 
 /** Selects the lines of a report. */

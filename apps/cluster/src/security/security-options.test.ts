@@ -38,8 +38,10 @@ describe('the options of certificates and tokens', () => {
       tls: { material: { ca: Buffer.from('the ca') } },
     });
     const port = { cert: file('cert'), key: file('key'), clientCa: file('ca'), tokenFile: file('tokens') };
-    expect(readClientPortSecurity({})).toEqual({});
-    expect(readClientPortSecurity(port)).toMatchObject({
+    expect(readClientPortSecurity({}, '127.0.0.1')).toEqual({});
+    expect(() => readClientPortSecurity({}, '0.0.0.0')).toThrow(/add --token-file or --client-ca/);
+    expect(readClientPortSecurity({ insecureAllowAnyClient: true }, '10.0.0.1')).toEqual({});
+    expect(readClientPortSecurity(port, '0.0.0.0')).toMatchObject({
       tokens,
       tls: { files: { ca: file('ca') }, material: { key: Buffer.from('the key') } },
     });
@@ -66,7 +68,7 @@ describe('the options of certificates and tokens', () => {
       [{ tokenFile: file('empty') }, 'which is empty'],
     ];
     for (const [flags, message] of wrong) {
-      const read = (): unknown => [readPeerSecurity(flags), readClientPortSecurity(flags)];
+      const read = (): unknown => [readPeerSecurity(flags), readClientPortSecurity(flags, '::1')];
       expect(read).toThrow(InvalidArgumentError);
       expect(read).toThrow(message);
       expect(read).not.toThrow('sixteen bytes');

@@ -1,6 +1,7 @@
 /** TLS and token options of the command line. */
 import type { X509Certificate } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
+import { isLoopback } from '@synod/node/system';
 import {
   readSecurityFile,
   readTlsFiles,
@@ -19,6 +20,8 @@ export interface PeerSecurityFlags {
   readonly peerCa?: string;
   /** `--peer-token-file`. */
   readonly peerTokenFile?: string;
+  /** `--insecure-allow-any-peer`. */
+  readonly insecureAllowAnyPeer?: boolean;
 }
 
 /** Options for a client port, as parsed from the command line. */
@@ -29,6 +32,8 @@ export interface ClientPortFlags {
   readonly key?: string;
   /** `--client-ca`. */
   readonly clientCa?: string;
+  /** `--insecure-allow-any-client`. */
+  readonly insecureAllowAnyClient?: boolean;
   /** `--token-file`. */
   readonly tokenFile?: string;
 }
@@ -63,6 +68,8 @@ export interface PeerSecurity {
   readonly policy?: TlsPolicy;
   /** Whether to skip certificate verification. Set when each node has generated its own certificate. */
   readonly isUnverified?: boolean;
+  /** Whether other machines may connect without a token or certificate. */
+  readonly allowsAnyPeer?: boolean;
   /** Accepted tokens. The first one is used for outgoing connections. */
   readonly tokens?: readonly string[];
 }
@@ -102,7 +109,9 @@ export interface ClientSecurity {
 export function readPeerSecurity(flags: PeerSecurityFlags): PeerSecurity {
   const { peerCert: cert, peerKey: key, peerCa: ca, peerTokenFile } = flags;
   const tokens =
-    peerTokenFile === undefined ? {} : { tokens: readTokens(peerTokenFile, '--peer-token-file') };
+    peerTokenFile === undefined
+      ? { ...(flags.insecureAllowAnyPeer && { allowsAnyPeer: true }) }
+      : { tokens: readTokens(peerTokenFile, '--peer-token-file') };
   if (cert === undefined && key === undefined && ca === undefined) return tokens;
   if (cert === undefined || key === undefined || ca === undefined)
     throw new InvalidArgumentError(
@@ -116,10 +125,17 @@ export function readPeerSecurity(flags: PeerSecurityFlags): PeerSecurity {
  * Validates the options for a client port, and reads the files that they name.
  *
  * @param flags - Options from the command line.
- * @throws {@link InvalidArgumentError} naming the first invalid option.
+ * @param host - Host on which the port listens.
+ * @throws {@link InvalidArgumentError} naming the first invalid option, or when other machines could use the port without
+ * credentials.
  */
-export function readClientPortSecurity(flags: ClientPortFlags): ClientPortSecurity {
-  const { cert, key, clientCa, tokenFile } = flags;
+export function readClientPortSecurity(flags: ClientPortFlags, host: string): ClientPortSecurity {
+  const { cert, key, clientCa, tokenFile, insecureAllowAnyClient = false } = flags;
+  if (!isLoopback(host) && tokenFile === undefined && clientCa === undefined && !insecureAllowAnyClient)
+    throw new InvalidArgumentError(
+      `other machines can reach the client port at ${host}, so anyone could read and change all data and remove all members: ` +
+        'add --token-file or --client-ca. On a network that you trust completely, add --insecure-allow-any-client',
+    );
   const tokens = tokenFile === undefined ? {} : { tokens: readTokens(tokenFile, '--token-file') };
   if (cert === undefined && key === undefined) {
     if (clientCa === undefined) return tokens;

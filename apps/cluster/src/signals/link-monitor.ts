@@ -4,7 +4,8 @@ import { readFile } from 'node:fs/promises';
 import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { isSynodError, type NodeId, type PeerAddress } from '@synod/core';
-import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
+import type { NodeEvent } from '@synod/node';
+import type { WebSocketTransport } from '@synod/transport-ws';
 import type { PeerSignals, PortProbe } from '../rest/explain-documents.js';
 import { limits, median } from './quantities.js';
 
@@ -49,7 +50,7 @@ export class LinkMonitor {
   }
 
   /** Records an event of the transport about this peer. */
-  observe(event: TransportEvent): void {
+  observe(event: NodeEvent['event']): void {
     if (event.type === 'up') {
       this.#isConnected = true;
       this.#failure = this.#refusal = undefined;

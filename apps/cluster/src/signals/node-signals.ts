@@ -2,8 +2,9 @@
 
 import { statfs } from 'node:fs/promises';
 import type { NodeId, PeerAddress } from '@synod/core';
+import type { NodeEvent } from '@synod/node';
 import type { ReplicaStatus } from '@synod/replica';
-import type { TransportEvent, WebSocketTransport } from '@synod/transport-ws';
+import type { WebSocketTransport } from '@synod/transport-ws';
 import type { RecentTraffic } from '../http/recent-traffic.js';
 import type { Condition, DiskSignals, SignalsDocument } from '../rest/explain-documents.js';
 import type { EventDocument } from '../rest/rest-documents.js';
@@ -75,7 +76,7 @@ export class NodeSignals {
   }
 
   /** Records an event of the transport. */
-  observe(event: TransportEvent): void {
+  observe(event: NodeEvent['event']): void {
     if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
   }
 

@@ -22,6 +22,8 @@ export interface MemoryNetworkOptions {
   readonly laneBytesMax?: number;
   /** Maximum length in bytes of a payload, at least 1. Default `Infinity`. */
   readonly payloadBytesMax?: number;
+  /** Name of the cluster, which the transports report. Default: none. */
+  readonly clusterId?: string;
 }
 
 /** Counters of a {@link MemoryNetwork}. */
@@ -57,6 +59,7 @@ export class MemoryNetwork {
   readonly #guard: CallbackGuard;
   readonly #laneBytesMax: number;
   readonly #payloadBytesMax: number;
+  readonly #clusterId: string | undefined;
   readonly #transports = new Map<NodeId, MemoryTransport>();
   readonly #links = new Map<string, MemoryLink>();
   readonly #sideOf = new Map<NodeId, number>();
@@ -65,13 +68,14 @@ export class MemoryNetwork {
 
   /** @throws InvalidArgumentError for the first option that is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
-    parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax']);
+    parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax', 'clusterId']);
     const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
     this.#guard = new CallbackGuard(() => {
       this.#stats.callbackFailures++;
     });
     parseFunction(defer, 'defer');
     this.#defer = (callback) => void this.#guard.run('defer', () => defer(callback));
+    this.#clusterId = options.clusterId;
     this.#laneBytesMax = parseBytesMax(laneBytesMax ?? 16 * 1024 * 1024, 'laneBytesMax');
     this.#payloadBytesMax = parseBytesMax(payloadBytesMax ?? Number.POSITIVE_INFINITY, 'payloadBytesMax');
   }
@@ -93,6 +97,7 @@ export class MemoryNetwork {
       send: (to, group, payload, lane) => this.#send(id, to, group, payload, lane),
       connected: () => this.#connected(id),
     });
+    if (this.#clusterId !== undefined) transport.clusterId = this.#clusterId;
     this.#transports.set(id, transport);
     return transport;
   }
@@ -228,6 +233,7 @@ interface StartedTransport {
 class MemoryTransport implements Transport {
   readonly local: NodeId;
   readonly payloadBytesMax: number;
+  clusterId?: string;
   readonly #exchange: MemoryExchange;
   #started: StartedTransport | undefined;
   #closed = false;

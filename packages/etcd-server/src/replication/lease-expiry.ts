@@ -9,11 +9,9 @@
  * 3. A leader confirms a renewal only if its token is still current after a read barrier. So any later leader starts
  * counting the TTL after the client sent the renewal.
  */
-import { randomUUID } from 'node:crypto';
-import { isSynodError } from '@synod/core';
+import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
 import { encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
-import { ConflictError, NotReadyError, TimedOutError } from '@synod/replica';
-import { BatchedCalls, type PeerCalls } from './batched-calls.js';
+import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
@@ -22,6 +20,7 @@ interface Timer {
 }
 
 const tokenName = 'leader';
+const method = 'etcd.lease';
 /** Maximum number of revocations in flight, so that a mass expiry does not block the writes of clients. */
 const revocationsMax = 1000;
 
@@ -29,7 +28,8 @@ const revocationsMax = 1000;
 export class LeaseExpiry {
   readonly #kv: ReplicatedKv;
   readonly #graceMs: number;
-  readonly #calls: BatchedCalls;
+  readonly #clock: Clock;
+  readonly #stopAnswering: () => void;
   readonly #unsubscribe: () => void;
   readonly #timers = new Map<bigint, Timer>();
   /** The fencing token under which the timers were started. */
@@ -39,18 +39,16 @@ export class LeaseExpiry {
   #earliestMs = 0;
   #revocations = 0;
 
-  constructor(kv: ReplicatedKv, transport: PeerCalls, electionTimeoutMs: number) {
+  constructor(kv: ReplicatedKv, electionTimeoutMs: number) {
     this.#kv = kv;
     this.#graceMs = electionTimeoutMs;
-    this.#calls = new BatchedCalls(
-      transport,
-      'etcd.lease',
-      Math.max(1000, electionTimeoutMs),
-      async (request) => {
-        const bytes = Buffer.from(request);
-        return await this.#answer(bytes.readBigInt64LE(1), bytes[0] === 1);
-      },
-    );
+    this.#clock = kv.node.platform.clock;
+    this.#stopAnswering = kv.node.peers.handle(method, async (request) => {
+      const bytes = Buffer.from(request);
+      const answer = new ByteWriter(16);
+      answer.varint(await this.#answer(bytes.readBigInt64LE(1), bytes[0] === 1));
+      return answer.view();
+    });
     this.#unsubscribe = kv.machine.subscribe({
       onLease: (id, ttlSeconds) => {
         if (ttlSeconds === undefined) this.#timers.delete(id);
@@ -63,14 +61,18 @@ export class LeaseExpiry {
   /** Returns the remaining time of a lease in milliseconds, optionally after renewing it; 0 if expired or unknown. */
   remainingMs(id: bigint, { renew }: { readonly renew: boolean }): Promise<number> {
     return this.#kv.retry(async () => {
-      const leader = this.#kv.leader();
-      if (leader === this.#kv.replica.id) return await this.#answer(id, renew);
+      const { id: self, leader, peers } = this.#kv.node;
+      if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
+      if (leader === self) return await this.#answer(id, renew);
       const request = Buffer.alloc(9, Number(renew));
       request.writeBigInt64LE(id, 1);
-      return await this.#calls.call(leader, request).catch((error: unknown) => {
-        // A renewal is idempotent, so it can be repeated after an unknown outcome too.
-        throw isSynodError(error) && error.effect === 'unknown' ? new TimedOutError(error.message) : error;
-      });
+      const decode = (answer: Uint8Array) => new ByteReader(answer).varint();
+      return await peers
+        .callFor(decode, leader, method, request, Math.max(1000, this.#graceMs))
+        .catch((error: unknown) => {
+          // A renewal is idempotent, so it can be repeated after an unknown outcome too.
+          throw isSynodError(error) && error.effect === 'unknown' ? new TimedOutError(error.message) : error;
+        });
     });
   }
 
@@ -99,7 +101,7 @@ export class LeaseExpiry {
 
   close(): void {
     this.#unsubscribe();
-    this.#calls.close();
+    this.#stopAnswering();
     this.reset();
   }
 
@@ -109,7 +111,8 @@ export class LeaseExpiry {
 
   async #takeOver(): Promise<void> {
     const { replica, machine } = this.#kv;
-    const token = `${replica.id} ${randomUUID()}`;
+    const { random } = this.#kv.node.platform;
+    const token = [replica.id, random.uint32(), random.uint32(), random.uint32()].join(' ');
     this.reset();
     this.#isTakingOver = true;
     const create = () => {
@@ -127,7 +130,7 @@ export class LeaseExpiry {
   }
 
   #start(id: bigint, graceMs: number): void {
-    const deadlineMs = performance.now() + this.#ttlMs(id) + graceMs;
+    const deadlineMs = this.#clock.now() + this.#ttlMs(id) + graceMs;
     this.#timers.set(id, { deadlineMs, isRevoking: false });
     this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
   }
@@ -135,7 +138,7 @@ export class LeaseExpiry {
   #answer(id: bigint, renew: boolean): Promise<number> {
     return this.#kv.replica.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
-      const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - performance.now();
+      const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - this.#clock.now();
       if (remainingMs <= 0) return 0;
       if (!renew) return Math.ceil(remainingMs);
       this.#start(id, 0);

@@ -1,55 +1,21 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isSynodError, type NodeId } from '@synod/core';
+import { isSynodError } from '@synod/core';
 import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import { AccessControl, type Rule } from '../auth/access-control.js';
+import type { ClusterMembers } from '../members/cluster-members.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 import type { ResponseHeader } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';
 
-/** A member as etcd's API describes it. */
-export interface EtcdMember {
-  /** An unsigned 64-bit id, not 0. */
-  readonly ID: bigint;
-  /** Empty until the member has started. */
-  readonly name: string;
-  /** Addresses for other members. */
-  readonly peerURLs: readonly string[];
-  /** Addresses for clients. */
-  readonly clientURLs: readonly string[];
-  /** Whether it receives the log without voting. */
-  readonly isLearner: boolean;
-}
-
-/**
- * Lists and changes the members. The program that owns the transport implements this interface; changes must work on
- * any node.
- */
-export interface EtcdMembers {
-  /** An unsigned 64-bit id, the same on all nodes. */
-  readonly clusterId: bigint;
-  /** Returns the member id of a node. */
-  idOf(node: NodeId): bigint;
-  /** Returns the members that this node knows. */
-  list(): readonly EtcdMember[];
-  /** Adds a member, and returns its id. */
-  add(peerURLs: readonly string[], isLearner: boolean): Promise<bigint>;
-  /** Removes a member. */
-  remove(id: bigint): Promise<void>;
-  /** Changes the peer addresses of a member. */
-  update(id: bigint, peerURLs: readonly string[]): Promise<void>;
-  /** Makes a learner a voter. */
-  promote(id: bigint): Promise<void>;
-}
-
 /** The store of one node, as the services use it. */
 export class Backend {
   readonly kv: ReplicatedKv;
   readonly machine: KvStateMachine;
-  readonly members: EtcdMembers;
+  readonly members: ClusterMembers;
   readonly settings: EtcdSettings;
   readonly access: AccessControl;
   readonly feed: ChangeFeed;
@@ -60,7 +26,7 @@ export class Backend {
   isDiskFull = false;
   readonly #memberId: bigint;
 
-  constructor(kv: ReplicatedKv, members: EtcdMembers, settings: EtcdSettings) {
+  constructor(kv: ReplicatedKv, members: ClusterMembers, settings: EtcdSettings) {
     this.kv = kv;
     this.machine = kv.machine;
     this.members = members;

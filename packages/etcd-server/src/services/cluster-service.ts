@@ -1,4 +1,4 @@
-/** The service `Cluster`: authorizes changes of members and passes them to the program's `EtcdMembers`. */
+/** The service `Cluster`: authorizes changes of members and passes them to `ClusterMembers`. */
 import { rootOnly } from '../auth/access-control.js';
 import type { EtcdServices } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';

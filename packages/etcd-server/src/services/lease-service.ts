@@ -1,5 +1,4 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
-import { randomInt } from 'node:crypto';
 import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
@@ -62,7 +61,8 @@ export async function grantLease(
 ): Promise<LeaseGrantRequest> {
   if (TTL > ttlSecondsMax) throw etcdError('leaseTTLTooLarge');
   // Positive, and always 16 hexadecimal digits long.
-  const id = ID === 0n ? (BigInt(randomInt(2 ** 28, 2 ** 31)) << 32n) | BigInt(randomInt(2 ** 32)) : ID;
+  const { random } = backend.kv.node.platform;
+  const id = ID === 0n ? (BigInt(random.integer(2 ** 28, 2 ** 31)) << 32n) | BigInt(random.uint32()) : ID;
   const ttlSeconds = Math.max(TTL, Math.ceil((1.5 * backend.settings.electionTimeoutMs) / 1000));
   await backend.write(call, anyUser, () => encodeGrantLease({ id, ttlSeconds }), 'quota');
   return { ID: id, TTL: ttlSeconds };

@@ -32,7 +32,7 @@ export class WatchService {
   readonly #streams = new Set<WatchStream>();
   readonly #scheduled = new Set<WatchStream>();
   #turn: NodeJS.Immediate | undefined;
-  #progressMs = performance.now();
+  #progressMs: number;
   #watches = 0;
   #keyBytes = 0;
 
@@ -58,6 +58,7 @@ export class WatchService {
 
   constructor(backend: Backend) {
     this.#backend = backend;
+    this.#progressMs = backend.kv.node.platform.clock.now();
     this.#context = {
       machine: backend.machine,
       feed: backend.feed,

@@ -20,6 +20,11 @@ export interface ClientProtocolsOptions extends Http2Options {
   readonly services: EtcdServices;
   /** Returns the status for gRPC health checks. */
   readonly isServing: () => boolean;
+  /**
+   * Until this promise resolves, new gRPC connections get no handshake, so that clients use their other endpoints or
+   * wait, as with a starting etcd. Default: no wait.
+   */
+  readonly started?: Promise<void> | undefined;
   /** Maximum size of a request message in the protobuf encoding. Default 2 MiB. */
   readonly messageBytesMax?: number | undefined;
   /** Memory for requests that are being received or handled, in bytes. Default 128 MiB. */
@@ -45,13 +50,16 @@ export class ClientProtocols {
   readonly #host: CallHost;
   readonly #http2: Http2Server;
   readonly #gateway: JsonGateway;
+  /** Connections whose protocol is not known yet, or that wait for the start. */
   readonly #undecided = new Set<Socket>();
+  readonly #started: Promise<void> | undefined;
 
   /** @param options - Handlers and limits. */
   constructor(options: ClientProtocolsOptions) {
     parseKnown(options, 'options', [
       'services',
       'isServing',
+      'started',
       'messageBytesMax',
       'requestsBytesMax',
       'responsesBytesMax',
@@ -74,6 +82,7 @@ export class ClientProtocols {
       Health: healthService(() => options.isServing()),
       ServerReflection: reflectionService,
     });
+    this.#started = options.started;
     this.#http2 = new Http2Server(this.#host, routes, options);
     this.#gateway = new JsonGateway(this.#host, routes, options.streamsMax ?? Infinity);
   }
@@ -84,7 +93,7 @@ export class ClientProtocols {
    * @param server - An HTTP or HTTPS server that has no connections yet.
    */
   attach(server: Server): void {
-    divertHttp2(server, this.#undecided, (socket) => this.#http2.accept(socket));
+    divertHttp2(server, this.#undecided, (socket) => void this.#accept(socket));
   }
 
   /**
@@ -110,6 +119,16 @@ export class ClientProtocols {
     this.#http2.close();
     for (const socket of this.#undecided) socket.destroy();
     this.drain();
+  }
+
+  async #accept(socket: Socket): Promise<void> {
+    if (this.#started !== undefined) {
+      const destroy = (): void => void socket.destroy();
+      this.#undecided.add(socket.pause().on('error', destroy));
+      await this.#started;
+      this.#undecided.delete(socket.off('error', destroy));
+    }
+    if (!socket.destroyed) this.#http2.accept(socket);
   }
 }
 

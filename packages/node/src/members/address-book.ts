@@ -12,7 +12,6 @@ import {
   type NodeUrls,
   readAddress,
   type SavedMembers,
-  writeAddress,
 } from './addresses.js';
 
 /** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
@@ -64,8 +63,9 @@ export class AddressBook {
 
   /** Whether the cluster has other addresses of this node than the configured ones, and so cannot reach it. */
   get hasMoved(): boolean {
-    const [learned, own] = [this.#learned(this.#id), this.of(this.#id)];
-    return learned.peer !== undefined && writeAddress(learned) !== writeAddress(own);
+    const own = this.of(this.#id);
+    const { peer = own.peer, client = own.client } = this.#learned(this.#id);
+    return peer !== own.peer || client !== own.client;
   }
 
   /** Returns the addresses of a node. */

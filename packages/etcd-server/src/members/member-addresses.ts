@@ -1,10 +1,15 @@
 /** URLs and ids of members in etcd's form, and their conversion to the addresses and ids of nodes. */
 import { createHash } from 'node:crypto';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { type HostPort, urlOf } from '../addresses.js';
+import { parseArray, parseString } from '@synod/core/internal';
 
 /** A URL in the form that etcd's flags and membership API accept. */
-export interface EtcdUrl extends HostPort {
+export interface EtcdUrl {
+  /** Host name or address, without brackets. */
+  readonly host: string;
+  /** TCP port. */
+  readonly port: number;
+  /** Whether the scheme has TLS. */
   readonly isSecure: boolean;
   /** Path of the socket, for the schemes `unix` and `unixs`. */
   readonly path?: string;
@@ -35,9 +40,10 @@ export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
  * @throws InvalidArgumentError when there is no URL, or one is malformed.
  */
 export function transportAddressOf(peerURLs: readonly string[], isSecure: boolean): string {
-  const [first] = peerURLs.map((url) => parseEtcdUrl(url));
+  const [first] = parseArray(peerURLs, 'peerURLs').map((url) => parseEtcdUrl(url));
   if (first === undefined) throw new InvalidArgumentError('a member needs a peer URL');
-  return urlOf(isSecure ? 'wss' : 'ws', first.host, first.port);
+  const host = first.host.includes(':') ? `[${first.host}]` : first.host;
+  return `${isSecure ? 'wss' : 'ws'}://${host}:${first.port}`;
 }
 
 /**
@@ -46,7 +52,7 @@ export function transportAddressOf(peerURLs: readonly string[], isSecure: boolea
  * @param token - Value of `--initial-cluster-token`.
  */
 export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId {
-  return shortHash([...peerURLs].sort().join('') + token);
+  return shortHash([...parseArray(peerURLs, 'peerURLs')].sort().join('') + token);
 }
 
 /**
@@ -55,7 +61,7 @@ export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId
  * @param founders - Ids from {@link deriveNodeId}.
  */
 export function deriveClusterName(founders: readonly NodeId[]): string {
-  return shortHash(Buffer.from([...founders].sort().join(''), 'hex'));
+  return shortHash(Buffer.from([...parseArray(founders, 'founders')].sort().join(''), 'hex'));
 }
 
 /**
@@ -65,7 +71,7 @@ export function deriveClusterName(founders: readonly NodeId[]): string {
  * other names are hashed.
  */
 export function numericIdOf(name: string): bigint {
-  return BigInt(`0x${/^[0-9a-f]{16}$/.test(name) ? name : shortHash(name)}`);
+  return BigInt(`0x${/^[0-9a-f]{16}$/.test(parseString(name, 'name')) ? name : shortHash(name)}`);
 }
 
 function shortHash(data: string | Uint8Array): string {

@@ -3,48 +3,35 @@
  * membership; names and URLs are in the store's metadata. A member that is added as a voter starts as a learner. The
  * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
-import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  type EngineKind,
-  isNodeId,
-  isSynodError,
-  type LogIndex,
-  type Member,
-  type NodeId,
-} from '@synod/core';
-import { type EtcdMembers, etcdError } from '@synod/etcd-server';
-import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
-import type { Replica } from '@synod/replica';
-import { fieldOf } from '../rest/rest-errors.js';
-import { numericIdOf, transportAddressOf } from './etcd-addresses.js';
-import type { MemberRequest } from './member-request.js';
-import type { MemberService } from './member-service.js';
-import type { NodeUrls } from './node-addresses.js';
+import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
+import { encodeSetMetadata } from '@synod/kv';
+import type { ClusterNode, MemberRequest } from '@synod/node';
+import { etcdError } from '../errors.js';
+import type { ReplicatedKv } from '../replication/replicated-kv.js';
+import { numericIdOf, transportAddressOf } from './member-addresses.js';
 
 /** Name and peer URLs of a member. The name is empty until an added member has started. */
 export interface NamedMember {
+  /** Id of the node. */
   readonly id: NodeId;
+  /** Name of the member. */
   readonly name: string;
+  /** Addresses for other members, in etcd's form. */
   readonly peerURLs: readonly string[];
 }
 
-/** The components that the membership API uses. */
-export interface ClusterMembersParts {
-  readonly cluster: string;
-  readonly replica: Replica<unknown>;
-  readonly machine: KvStateMachine;
-  readonly service: MemberService;
-  /** The members that the cluster had when this node first started. */
-  readonly initial: readonly NamedMember[];
-  /** Whether to refuse to add a voter while any other voter is disconnected. */
-  readonly isStrict: boolean;
-  /** Returns the addresses of a node. */
-  urlsOf(id: NodeId): NodeUrls;
-  /** Returns the connected peers. */
-  connected(): readonly NodeId[];
-  /** Proposes a command from any node, and resolves when it is applied here. */
-  propose(command: Uint8Array): Promise<unknown>;
+/** A member as etcd's API describes it. */
+export interface EtcdMember {
+  /** An unsigned 64-bit id, not 0. */
+  readonly ID: bigint;
+  /** Empty until the member has started. */
+  readonly name: string;
+  /** Addresses for other members. */
+  readonly peerURLs: readonly string[];
+  /** Addresses for clients. */
+  readonly clientURLs: readonly string[];
+  /** Whether it receives the log without voting. */
+  readonly isLearner: boolean;
 }
 
 /**
@@ -57,21 +44,30 @@ type Field = (typeof fields)[number];
 const changeTimeoutMs = 5_000;
 /** Time for which a promotion waits for a learner to catch up, in milliseconds. */
 const catchUpMs = 1_500;
-const pollMs = 20;
 
-/** The members as etcd's clients see and change them. */
-export class ClusterMembers implements EtcdMembers {
+/** The members as etcd's clients see and change them. Changes work on any node. */
+export class ClusterMembers {
+  /** An unsigned 64-bit id, the same on all nodes. */
   readonly clusterId: bigint;
+  /** Returns the member id of a node. */
   readonly idOf = numericIdOf;
-  readonly #parts: ClusterMembersParts;
+  readonly #kv: ReplicatedKv;
+  readonly #node: ClusterNode<unknown>;
+  readonly #initial: readonly NamedMember[];
+  readonly #isStrict: boolean;
+  #isPromoting = false;
 
-  /** @param parts - The components. */
-  constructor(parts: ClusterMembersParts) {
-    this.#parts = parts;
-    this.clusterId = numericIdOf(parts.cluster);
+  /** @internal */
+  constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean) {
+    this.#kv = kv;
+    this.#node = kv.node;
+    this.#initial = initial;
+    this.#isStrict = isStrict;
+    this.clusterId = numericIdOf(kv.node.cluster);
   }
 
-  list(): ReturnType<EtcdMembers['list']> {
+  /** Returns the members that this node knows. */
+  list(): readonly EtcdMember[] {
     const members = this.#members.map(({ id, role }) => {
       const { name, peerURLs } = this.describe(id);
       const isLearner = role === 'learner' && !this.awaitsVote(id);
@@ -80,11 +76,13 @@ export class ClusterMembers implements EtcdMembers {
     return members.sort((left, right) => Number(left.ID - right.ID));
   }
 
+  /** Adds a member, and returns its id. */
   async add(peerURLs: readonly string[], isLearner: boolean): Promise<bigint> {
-    const id = randomBytes(8).toString('hex');
+    const { random } = this.#node.platform;
+    const id = [random.uint32(), random.uint32()].map((half) => half.toString(16).padStart(8, '0')).join('');
     const ifIndex = this.#index;
     const peer = this.#addressFor(id, peerURLs);
-    if (this.#parts.isStrict && !isLearner) this.#checkHealth();
+    if (this.#isStrict && !isLearner) this.#checkHealth();
     // Write the metadata before adding the member. If the addition fails, the leftover metadata is harmless.
     await this.#write(id, {
       name: '',
@@ -95,16 +93,18 @@ export class ClusterMembers implements EtcdMembers {
     return numericIdOf(id);
   }
 
+  /** Removes a member. */
   async remove(memberId: bigint): Promise<void> {
     const { id } = this.#find(memberId);
     if (!this.#members.some((other) => other.id !== id && other.role === 'voter'))
       throw etcdError('memberNotEnoughStarted');
     await this.#change({ type: 'remove', id });
-    if (id === this.#parts.replica.id) return;
+    if (id === this.#node.replica.id) return;
     // The removal is complete even if the member's metadata remains.
     this.#write(id, Object.fromEntries(fields.map((field) => [field, undefined]))).catch(() => {});
   }
 
+  /** Changes the peer addresses of a member. */
   async update(memberId: bigint, peerURLs: readonly string[]): Promise<void> {
     const ifIndex = this.#index;
     const { id } = this.#find(memberId);
@@ -114,6 +114,7 @@ export class ClusterMembers implements EtcdMembers {
     await this.#change({ type: 'set', id, urls: { peer }, ifIndex });
   }
 
+  /** Makes a learner a voter. */
   async promote(memberId: bigint): Promise<void> {
     const { id, role } = this.#find(memberId);
     if (role !== 'learner' || this.awaitsVote(id)) throw etcdError('memberNotLearner');
@@ -122,17 +123,17 @@ export class ClusterMembers implements EtcdMembers {
 
   /** Returns the name and peer URLs of a member. */
   describe(id: NodeId): NamedMember {
-    const initial = this.#parts.initial.find((member) => member.id === id);
+    const initial = this.#initial.find((member) => member.id === id);
     const peerURLs =
       this.#read(id, 'peerURLs') ??
       initial?.peerURLs.join(' ') ??
-      this.#parts.urlsOf(id).peer?.replace(/^ws/, 'http');
+      this.#node.urlsOf(id).peer?.replace(/^ws/, 'http');
     return { id, name: this.#read(id, 'name') ?? initial?.name ?? id, peerURLs: peerURLs?.split(' ') ?? [] };
   }
 
   /** Returns the client URLs of a member. */
   clientUrlsOf(id: NodeId): readonly string[] {
-    return (this.#read(id, 'clientURLs') ?? this.#parts.urlsOf(id).client)?.split(' ') ?? [];
+    return (this.#read(id, 'clientURLs') ?? this.#node.urlsOf(id).client)?.split(' ') ?? [];
   }
 
   /** Returns whether a member was added as a voter and its promotion is not complete. */
@@ -142,18 +143,34 @@ export class ClusterMembers implements EtcdMembers {
 
   /** If this node's name or client URLs have changed, stores them where the other members can read them. */
   async publish(name: string, urls: readonly string[]): Promise<void> {
-    const { id } = this.#parts.replica;
+    const { id } = this.#node.replica;
     const clientURLs = urls.join(' ');
+    // The peer URLs of a founder come from its flags, which members that join later do not have.
+    const peerURLs = this.describe(id).peerURLs.join(' ');
     if (this.#read(id, 'name') !== name || this.#read(id, 'clientURLs') !== clientURLs)
-      await this.#write(id, { name, clientURLs });
+      await this.#write(id, {
+        name,
+        clientURLs,
+        ...(this.#read(id, 'peerURLs') === undefined && { peerURLs }),
+      });
   }
 
   /**
-   * On the leader, promotes the connected learners that were added as voters. Rejects if one of them has not caught up
-   * yet.
+   * On the leader, promotes the connected learners that were added as voters. Called periodically.
+   *
+   * @internal
    */
-  async promoteNewVoters(): Promise<void> {
-    if (!this.#parts.replica.isLeader) return;
+  tick(): void {
+    if (!this.#node.replica.isLeader || this.#isPromoting) return;
+    this.#isPromoting = true;
+    // A promotion fails while the learner has not caught up. The next tick tries again.
+    const end = () => {
+      this.#isPromoting = false;
+    };
+    this.#promoteNewVoters().then(end, end);
+  }
+
+  async #promoteNewVoters(): Promise<void> {
     for (const { id, role } of this.#members) {
       if (!this.awaitsVote(id) || !this.#isConnected(id)) continue;
       if (role === 'learner') await this.#change({ type: 'set', id, role: 'voter', urls: {} });
@@ -162,11 +179,11 @@ export class ClusterMembers implements EtcdMembers {
   }
 
   get #members(): readonly Member[] {
-    return this.#parts.replica.status().engine.membership.members;
+    return this.#node.replica.status().engine.membership.members;
   }
 
   get #index(): LogIndex {
-    return this.#parts.replica.status().engine.membershipIndex ?? 0;
+    return this.#node.replica.status().engine.membershipIndex ?? 0;
   }
 
   #find(memberId: bigint): Member {
@@ -178,9 +195,8 @@ export class ClusterMembers implements EtcdMembers {
   #addressFor(id: NodeId, peerURLs: readonly string[]): string {
     const taken = this.#members.flatMap((other) => (other.id === id ? [] : this.describe(other.id).peerURLs));
     if (peerURLs.some((url) => taken.includes(url))) throw etcdError('peerURLExist');
-    const { urlsOf, replica } = this.#parts;
     try {
-      return transportAddressOf(peerURLs, urlsOf(replica.id).peer?.startsWith('wss:') === true);
+      return transportAddressOf(peerURLs, this.#node.urlsOf(this.#node.id).peer?.startsWith('wss:') === true);
     } catch {
       throw etcdError('memberBadURLs');
     }
@@ -192,11 +208,11 @@ export class ClusterMembers implements EtcdMembers {
   }
 
   #isConnected(id: NodeId): boolean {
-    return id === this.#parts.replica.id || this.#parts.connected().includes(id);
+    return id === this.#node.replica.id || this.#node.platform.transport.connected().includes(id);
   }
 
   async #change(request: MemberRequest, timeoutMs = changeTimeoutMs): Promise<void> {
-    const { index, waitsFor } = await this.#parts.service
+    const { index, waitsFor } = await this.#node.members
       .execute(request, timeoutMs)
       .catch((error: unknown) => {
         if (!isSynodError(error) || error.effect !== 'none') throw error;
@@ -206,49 +222,15 @@ export class ClusterMembers implements EtcdMembers {
     const isPromotion = request.type === 'set' && request.role === 'voter';
     if (waitsFor !== undefined) throw etcdError(isPromotion ? 'learnerNotReady' : 'timeout');
     // Wait until this node has the change, because the response lists the members from this node's local state.
-    const endMs = performance.now() + catchUpMs;
-    while (this.#index < index && performance.now() < endMs) await sleep(pollMs);
+    if (this.#index < index) await this.#kv.barrier(catchUpMs).catch(() => undefined);
   }
 
   #read(id: NodeId, field: Field): string | undefined {
-    return this.#parts.machine.metadata.get(`member/${id}/${field}`);
+    return this.#kv.machine.metadata.get(`member/${id}/${field}`);
   }
 
   async #write(id: NodeId, values: { readonly [Name in Field]?: string | undefined }): Promise<void> {
     const entries = Object.entries(values).map(([field, value]) => [`member/${id}/${field}`, value] as const);
-    await this.#parts.propose(encodeSetMetadata(entries));
+    await this.#kv.write(() => encodeSetMetadata(entries));
   }
-}
-
-/** Path of the description on a peer URL. */
-export const descriptionPath = '/synod/cluster';
-
-/**
- * The cluster description that a `synod etcd` member needs in order to start. Running members serve it on their peer
- * URLs, where joining members fetch it.
- */
-export interface ClusterDescription {
-  readonly cluster: string;
-  readonly engine: EngineKind;
-  /** Log index of the membership entry; 0 for the founding members. */
-  readonly index: LogIndex;
-  readonly members: readonly NamedMember[];
-}
-
-/** Returns whether parsed JSON is a description. */
-export function isClusterDescription(value: unknown): value is ClusterDescription {
-  const [engine, members] = [fieldOf(value, 'engine'), fieldOf(value, 'members')];
-  return (
-    typeof fieldOf(value, 'cluster') === 'string' &&
-    (engine === 'raft' || engine === 'paxos') &&
-    Number.isSafeInteger(fieldOf(value, 'index')) &&
-    Array.isArray(members) &&
-    members.every(isNamedMember)
-  );
-}
-
-function isNamedMember(value: unknown): boolean {
-  const urls = fieldOf(value, 'peerURLs');
-  const hasUrls = Array.isArray(urls) && urls.every((url) => typeof url === 'string');
-  return hasUrls && isNodeId(fieldOf(value, 'id')) && typeof fieldOf(value, 'name') === 'string';
 }

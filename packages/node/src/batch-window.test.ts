@@ -1,5 +1,6 @@
+import { systemClock, systemDefer } from '@synod/replica';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { BatchWindow } from './replicated-kv.js';
+import { BatchWindow } from './batch-window.js';
 
 let window: BatchWindow;
 /** Functions that end the started requests with their position in this list. */
@@ -7,7 +8,7 @@ let started: (() => void)[];
 
 beforeEach(() => {
   vi.useFakeTimers();
-  window = new BatchWindow();
+  window = new BatchWindow({ clock: systemClock, defer: systemDefer });
   started = [];
 });
 afterEach(() => void vi.useRealTimers());
