@@ -3,15 +3,18 @@
  * sender its results.
  */
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteReader, ByteWriter, Random } from '@synod/core';
+import { ByteReader, ByteWriter } from '@synod/core';
 import { createWebSocketTransport } from '@synod/transport-ws';
+import { Server } from 'socket.io';
+import { io } from 'socket.io-client';
 import { WebSocket, WebSocketServer } from 'ws';
 import { cpuSeconds } from '../measuring.js';
 
 /** The measured transports. */
-export type WireName = '@synod/transport-ws' | 'ws with batching';
+export type WireName = '@synod/transport-ws' | 'ws with batching' | 'socket.io';
 
 /** The load that the sender creates. */
 export interface Flood {
@@ -53,7 +56,7 @@ const batchBytesMax = 256 * 1024;
 const wireKinds: Readonly<Record<WireName, WireKind>> = {
   '@synod/transport-ws': {
     listen: async (onMessage) => (await startNode('b', 'a', 1, onMessage)).port,
-    connect: async (port, onMessage) => (await startNode('a', 'b', port, onMessage)).connected,
+    connect: async (port, onMessage) => (await startNode('a', 'b', port, onMessage)).connected(),
   },
   'ws with batching': {
     async listen(onMessage) {
@@ -66,6 +69,19 @@ const wireKinds: Readonly<Record<WireName, WireKind>> = {
       const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false });
       await once(socket, 'open');
       return batchingWire(socket, onMessage);
+    },
+  },
+  'socket.io': {
+    async listen(onMessage) {
+      const server = createServer().listen(0, '127.0.0.1');
+      new Server(server).on('connection', (socket) => socketIoWire(socket, socket.conn, onMessage));
+      await once(server, 'listening');
+      return (server.address() as AddressInfo).port;
+    },
+    async connect(port, onMessage) {
+      const socket = io(`ws://127.0.0.1:${port}`, { transports: ['websocket'] });
+      await new Promise<void>((resolve) => socket.once('connect', resolve));
+      return socketIoWire(socket, socket.io.engine, onMessage);
     },
   },
 };
@@ -119,11 +135,9 @@ async function sendBursts(
 /** Starts one of two nodes of `@synod/transport-ws`, with the default settings. */
 async function startNode(id: string, peer: string, peerPort: number, onMessage: OnMessage) {
   const transport = createWebSocketTransport({
-    clusterId: 'bench',
     id,
     listen: { port: 0 },
     peers: [{ id: peer, address: `ws://127.0.0.1:${peerPort}` }],
-    random: new Random(id),
   });
   // A refused message is sent again when there is room, so that only delivered messages are counted.
   let refused: Uint8Array | undefined;
@@ -137,19 +151,38 @@ async function startNode(id: string, peer: string, peerPort: number, onMessage: 
       while (refused !== undefined && !wire.send(refused));
     },
   };
-  let onPeerUp = (): void => {};
-  const connected = new Promise<Wire>((resolve) => {
-    onPeerUp = () => resolve(wire);
-  });
-  const handler = {
-    admit: () => Promise.resolve(undefined),
-    onPeerUp,
-    onPeerDown() {},
-    onRefused() {},
-    onPayload: (_from: string, _group: number, payload: Uint8Array) => onMessage(payload, wire),
+  await transport.start({ onPayload: (_from, _group, payload) => onMessage(payload, wire) });
+  return {
+    port: transport.address?.port ?? 0,
+    connected: () => transport.waitForPeer(peer).then(() => wire),
   };
-  await transport.start(handler, id.repeat(32));
-  return { port: transport.address?.port ?? 0, connected };
+}
+
+/** Sends each message as an event. The engine emits `drain` when it has passed its queue to the socket. */
+function socketIoWire(
+  socket: { send(message: Uint8Array): void; on(event: 'message', listener: (data: Buffer) => void): void },
+  engine: { on(event: 'drain', listener: () => void): void },
+  onMessage: OnMessage,
+): Wire {
+  let queuedBytes = 0;
+  let onRoom = (): void => {};
+  engine.on('drain', () => {
+    queuedBytes = 0;
+    onRoom();
+  });
+  const wire: Wire = {
+    send(message) {
+      queuedBytes += message.length;
+      socket.send(message);
+      return queuedBytes < socketBytesMax;
+    },
+    room: () =>
+      new Promise((resolve) => {
+        onRoom = resolve;
+      }),
+  };
+  socket.on('message', (data) => onMessage(data, wire));
+  return wire;
 }
 
 /** Packs all messages of one turn of the event loop into one WebSocket message, each with its length. */

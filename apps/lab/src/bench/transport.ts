@@ -1,6 +1,6 @@
 /**
  * Measures messages in one direction between two processes. The peer is raw `ws` with batching, but without checksums,
- * queues, limits or heartbeats. It is much faster than `ws` without batching, socket.io and gRPC.
+ * queues, limits or heartbeats. socket.io is the best-known package with comparable features.
  */
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '@synod/testing/processes';
@@ -9,14 +9,14 @@ import { type BenchOptions, takeTurns } from './harness.js';
 import type { Flood, FloodFigures, WireName } from './transport-process.js';
 
 const rounds = 5;
-const wires: readonly WireName[] = ['ws with batching', '@synod/transport-ws'];
+const wires: readonly WireName[] = ['ws with batching', '@synod/transport-ws', 'socket.io'];
 const loads = [
   { messageBytes: 100, burst: 512 },
   { messageBytes: 100, burst: 1 },
   { messageBytes: 64 * 1024, burst: 16 },
 ];
 
-/** Measures both transports with small and large messages. */
+/** Measures the transports with small and large messages. */
 export async function measureTransport({ durationMs }: BenchOptions): Promise<Row[]> {
   const rows: Row[] = [];
   for (const load of loads) {
