@@ -8,8 +8,6 @@ import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteReader, ByteWriter } from '@synod/core';
 import { createWebSocketTransport } from '@synod/transport-ws';
-import { Server } from 'socket.io';
-import { io } from 'socket.io-client';
 import { WebSocket, WebSocketServer } from 'ws';
 import { cpuSeconds } from '../measuring.js';
 
@@ -71,14 +69,17 @@ const wireKinds: Readonly<Record<WireName, WireKind>> = {
       return batchingWire(socket, onMessage);
     },
   },
+  // Imported late, so that it takes no memory in the processes of the others.
   'socket.io': {
     async listen(onMessage) {
+      const { Server } = await import('socket.io');
       const server = createServer().listen(0, '127.0.0.1');
       new Server(server).on('connection', (socket) => socketIoWire(socket, socket.conn, onMessage));
       await once(server, 'listening');
       return (server.address() as AddressInfo).port;
     },
     async connect(port, onMessage) {
+      const { io } = await import('socket.io-client');
       const socket = io(`ws://127.0.0.1:${port}`, { transports: ['websocket'] });
       await new Promise<void>((resolve) => socket.once('connect', resolve));
       return socketIoWire(socket, socket.io.engine, onMessage);
