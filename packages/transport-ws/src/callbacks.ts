@@ -100,13 +100,17 @@ export function completeHandler(given: TransportCallbacks, guard: CallbackGuard)
     onPeerDown: (peer, reason) => given.onPeerDown?.(peer, reason),
     onRefused: (peer, refusal) => given.onRefused?.(peer, refusal),
     incarnationOf: (peer) => given.incarnationOf?.(peer),
+    onPayload: (from, group, payload) => given.onPayload?.(from, group, payload),
+  };
+  const guarded = guardHandler(complete, guard);
+  if (given.onMessage === undefined) return guarded;
+  return {
+    ...guarded,
     onPayload(from, group, payload) {
-      if (given.onMessage !== undefined)
-        guard.run('onMessage', () => given.onMessage?.(from, new Uint8Array(payload)));
-      return given.onPayload?.(from, group, payload);
+      guard.run('onMessage', () => given.onMessage?.(from, new Uint8Array(payload)));
+      guarded.onPayload(from, group, payload);
     },
   };
-  return guardHandler(complete, guard);
 }
 
 /** Declares only the part that is used. Undefined outside of Node.js. */

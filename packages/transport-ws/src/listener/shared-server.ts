@@ -56,22 +56,32 @@ function enableUpgrades(): void {}
 function wrapEmit(server: Server): Map<string, Mount> {
   const mounts = new Map<string, Mount>();
   mountsOf.set(server, mounts);
-  const emit: (event: string, ...values: unknown[]) => boolean = server.emit.bind(server);
-  server.emit = (event: string, ...values: unknown[]): boolean => {
-    if (event !== 'request' && event !== 'upgrade') return emit(event, ...values);
-    const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
+  const mountFor = (event: string, request: IncomingMessage): Mount | undefined => {
     for (const [path, mount] of mounts) {
       const url = urlBelow(path, request.url);
-      if (url === undefined || (event === 'upgrade' ? url !== '/' : mount.respond === undefined)) continue;
-      if (event === 'request') mount.respond?.(request, response);
-      else mount.upgrade(request, head);
-      return true;
+      if (event === 'upgrade' ? url === '/' : url !== undefined && mount.respond !== undefined) return mount;
     }
-    if (event === 'request' || server.listeners(event).some((listener) => listener !== enableUpgrades))
-      return emit(event, ...values);
-    ignoreUpgrade(server, request, head);
+    return undefined;
+  };
+  const hasOwnUpgrades = (): boolean => server.listeners('upgrade').some((one) => one !== enableUpgrades);
+  const emit: (event: string, ...values: unknown[]) => boolean = server.emit.bind(server);
+  server.emit = (event: string, ...values: unknown[]): boolean => {
+    if (mounts.size === 0 || (event !== 'request' && event !== 'upgrade')) return emit(event, ...values);
+    const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
+    const mount = mountFor(event, request);
+    if (mount === undefined && (event === 'request' || hasOwnUpgrades())) return emit(event, ...values);
+    if (mount === undefined) ignoreUpgrade(server, request, head);
+    else if (event === 'request') mount.respond?.(request, response);
+    else mount.upgrade(request, head);
     return true;
   };
+  // Newer versions of Node.js ask before they treat a request as an upgrade, so `ignoreUpgrade` is not needed there.
+  const shouldUpgrade: unknown = Reflect.get(server, 'shouldUpgradeCallback');
+  if (typeof shouldUpgrade === 'function') {
+    const shouldUpgradeCallback = (request: IncomingMessage): boolean =>
+      mountFor('upgrade', request) !== undefined || (hasOwnUpgrades() && shouldUpgrade.call(server, request));
+    Object.assign(server, { shouldUpgradeCallback });
+  }
   return mounts;
 }
 
