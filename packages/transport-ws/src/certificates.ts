@@ -113,8 +113,8 @@ export function createAuthority(options: AuthorityOptions): CertificateAuthority
  * @throws InvalidArgumentError that names the invalid option, or when the authority's key cannot be read.
  */
 export function issueCertificate(authority: CertificateAuthority, options: CertificateOptions): KeyPair {
-  checkName(parseObject(authority, 'authority').name, 'authority.name');
   parseKnown(options, 'options', ['dnsNames', 'ipAddresses', 'commonName', 'days', 'notBefore']);
+  checkName(parseObject(authority, 'authority').name, 'authority.name');
   const dnsNames = parseArray(options.dnsNames, 'dnsNames');
   const ipAddresses = parseArray(options.ipAddresses ?? [], 'ipAddresses');
   const subject = checkName(options.commonName ?? dnsNames[0] ?? '', 'commonName');

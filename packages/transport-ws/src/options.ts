@@ -307,12 +307,7 @@ function parseListen(listen: ListenOptions | SharedServerOptions): ListenSetting
   parseKnown(listen, 'listen', ['host', 'port', 'additional', 'path', 'server']);
   if ('server' in listen) {
     const { server, path } = parseKnown(listen, 'listen with a server', ['server', 'path']);
-    // An application of Express is an event emitter too, but has no address.
-    if (typeof server?.emit !== 'function' || typeof server.address !== 'function')
-      throw new InvalidArgumentError(
-        `listen.server is ${describeValue(server)}: it must be a server of node:http or node:https, such as the result of app.listen() in Express`,
-      );
-    return { server, path: parsePath(path) };
+    return { server: parseServer(server, 'listen.server'), path: parsePath(path) };
   }
   const { additional = [], path, ...main } = listen;
   return {
@@ -332,6 +327,15 @@ function parseHostAndPort(given: ListenOptions, subject: string): { host: string
       `${subject}.host is ${describeValue(host)}: it must be a host name or an address, such as 127.0.0.1`,
     );
   return { host, port: parseInteger(port, `${subject}.port`, 0, 65535) };
+}
+
+/** Checks that a caller's value is an HTTP server. */
+export function parseServer(server: Server, subject: string): Server {
+  // An application of Express is an event emitter too, but has no address.
+  if (typeof server?.emit === 'function' && typeof server.address === 'function') return server;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(server)}: it must be a server of node:http or node:https, such as the result of app.listen() in Express`,
+  );
 }
 
 function parsePath(path: string): string {

@@ -6,6 +6,8 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Server as TlsServer } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
+import { parseFunctions, parseString } from '@synod/core/internal';
+import { parseServer } from '../options.js';
 
 /** Receives the requests for one path. */
 export interface Mount {
@@ -26,12 +28,14 @@ const mountsOf = new WeakMap<Server, Map<string, Mount>>();
  * @throws InvalidArgumentError when another transport has the path, or one above or below it.
  */
 export function mountAt(server: Server, path: string, mount: Mount): () => void {
-  const mounts = mountsOf.get(server) ?? wrapEmit(server);
+  parseString(path, 'path');
+  parseFunctions(mount, 'mount', ['upgrade']);
+  const mounts = mountsOf.get(parseServer(server, 'server')) ?? wrapEmit(server);
   for (const [taken, other] of mounts) {
     const isNested = urlBelow(taken, path) !== undefined || urlBelow(path, taken) !== undefined;
     if (taken === path || (isNested && mount.respond !== undefined && other.respond !== undefined))
       throw new InvalidArgumentError(
-        `listen.path is ${path}, but another transport has ${taken} on this server: choose a separate path`,
+        `the path is ${path}, but another transport or service has ${taken} on this server: choose a separate path`,
       );
   }
   if (mounts.size === 0) server.on('upgrade', enableUpgrades);

@@ -1,0 +1,43 @@
+/** Transports in separate processes, on the built package. */
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { cleanUp, reservePorts, runCommand, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { closeNodes, startNode, untilDown, untilUp } from './test-node.js';
+
+afterEach(closeNodes);
+afterEach(cleanUp);
+
+const built = new URL('../dist/index.js', import.meta.url).href;
+
+it('the example of the README exchanges a message and a call in at most 15 lines', async () => {
+  const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
+  const example = /^```js\n(.*?)\n```/ms.exec(readme)?.[1] ?? '';
+  expect(example.split('\n').length).toBeLessThanOrEqual(15);
+  const port = await reservePorts(2);
+  const file = join(await temporaryDirectory('transport'), 'example.mjs');
+  const onFreePorts = example.replace(':7401', `:${port}`).replace(':7402', `:${port + 1}`);
+  writeFileSync(file, onFreePorts.replace('@synod/transport-ws', built));
+  expect((await runCommand(process.execPath, file)).trim()).toBe('a says hello\nb greets a');
+});
+
+it.each([
+  ['a', 'b'],
+  ['b', 'a'],
+])('%s learns without heartbeats that the process of %s was killed', async (id, other) => {
+  const port = await reservePorts(2);
+  const peers = [id, other].map((one, at) => ({ id: one, address: `ws://127.0.0.1:${port + at}/synod` }));
+  const common = { clusterId: 'test', peers, heartbeatMs: 3_600_000 };
+  const server = createServer();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const node = await startNode(id, { ...common, listen: { server, path: '/synod' } });
+  const program = `import { createWebSocketTransport } from '${built}';
+    await createWebSocketTransport(${JSON.stringify({ ...common, id: other })}).start();`;
+  const child = new Subprocess([process.execPath, '--input-type=module', '--eval', program]);
+  await untilUp(node, other);
+  await child.stop('SIGKILL');
+  await untilDown(node, other);
+});
