@@ -7,7 +7,13 @@
  * up the transport. So are the listeners of the abort signals that handlers receive. If such a listener throws, Node.js
  * rethrows the error as an uncaught exception and the process ends, and a peer can abort a call at any time.
  */
-import { type Clock, InvalidArgumentError, type Random, type TransportHandler } from '@synod/core';
+import {
+  type Clock,
+  InvalidArgumentError,
+  type NodeId,
+  type Random,
+  type TransportHandler,
+} from '@synod/core';
 import {
   type CallbackFailure,
   CallbackGuard,
@@ -21,7 +27,15 @@ import {
 } from '@synod/core/internal';
 import type { TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
-import type { TransportCallbacks } from './transport-contract.js';
+
+/** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
+export interface TransportCallbacks extends Partial<TransportHandler> {
+  /**
+   * Called for each message, of any group, with a copy of its bytes that may be kept. `onPayload` tells the group and
+   * saves the copy.
+   */
+  onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
+}
 
 /**
  * Minimum time between two failure reports for the same callback. Without it, a callback could cause a report for every

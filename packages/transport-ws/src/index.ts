@@ -25,6 +25,7 @@
  * @packageDocumentation
  */
 
+export type { TransportCallbacks } from './callbacks.js';
 export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js';
 export type { Failure } from './calls/exchange-items.js';
 export type { CallHandler, IncomingCall } from './calls/incoming-calls.js';
@@ -48,7 +49,6 @@ export type {
   CloseOptions,
   CloseReport,
   ListenAddress,
-  TransportCallbacks,
   WaitOptions,
   WebSocketTransport,
 } from './transport-contract.js';

@@ -2,15 +2,8 @@
  * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
-import type {
-  GroupId,
-  Incarnation,
-  Lane,
-  NodeId,
-  PeerAddress,
-  Transport,
-  TransportHandler,
-} from '@synod/core';
+import type { GroupId, Incarnation, Lane, NodeId, PeerAddress, Transport } from '@synod/core';
+import type { TransportCallbacks } from './callbacks.js';
 import type { CallHandler } from './calls/incoming-calls.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -55,15 +48,6 @@ export interface WaitOptions {
   readonly timeoutMs?: number;
   /** Cancels the wait when aborted. */
   readonly signal?: AbortSignal;
-}
-
-/** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
-export interface TransportCallbacks extends Partial<TransportHandler> {
-  /**
-   * Called for each message, of any group, with a copy of its bytes that may be kept. `onPayload` tells the group and
-   * saves the copy.
-   */
-  onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
 }
 
 /** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */

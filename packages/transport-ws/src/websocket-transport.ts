@@ -28,7 +28,7 @@ import {
   parseNodeId,
   timerDelayMsMax,
 } from '@synod/core/internal';
-import { checkSignal, completeHandler } from './callbacks.js';
+import { checkSignal, completeHandler, type TransportCallbacks } from './callbacks.js';
 import type { Exchange } from './calls/exchange.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
 import { type Failure, methodNameBytesMax } from './calls/exchange-items.js';
@@ -48,7 +48,6 @@ import type {
   CloseOptions,
   CloseReport,
   ListenAddress,
-  TransportCallbacks,
   WaitOptions,
   WebSocketTransport,
 } from './transport-contract.js';

@@ -20,8 +20,8 @@ const authority = createAuthority({ name: 'test authority', days: 1 });
 const keys = issueCertificate(authority, { dnsNames: ['b'], ipAddresses: ['127.0.0.1'], days: 1 });
 const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
 const onRequest = ({ url }: IncomingMessage, response: ServerResponse) => response.end(`transport ${url}`);
-const application = async (incoming: IncomingMessage, response: ServerResponse) =>
-  void response.end(`application ${incoming.url}${await text(incoming)}`);
+const application = (incoming: IncomingMessage, response: ServerResponse) =>
+  void text(incoming).then((body) => response.end(`application ${incoming.url}${body}`));
 
 async function listen(server: Server): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
