@@ -320,6 +320,16 @@ describe('faults', () => {
     expect(gateway.faults).toEqual(['{"type":"loss","nodes":["n2","n1"],"amount":25}']);
   });
 
+  it('can be sent again after a kill was refused', async () => {
+    const page = await open();
+    const error = { code: 'PROCESS_STATE', message: 'not now' };
+    await page.route('**/kill', (route) => route.fulfill({ status: 409, json: { error } }), { times: 1 });
+    await page.getByRole('button', { name: 'Kill n2' }).click();
+    await page.getByRole('alert').getByText('PROCESS_STATE: not now').waitFor();
+    await page.getByRole('button', { name: 'Kill n2' }).click();
+    await card(page, 'n2').getByText('Down').waitFor();
+  });
+
   it('are sent even if new findings arrive while the button is pressed', async () => {
     const page = await open();
     await page.getByRole('button', { name: 'Kill n2' }).hover();

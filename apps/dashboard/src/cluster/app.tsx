@@ -3,11 +3,10 @@ import type { RenderableProps } from 'preact';
 import { useEffect, useErrorBoundary, useReducer } from 'preact/hooks';
 import { PageHeader } from '../components/page-header.js';
 import { EventTimeline } from '../events/event-timeline.js';
-import { formatCount, formatTerm, pageTimeMs } from '../formatting.js';
+import { formatCount, formatTerm } from '../formatting.js';
 import { ClusterFeed } from '../gateway/cluster-feed.js';
 import { commitIndexOf, engineOf, hasKeys, needsLogin } from '../gateway/cluster-view.js';
 import type { ClusterDocument } from '../gateway/documents.js';
-import { requestFault } from '../gateway/gateway-requests.js';
 import { BalancerPanel } from './balancer-panel.js';
 import { ChartsPanel } from './charts-panel.js';
 import { ClientsPanel } from './clients-panel.js';
@@ -33,12 +32,6 @@ export function App() {
     return () => feed.stop();
   }, []);
 
-  async function inject(node: string, fault: 'kill' | 'restart'): Promise<void> {
-    dispatch({ type: 'faultRequested', node, request: { fault, requestedAtMs: pageTimeMs() } });
-    const problem = await requestFault(node, fault);
-    if (problem !== undefined) dispatch({ type: 'faultRefused', node, problem });
-  }
-
   return (
     <div class={`page ${linkOf(state) === 'lost' ? 'is-lost' : ''}`}>
       <ClusterHeader state={state} />
@@ -49,7 +42,7 @@ export function App() {
         <main class="waiting">{state.problem ?? 'Connecting to the gateway…'}</main>
       ) : (
         <ErrorBoundary state={state}>
-          <Panels state={state} cluster={state.cluster} inject={(node, fault) => void inject(node, fault)} />
+          <Panels state={state} cluster={state.cluster} />
         </ErrorBoundary>
       )}
     </div>
@@ -70,10 +63,9 @@ function ErrorBoundary({ state, children }: RenderableProps<{ readonly state: Da
 interface PanelsProperties {
   readonly state: DashboardState;
   readonly cluster: ClusterDocument;
-  readonly inject: (node: string, fault: 'kill' | 'restart') => void;
 }
 
-function Panels({ state, cluster, inject }: PanelsProperties) {
+function Panels({ state, cluster }: PanelsProperties) {
   const { diagnosis, samples } = state;
   const control = useFaultControl(cluster);
   const local = cluster.nodes.filter(({ process }) => process !== undefined);
@@ -82,7 +74,7 @@ function Panels({ state, cluster, inject }: PanelsProperties) {
       <VerdictBanner diagnosis={diagnosis} />
       {hasKeys(cluster) && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
-      <Nodes state={state} cluster={cluster} inject={inject} control={control} />
+      <Nodes state={state} cluster={cluster} control={control} />
       {cluster.gateway.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
       <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
@@ -94,7 +86,7 @@ function Panels({ state, cluster, inject }: PanelsProperties) {
   );
 }
 
-function Nodes({ state, cluster, inject, control }: PanelsProperties & { readonly control: FaultControl }) {
+function Nodes({ state, cluster, control }: PanelsProperties & { readonly control: FaultControl }) {
   const logWindow = logWindowOf(cluster.nodes.map(({ status }) => status?.engine));
   return (
     <section class="is-nodes" aria-labelledby="nodes-title">
@@ -113,9 +105,6 @@ function Nodes({ state, cluster, inject, control }: PanelsProperties & { readonl
             logWindow={logWindow}
             findings={state.diagnosis?.findings ?? []}
             control={control}
-            pendingFault={state.faultRequests.get(node.id)?.fault}
-            faultError={state.faultErrors.get(node.id)}
-            onFault={(fault) => inject(node.id, fault)}
           />
         ))}
       </ul>

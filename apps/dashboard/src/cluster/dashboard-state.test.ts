@@ -21,8 +21,8 @@ function stateAfter(...actions: readonly DashboardAction[]): DashboardState {
   return actions.reduce(reduce, initialState);
 }
 
-function polled(atMs: number, view: PolledCluster): DashboardAction {
-  return { type: 'clusterRead', view: view as ClusterDocument, samples: [], atMs };
+function polled(view: PolledCluster): DashboardAction {
+  return { type: 'clusterRead', view: view as ClusterDocument, samples: [] };
 }
 
 function texts(state: DashboardState): readonly string[] {
@@ -36,69 +36,31 @@ const reelected = cluster('n2', 5, 'n1');
 describe('state of the connection', () => {
   it('is connecting, polling, live with an event stream, or lost', () => {
     expect(linkOf(initialState)).toBe('connecting');
-    expect(linkOf(stateAfter(polled(0, healthy)))).toBe('polling');
-    expect(linkOf(stateAfter(polled(0, healthy), { type: 'streamOpened' }))).toBe('live');
+    expect(linkOf(stateAfter(polled(healthy)))).toBe('polling');
+    expect(linkOf(stateAfter(polled(healthy), { type: 'streamOpened' }))).toBe('live');
     const lost = stateAfter(
-      polled(0, healthy),
+      polled(healthy),
       { type: 'streamOpened' },
       { type: 'clusterLost', problem: 'gone' },
     );
     expect(linkOf(lost)).toBe('lost');
     expect(lost.cluster?.nodes).toHaveLength(3);
-    expect(linkOf(reduce(lost, polled(500, healthy)))).toBe('live');
+    expect(linkOf(reduce(lost, polled(healthy)))).toBe('live');
   });
 });
 
 describe('the announcement for screen readers', () => {
   it('names the leader, the loss of the leader and the next leader', () => {
-    const first = stateAfter(polled(0, healthy));
+    const first = stateAfter(polled(healthy));
     expect(first.announcement).toBe('n1 is leader in term 4.');
-    const second = reduce(first, polled(500, leaderless));
+    const second = reduce(first, polled(leaderless));
     expect(second.announcement).toBe('n1 is unreachable. There is no leader.');
-    expect(reduce(second, polled(1000, reelected)).announcement).toBe('n2 is leader in term 5.');
+    expect(reduce(second, polled(reelected)).announcement).toBe('n2 is leader in term 5.');
   });
 
   it('does not change while the cluster does not change', () => {
-    const first = stateAfter(polled(0, healthy));
-    expect(reduce(first, polled(500, healthy)).announcement).toBe(first.announcement);
-  });
-});
-
-describe('a requested fault', () => {
-  const kill: DashboardAction = {
-    type: 'faultRequested',
-    node: 'n1',
-    request: { fault: 'kill', requestedAtMs: 100 },
-  };
-  const restart: DashboardAction = {
-    type: 'faultRequested',
-    node: 'n1',
-    request: { fault: 'restart', requestedAtMs: 700 },
-  };
-
-  it('is pending until its effect is visible', () => {
-    const requested = stateAfter(polled(0, healthy), kill);
-    expect(reduce(requested, polled(200, healthy)).faultRequests.has('n1')).toBe(true);
-    const killed = reduce(requested, polled(500, leaderless));
-    expect(killed.faultRequests.size).toBe(0);
-    const starting = reduce(reduce(killed, restart), polled(800, leaderless));
-    expect(starting.faultRequests.get('n1')?.fault).toBe('restart');
-    expect(reduce(starting, polled(1000, healthy)).faultRequests.size).toBe(0);
-  });
-
-  it('is no longer pending after a timeout', () => {
-    expect(stateAfter(polled(0, healthy), kill, polled(20_000, healthy)).faultRequests.size).toBe(0);
-  });
-
-  it('that is refused shows the reason until the next request', () => {
-    const refused = stateAfter(polled(0, healthy), kill, {
-      type: 'faultRefused',
-      node: 'n1',
-      problem: 'FAULTS_DISABLED: no',
-    });
-    expect(refused.faultRequests.size).toBe(0);
-    expect(refused.faultErrors.get('n1')).toBe('FAULTS_DISABLED: no');
-    expect(reduce(refused, kill).faultErrors.size).toBe(0);
+    const first = stateAfter(polled(healthy));
+    expect(reduce(first, polled(healthy)).announcement).toBe(first.announcement);
   });
 });
 
@@ -125,7 +87,7 @@ describe('events', () => {
   });
 
   it('that occur with every write do not change the state', () => {
-    const before = stateAfter(polled(0, healthy));
+    const before = stateAfter(polled(healthy));
     expect(reduce(before, event('commitAdvanced', { from: 1, to: 2 }))).toBe(before);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * State of the page, and the reducer that changes it. The reducer is pure: each action carries its time, so tests can
- * replay any sequence of actions.
+ * State of the page, and the reducer that changes it. The reducer is pure, so tests can replay any sequence of
+ * actions.
  */
 
 import { describeEvent } from '../events/describe-event.js';
@@ -26,12 +26,6 @@ export type Link =
   /** The gateway does not respond. The page shows old data. */
   | 'lost';
 
-/** A fault that this page requested and whose effect is not visible yet. */
-export interface FaultRequest {
-  readonly fault: 'kill' | 'restart';
-  readonly requestedAtMs: number;
-}
-
 /** State of the page. */
 export interface DashboardState {
   readonly cluster: ClusterDocument | undefined;
@@ -44,10 +38,6 @@ export interface DashboardState {
   /** `undefined` while the gateway returns no diagnosis. */
   readonly diagnosis: ExplainDocument | undefined;
   readonly samples: readonly SampleDocument[];
-  /** Requested faults, by node. */
-  readonly faultRequests: ReadonlyMap<string, FaultRequest>;
-  /** For each node, the error of the last fault request. The next request clears it. */
-  readonly faultErrors: ReadonlyMap<string, string>;
   /** Latest important change, for screen readers. */
   readonly announcement: string;
 }
@@ -58,7 +48,6 @@ interface Poll {
   readonly diagnosis?: ExplainDocument | undefined;
   /** The new samples. */
   readonly samples: readonly SampleDocument[];
-  readonly atMs: number;
 }
 
 /** Actions of the reducer. */
@@ -68,9 +57,7 @@ export type DashboardAction =
   | { readonly type: 'logRead'; readonly tail: LogDocument }
   | { readonly type: 'streamOpened' }
   | { readonly type: 'streamLost' }
-  | { readonly type: 'eventArrived'; readonly event: EventDocument; readonly count?: number }
-  | { readonly type: 'faultRequested'; readonly node: string; readonly request: FaultRequest }
-  | { readonly type: 'faultRefused'; readonly node: string; readonly problem: string };
+  | { readonly type: 'eventArrived'; readonly event: EventDocument; readonly count?: number };
 
 /** State before the first response. */
 export const initialState: DashboardState = {
@@ -81,8 +68,6 @@ export const initialState: DashboardState = {
   timeline: [],
   diagnosis: undefined,
   samples: [],
-  faultRequests: new Map(),
-  faultErrors: new Map(),
   announcement: '',
 };
 
@@ -95,7 +80,6 @@ export function linkOf(state: DashboardState): Link {
 
 /** Number of samples that the gateway and the page keep. */
 export const samplesMax = 300;
-const faultTimeoutMs = 15_000;
 
 /** Returns the state after an action. */
 export function reduce(state: DashboardState, action: DashboardAction): DashboardState {
@@ -112,45 +96,18 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
       return { ...state, streaming: false };
     case 'eventArrived':
       return addEvent(state, action.event, action.count);
-    case 'faultRequested':
-      return {
-        ...state,
-        faultRequests: new Map(state.faultRequests).set(action.node, action.request),
-        faultErrors: without(state.faultErrors, action.node),
-      };
-    case 'faultRefused':
-      return {
-        ...state,
-        faultRequests: without(state.faultRequests, action.node),
-        faultErrors: new Map(state.faultErrors).set(action.node, action.problem),
-      };
   }
 }
 
-function readCluster(state: DashboardState, { view, diagnosis, samples, atMs }: Poll): DashboardState {
+function readCluster(state: DashboardState, { view, diagnosis, samples }: Poll): DashboardState {
   return {
     ...state,
     cluster: view,
     problem: undefined,
     diagnosis,
     samples: [...state.samples, ...samples].slice(-samplesMax),
-    faultRequests: pendingRequests(state.faultRequests, view, atMs),
     announcement: announce(state.announcement, state.cluster, view),
   };
-}
-
-// Removes requests whose effect is visible, and requests that have timed out without a visible effect.
-function pendingRequests(
-  faultRequests: DashboardState['faultRequests'],
-  cluster: ClusterDocument,
-  atMs: number,
-): DashboardState['faultRequests'] {
-  const pending = [...faultRequests].filter(([id, { fault, requestedAtMs }]) => {
-    const node = cluster.nodes.find((other) => other.id === id);
-    if (node === undefined || atMs - requestedAtMs > faultTimeoutMs) return false;
-    return fault === 'kill' ? node.reachable : !node.reachable;
-  });
-  return pending.length === faultRequests.size ? faultRequests : new Map(pending);
 }
 
 function announce(last: string, before: ClusterDocument | undefined, after: ClusterDocument): string {
@@ -179,10 +136,4 @@ function addEvent(state: DashboardState, event: EventDocument, count = 1): Dashb
     count,
   );
   return timeline === state.timeline ? state : { ...state, timeline };
-}
-
-function without<Value>(map: ReadonlyMap<string, Value>, key: string): ReadonlyMap<string, Value> {
-  const rest = new Map(map);
-  rest.delete(key);
-  return rest;
 }

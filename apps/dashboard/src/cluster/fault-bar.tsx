@@ -122,6 +122,7 @@ export interface FaultControl {
   /** Error of the last request. */
   readonly problem: string | undefined;
   inject(fault: Fault): Promise<void>;
+  killOrRestart(node: string, action: 'kill' | 'restart'): Promise<void>;
   /** Heals the fault with the given id, or all faults if the id is omitted. */
   heal(id?: string): Promise<void>;
 }
@@ -142,7 +143,8 @@ export function useFaultControl(cluster: ClusterDocument): FaultControl {
   }, [last]);
 
   async function request(url: string, init: RequestInit): Promise<void> {
-    const sent = await send<{ faults: ActiveFault[] }>(url, init);
+    setLast(undefined);
+    const sent = await send<{ faults?: ActiveFault[] }>(url, init);
     setLast(sent.type === 'problem' ? { problem: `${sent.code}: ${sent.message}` } : sent.body);
   }
 
@@ -150,6 +152,7 @@ export function useFaultControl(cluster: ClusterDocument): FaultControl {
     active: last?.faults ?? cluster.gateway.faults ?? [],
     problem: last?.problem,
     inject: (fault) => request('v1/faults', { method: 'POST', body: JSON.stringify(fault) }),
+    killOrRestart: (node, action) => request(`v1/faults/${node}/${action}`, { method: 'POST' }),
     heal: (id) =>
       request(id === undefined ? 'v1/faults' : `v1/faults/${encodeURIComponent(id)}`, { method: 'DELETE' }),
   };

@@ -4,6 +4,7 @@
  */
 
 import type { EngineStatus, PeerProgress } from '@synod/core';
+import { useEffect, useState } from 'preact/hooks';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
 import { formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
 import { leaderOf, linkBetween } from '../gateway/cluster-view.js';
@@ -18,24 +19,10 @@ interface NodeCardProperties {
   readonly logWindow: LogWindow;
   readonly findings: readonly Finding[];
   readonly control: FaultControl;
-  /** Fault that was requested and whose effect is not visible yet. */
-  readonly pendingFault: 'kill' | 'restart' | undefined;
-  /** Error of the last request for a fault. */
-  readonly faultError: string | undefined;
-  readonly onFault: (fault: 'kill' | 'restart') => void;
 }
 
 /** The card of one node. */
-export function NodeCard({
-  node,
-  cluster,
-  logWindow,
-  findings,
-  control,
-  pendingFault,
-  faultError,
-  onFault,
-}: NodeCardProperties) {
+export function NodeCard({ node, cluster, logWindow, findings, control }: NodeCardProperties) {
   const status = node.status?.engine;
   const displayedState = displayedStateOf(node, control.active, findings);
   const ownFindings = findings.filter(
@@ -81,14 +68,9 @@ export function NodeCard({
       <div class="node-foot">
         <span class="process">{describeProcess(node)}</span>
         {cluster.gateway.faultsEnabled && node.process !== undefined && (
-          <FaultButtons node={node} control={control} pendingFault={pendingFault} onFault={onFault} />
+          <FaultButtons node={node} control={control} />
         )}
       </div>
-      {faultError !== undefined && (
-        <p class="refusal" role="alert">
-          {faultError}
-        </p>
-      )}
     </li>
   );
 }
@@ -251,11 +233,15 @@ function describeProcess({ reachable, url, process, status }: NodeViewDocument):
   return `pid ${status.pid} · up ${formatDuration(status.uptimeMs)}${disk}`;
 }
 
-type FaultButtonsProperties = Pick<NodeCardProperties, 'node' | 'control' | 'pendingFault' | 'onFault'>;
-
 // A kill needs no confirmation, because the node can be restarted and no committed entry is lost.
-function FaultButtons({ node, control, pendingFault, onFault }: FaultButtonsProperties) {
+function FaultButtons({ node, control }: Pick<NodeCardProperties, 'node' | 'control'>) {
   const isUp = node.process?.state !== 'stopped';
+  const [pendingFault, setPendingFault] = useState<'kill' | 'restart'>();
+  useEffect(() => setPendingFault(undefined), [isUp, node.process?.startedAtMs, control.problem]);
+  const onFault = (fault: 'kill' | 'restart'): void => {
+    setPendingFault(fault);
+    void control.killOrRestart(node.id, fault);
+  };
   const pause = control.active.find(({ id }) => id === `pause-${node.id}`);
   const pauseLabel = pause === undefined ? 'Pause' : 'Resume';
   return (

@@ -91,7 +91,7 @@ export class ClusterFeed {
       return;
     this.#skippedPolls = 0;
     this.#lastSampleMs = samples.at(-1)?.timeMs ?? this.#lastSampleMs;
-    this.#dispatch({ type: 'clusterRead', view, diagnosis, samples, atMs: pageTimeMs() });
+    this.#dispatch({ type: 'clusterRead', view, diagnosis, samples });
     // Dispatch events only after the first poll has returned the engine, because their descriptions depend on it.
     this.#batchTimer ??= setInterval(() => this.#dispatchEvents(), batchMs);
     if (hasKeys(view) && (credentials.token !== undefined || !needsLogin(view)))

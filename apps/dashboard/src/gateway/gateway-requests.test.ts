@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { requestFault, requestKey } from './gateway-requests.js';
+import { requestKey } from './gateway-requests.js';
 
 function respondWith(status: number, document: unknown, headers: Readonly<Record<string, string>> = {}) {
   const fetchMock = vi.fn(
@@ -81,17 +81,5 @@ describe('requestKey', () => {
       code: 'HTTP_502',
       effect: 'unknown',
     });
-  });
-});
-
-describe('requestFault', () => {
-  it('returns the error if the gateway refuses the fault', async () => {
-    const fetchMock = respondWith(403, {
-      error: { code: 'FAULTS_DISABLED', message: 'faults are disabled' },
-    });
-    expect(await requestFault('n1', 'kill')).toBe('FAULTS_DISABLED: faults are disabled');
-    expect(fetchMock.mock.calls[0]?.[0]).toBe('v1/faults/n1/kill');
-    respondWith(200, { node: 'n1', action: 'kill' });
-    expect(await requestFault('n1', 'kill')).toBeUndefined();
   });
 });

@@ -92,12 +92,6 @@ export async function requestKey(request: KeyValueRequest): Promise<KeyValueResu
   };
 }
 
-/** Kills or restarts a node. Returns `undefined` when the gateway has accepted the request, otherwise the error. */
-export async function requestFault(node: string, fault: 'kill' | 'restart'): Promise<string | undefined> {
-  const sent = await send(`v1/faults/${encodeURIComponent(node)}/${fault}`, { method: 'POST' });
-  return sent.type === 'problem' ? `${sent.code}: ${sent.message}` : undefined;
-}
-
 /** Changes the load balancing strategy for reads. Returns `undefined` on success, otherwise the error. */
 export async function chooseStrategy(strategy: string): Promise<string | undefined> {
   const sent = await send('v1/balancer', { method: 'POST', body: JSON.stringify({ strategy }) });
