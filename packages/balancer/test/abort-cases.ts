@@ -7,8 +7,11 @@ import type { FetchCase } from './fetch-cases.js';
 const summaryOf = (error: unknown) =>
   error instanceof Error ? [error.name, error.message] : [typeof error, error];
 
-/** Returns the number of failures of the server that a case causes: only a timeout before the response is one. */
-export const failuresOf = (name: string): number => Number(name === 'by a timeout signal');
+/**
+ * Returns how many failures of the server a case may cause. A timeout is one if it occurs between the connection and the
+ * status line, which depends on the load of the machine.
+ */
+export const failuresMostOf = (name: string): number => Number(name.startsWith('by a timeout signal'));
 
 /** Signals that abort before, during and after a request. */
 export const abortCases: Readonly<Record<string, FetchCase>> = {

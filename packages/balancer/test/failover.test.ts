@@ -139,6 +139,14 @@ it('the default strategy respects priorities', async () => {
 });
 
 describe('requests that are given up', () => {
+  it.each([{}, { attemptTimeoutMs: 60_000 }])('by a timeout count as failures: %j', async (options) => {
+    const { client, failures } = await clientOf(1, options);
+    const stop = new AbortController();
+    for (const server of servers) server.handler = () => stop.abort(new DOMException('late', 'TimeoutError'));
+    await expect(client('/', { signal: stop.signal })).rejects.toThrow('late');
+    expect(failures()).toEqual([1]);
+  });
+
   /** Sends 40 requests, and aborts each that hangs after a virtual second. Returns the states of the servers. */
   async function statesAfter(hangs: (url: string) => boolean, reason?: unknown) {
     let nowMs = 0;

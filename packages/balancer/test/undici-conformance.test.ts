@@ -6,7 +6,7 @@ import { Agent, type Dispatcher, fetch, pipeline, request, stream } from 'undici
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth } from '../src/index.js';
-import { abortCases, failuresOf } from './abort-cases.js';
+import { abortCases, failuresMostOf } from './abort-cases.js';
 import { EchoServer } from './echo-server.js';
 import {
   bodies,
@@ -64,7 +64,7 @@ describe.each([
   ['aborted requests', abortCases],
 ])('fetch of undici: %s do not count as failures of the server, except a timeout', (_, cases) => {
   it.each(Object.entries(cases))('%s', async (name, run) =>
-    expect((await withFetch(run)()).failures).toBe(failuresOf(name)),
+    expect((await withFetch(run)()).failures).toBeLessThanOrEqual(failuresMostOf(name)),
   );
 });
 

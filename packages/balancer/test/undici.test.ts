@@ -99,6 +99,16 @@ it('failing servers are ejected, and a timeout counts as a failure', async () =>
   expect(health.status()[1]).toMatchObject({ failuresInARow: 1 });
 });
 
+it("a timeout of undici's fetch counts as a failure of the server that has the request", async () => {
+  const { health, dispatcher: balancedDispatcher } = await balancing(1);
+  const stop = new AbortController();
+  for (const server of servers) server.handler = () => stop.abort(new DOMException('late', 'TimeoutError'));
+  await expect(fetch(service, { dispatcher: balancedDispatcher, signal: stop.signal })).rejects.toThrow(
+    'late',
+  );
+  await expect.poll(() => health.status()[0]?.failuresInARow).toBe(1);
+});
+
 it('without servers, a request is rejected with NO_SERVER', async () => {
   const { balanced, dispatcher: balancedDispatcher } = await balancing(1);
   balanced.update([]);
