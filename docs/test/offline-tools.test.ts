@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { DurableWrite, Entry } from '@synod/core';
+import type { Bytes, DurableWrite, Entry } from '@synod/core';
 import { encodePut } from '@synod/kv';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
@@ -46,7 +46,7 @@ async function createNode(): Promise<void> {
   await storage.close();
 }
 
-function writeOf(entry: Entry, hardState: Uint8Array): DurableWrite {
+function writeOf(entry: Entry, hardState: Bytes): DurableWrite {
   return { receipt: { sequence: 1, last: undefined }, entries: [entry], hardState };
 }
 

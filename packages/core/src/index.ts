@@ -52,7 +52,14 @@ export type {
   Transport,
   TransportHandler,
 } from './contracts/transport.js';
-export { ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from './encoding/bytes.js';
+export {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
+  compareBytes,
+  decodeUtf8,
+  encodeUtf8,
+} from './encoding/bytes.js';
 export { type Fingerprint, FingerprintBuilder, type FingerprintView } from './encoding/fingerprint.js';
 export { EffectExecutor, type EffectHandlers, type PendingSave } from './engine/effect-executor.js';
 export type {

@@ -4,7 +4,7 @@
  * received bytes and not with the announced length. So the buffer is at most twice as large as the data that the peer
  * has sent, up to `frameBytesMax`.
  */
-import { InvalidArgumentError, SynodError } from '@synod/core';
+import { type Bytes, InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseBytes, parseFunction } from '@synod/core/internal';
 import {
   checkExpectation,
@@ -124,7 +124,7 @@ export class FrameDecoder {
    *
    * @remarks After an error, every later `push` throws the same error, because the start of the next frame is unknown.
    */
-  push(chunk: Uint8Array, deliver: (payload: Uint8Array) => void): void {
+  push(chunk: Uint8Array, deliver: (payload: Bytes) => void): void {
     // Invalid arguments do not end the decoding, because nothing was processed.
     parseBytes(chunk, 'chunk');
     parseFunction(deliver, 'deliver');
@@ -144,7 +144,7 @@ export class FrameDecoder {
   }
 
   /** Completes a frame that began in an earlier chunk. Returns the offset in `chunk` at which the next frame begins. */
-  #finishPending(chunk: Uint8Array, deliver: (payload: Uint8Array) => void): number {
+  #finishPending(chunk: Uint8Array, deliver: (payload: Bytes) => void): number {
     let taken = 0;
     for (;;) {
       const needed = this.#needed(this.#buffer, 0, this.#pendingBytes);
@@ -163,7 +163,7 @@ export class FrameDecoder {
     }
   }
 
-  #openFrame(chunk: Uint8Array, from: number, deliver: (payload: Uint8Array) => void): void {
+  #openFrame(chunk: Uint8Array, from: number, deliver: (payload: Bytes) => void): void {
     let start = from;
     while (start < chunk.length) {
       const needed = this.#needed(chunk, start, chunk.length);
@@ -177,12 +177,7 @@ export class FrameDecoder {
     }
   }
 
-  #deliverPayload(
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-    deliver: (payload: Uint8Array) => void,
-  ): void {
+  #deliverPayload(bytes: Uint8Array, start: number, end: number, deliver: (payload: Bytes) => void): void {
     if (!frameCheckHolds(bytes, start, end)) {
       throw new FrameDamagedError('payload', this.#frameOffset);
     }

@@ -22,7 +22,7 @@
  * record). Later versions of the format will keep this 16-byte header.
  */
 
-import { type ByteWriter, InvalidArgumentError } from '@synod/core';
+import { type Bytes, type ByteWriter, InvalidArgumentError } from '@synod/core';
 import { isBytes, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import { crc32cOfRange } from './crc32c.js';
 
@@ -55,7 +55,7 @@ export type OpenedFrame =
       /** The frame is complete and valid. */
       readonly type: 'whole';
       /** The payload as a view into the input, not a copy. Changing the input changes the payload. */
-      readonly payload: Uint8Array;
+      readonly payload: Bytes;
       /** Offset after the frame, at which the next one may begin. */
       readonly end: number;
     }
@@ -110,7 +110,7 @@ export interface FrameExpectation {
  * if (opened.type === 'whole') console.log(opened.payload, opened.end); // Uint8Array [1, 2, 3], 19
  * ```
  */
-export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0): Uint8Array {
+export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0): Bytes {
   const parts = isBytes(payload)
     ? [payload]
     : Array.isArray(payload)
@@ -260,9 +260,13 @@ export function frameCheckHolds(bytes: Uint8Array, start: number, end: number): 
  * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
  */
-export function payloadOf(bytes: Uint8Array, start: number): Uint8Array {
+export function payloadOf(bytes: Uint8Array, start: number): Bytes {
   const payloadStart = start + frameOverheadBytes;
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + payloadStart, wordAt(bytes, start + lengthOffset));
+  return new Uint8Array(
+    bytes.buffer as ArrayBuffer,
+    bytes.byteOffset + payloadStart,
+    wordAt(bytes, start + lengthOffset),
+  );
 }
 
 /**

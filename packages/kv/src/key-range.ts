@@ -1,6 +1,6 @@
 /** Keys and key ranges, with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
 
-import { encodeUtf8, InvalidArgumentError } from '@synod/core';
+import { type Bytes, encodeUtf8, InvalidArgumentError } from '@synod/core';
 import { isBytes, parseBytes, parseObject } from '@synod/core/internal';
 import type { KeyRange } from './commands/transaction.js';
 import type { ByteSource } from './key-value.js';
@@ -28,7 +28,7 @@ export function textOf(key: Uint8Array): KeyText {
 }
 
 /** Converts a string from {@link textOf} back to the key. */
-export function keyOfText(text: KeyText): Uint8Array {
+export function keyOfText(text: KeyText): Bytes {
   return new Uint8Array(text.length).map((_, position) => text.charCodeAt(position));
 }
 
@@ -60,7 +60,7 @@ export interface KeyInterval {
  * machine.range({ key: 'user/', rangeEnd: prefixRangeEnd('user/') });
  * ```
  */
-export function prefixRangeEnd(prefix: ByteSource): Uint8Array {
+export function prefixRangeEnd(prefix: ByteSource): Bytes {
   const bytes = bytesOf(prefix);
   for (let last = bytes.length - 1; last >= 0; last--) {
     const byte = bytes[last] ?? 0;
@@ -92,14 +92,14 @@ export function contains({ first, end }: KeyInterval, key: KeyText): boolean {
 }
 
 /** Checks a caller's key and returns it as bytes. */
-export function keyOf(source: ByteSource): Uint8Array {
+export function keyOf(source: ByteSource): Bytes {
   return bytesOf(checkKey(source));
 }
 
 /** Returns a caller's byte string as bytes; not copied if it is a `Uint8Array`. */
-export function bytesOf(source: ByteSource): Uint8Array {
+export function bytesOf(source: ByteSource): Bytes {
   const checked = checkSource(source);
-  return typeof checked === 'string' ? encodeUtf8(checked) : checked;
+  return typeof checked === 'string' ? encodeUtf8(checked) : (checked as Bytes);
 }
 
 /** Throws if a value is not a valid key. */

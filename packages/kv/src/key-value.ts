@@ -2,7 +2,7 @@
  * Data model of the store: versions of keys, with the same revisions as in etcd (mvccpb.KeyValue). Also their
  * encoding, which commands, the version log and snapshots share.
  */
-import { type ByteReader, type ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
+import { type ByteReader, type Bytes, type ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
 
 /** Bytes given by a caller. A string is encoded as UTF-8. */
 export type ByteSource = Uint8Array | string;
@@ -15,9 +15,9 @@ export type ByteSource = Uint8Array | string;
  */
 export interface KeyValue {
   /** The key: at least 1 byte. */
-  readonly key: Uint8Array;
+  readonly key: Bytes;
   /** The value; may be empty. Also empty in the result of a `keysOnly` range. */
-  readonly value: Uint8Array;
+  readonly value: Bytes;
   /** Revision at which the key was created, or created again after a deletion. */
   readonly createRevision: number;
   /** Revision of the last put of the key. */
@@ -46,7 +46,7 @@ export interface DeleteChange {
   /** Discriminant. */
   readonly type: 'delete';
   /** The key. */
-  readonly key: Uint8Array;
+  readonly key: Bytes;
   /** The key before its deletion; `undefined` if that version is compacted. */
   readonly prevKv: KeyValue | undefined;
 }

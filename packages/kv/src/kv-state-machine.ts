@@ -5,6 +5,7 @@
 
 import {
   ByteReader,
+  type Bytes,
   DecodeError,
   type Fingerprint,
   InvalidArgumentError,
@@ -341,7 +342,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * Returns the keys that are attached to a lease, in ascending order. If there are more than `countMax`, returns an
    * arbitrary subset of that size.
    */
-  leaseKeys(id: bigint, countMax?: number): Uint8Array[] {
+  leaseKeys(id: bigint, countMax?: number): Bytes[] {
     return this.#store.leases.keysOf(id, countMax).map(keyOfText);
   }
 
@@ -420,7 +421,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * not affect it.
    * @returns The chunks in order; can be iterated more than once.
    */
-  snapshot(): Iterable<Uint8Array> {
+  snapshot(): Iterable<Bytes> {
     const state = this.#state();
     return { [Symbol.iterator]: () => snapshotOf(state) };
   }

@@ -2,6 +2,7 @@
 
 import {
   ByteReader,
+  type Bytes,
   ByteWriter,
   DecodeError,
   isNodeId,
@@ -36,7 +37,7 @@ const writer = new ByteWriter(128);
  * @param state - The hard state. It is not validated.
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
-export function encodeHardState(state: HardState): Uint8Array {
+export function encodeHardState(state: HardState): Bytes {
   const { term, votedFor, commitIndex, startNumber } = parseObject(state, 'state');
   return writeHardState(term, votedFor, commitIndex, startNumber);
 }
@@ -50,7 +51,7 @@ export function writeHardState(
   votedFor: NodeId | undefined,
   commitIndex: LogIndex,
   startNumber: number,
-): Uint8Array {
+): Bytes {
   writer.clear();
   writer.u8(formatVersion);
   writer.varint(term);

@@ -2,7 +2,16 @@
  * The leader's part of log replication: accepts proposals, replicates entries, and tracks what each follower has (Raft
  * §5.3).
  */
-import type { Entry, LogIndex, NodeId, ProposedCommand, Refusal, SnapshotMeta, Term } from '@synod/core';
+import type {
+  Bytes,
+  Entry,
+  LogIndex,
+  NodeId,
+  ProposedCommand,
+  Refusal,
+  SnapshotMeta,
+  Term,
+} from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
 import { entryBytes } from '@synod/core/internal';
 import { commitByCounting } from './commitment.js';
@@ -30,7 +39,7 @@ export function propose(state: RaftState, commands: readonly ProposedCommand[]):
       index: state.log.lastIndex + 1,
       term: state.term,
       kind: 'command',
-      data: command.data,
+      data: command.data as Bytes,
       proposal: command.proposal,
     } as const;
     state.uncommittedBytes += bytes;

@@ -6,6 +6,7 @@
  */
 
 import {
+  type Bytes,
   type DurableWrite,
   type Entry,
   type FingerprintBuilder,
@@ -289,7 +290,7 @@ export class RaftLog {
    * @param hardState - Hard state to include in the save.
    * @param through - Index of the last entry to include.
    */
-  takeUnsaved(hardState?: Uint8Array, through = this.lastIndex): DurableWrite {
+  takeUnsaved(hardState?: Bytes, through = this.lastIndex): DurableWrite {
     const entries = this.#unsavedEntries(through);
     const lastEntry = entries[entries.length - 1];
     const last = lastEntry === undefined ? undefined : { index: lastEntry.index, term: lastEntry.term };

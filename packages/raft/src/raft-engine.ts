@@ -5,6 +5,7 @@
  */
 
 import {
+  type Bytes,
   type ConsensusEngine,
   type Effects,
   type EngineInput,
@@ -215,7 +216,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
     return new RaftEngine(cloneState(this.#state));
   }
 
-  checkpoint(): Uint8Array {
+  checkpoint(): Bytes {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined }, this.logBytes());
   }
 

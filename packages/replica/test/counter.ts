@@ -1,5 +1,5 @@
 /** A state machine for tests: adds numbers and counts the commands. */
-import { ByteReader, ByteWriter, type StateMachine, type StateMachineRestore } from '@synod/core';
+import { ByteReader, type Bytes, ByteWriter, type StateMachine, type StateMachineRestore } from '@synod/core';
 
 /** State of the counter after a command. */
 export interface Count {
@@ -59,6 +59,6 @@ export class Counter implements StateMachine<Count> {
 }
 
 /** Returns the command that adds a number from 0 to 255. */
-export function add(amount: number): Uint8Array {
+export function add(amount: number): Bytes {
   return new Uint8Array([amount]);
 }

@@ -1,6 +1,7 @@
 /** An engine whose effects the test determines, with a transport and a storage that the test controls. */
 import {
   type ByteReader,
+  type Bytes,
   type ByteWriter,
   type ConsensusEngine,
   type Defer,
@@ -165,7 +166,7 @@ export function actAlone(engine: ScriptedEngine): void {
     if (input.type === 'propose') {
       const entries = input.commands.map(({ proposal, data }): Entry => {
         lastIndex++;
-        return { index: lastIndex, term: 1, kind: 'command', data, proposal };
+        return { index: lastIndex, term: 1, kind: 'command', data: data as Bytes, proposal };
       });
       waiting.push(...entries);
       engine.emit({ save: engine.write(...entries) });

@@ -1,4 +1,4 @@
-import type { ConsensusEngine, Effects, EngineMessage, Entry } from '@synod/core';
+import type { Bytes, ConsensusEngine, Effects, EngineMessage, Entry } from '@synod/core';
 import {
   encodeCloseSession,
   encodeCompareAndSet,
@@ -29,7 +29,7 @@ function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<Eng
   };
 }
 
-const command = (index: number, data: Uint8Array): Entry => ({ index, term: 3, kind: 'command', data });
+const command = (index: number, data: Bytes): Entry => ({ index, term: 3, kind: 'command', data });
 
 describe('the tail of the log', () => {
   it('summarizes each entry', () => {

@@ -1,5 +1,7 @@
 /** What a sequence of durable writes amounts to: the reference for how a storage applies them. */
+
 import { parseObject } from '../checks/arguments.js';
+import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import { type LogIndex, type LogPosition, logStart } from '../ids.js';
 import type { DurableWrite, GroupIdentity, RecoveredState, SnapshotMeta } from './durable.js';
@@ -20,7 +22,7 @@ export class DurableState {
   snapshot: SnapshotMeta | undefined;
   #discarded: LogPosition;
   #entries: Entry[];
-  #hardState: Uint8Array | undefined;
+  #hardState: Bytes | undefined;
   #identity: GroupIdentity | undefined;
 
   /** @param from - The state to continue from. Default: that of an empty storage. */

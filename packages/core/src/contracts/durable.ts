@@ -5,6 +5,7 @@
  * Multi-Paxos accepts slots out of order and may accept a slot again under a higher ballot. Therefore writing an entry
  * replaces only the entry stored at that index, and truncation is always explicit.
  */
+import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
 import type { EngineKind, GroupId, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
@@ -56,7 +57,7 @@ export interface DurableWrite {
   /**
    * The engine's hard state (Raft: term, vote, commit index; Paxos: promise, decided index); replaces the previous one.
    */
-  readonly hardState?: Uint8Array | undefined;
+  readonly hardState?: Bytes | undefined;
   /** Identity of the log; replaces the previous one. Added by the runtime, not by engines. */
   readonly identity?: GroupIdentity | undefined;
 }
@@ -74,7 +75,7 @@ export interface SnapshotMeta {
 /** State that a storage recovered for one group when it was opened. */
 export interface RecoveredState {
   /** The last durable hard state; absent for a group that never saved one. */
-  readonly hardState?: Uint8Array;
+  readonly hardState?: Bytes;
   /** Position up to which the log was discarded; {@link logStart} when the log begins at 1. */
   readonly discarded: LogPosition;
   /** The durable entries after `discarded`, in ascending order. Contiguous for Raft. */
@@ -116,7 +117,7 @@ export interface SnapshotReader {
    * @param length - Maximum number of bytes; the result is shorter at the end of the snapshot.
    * @throws a {@link SynodError} with code `STORAGE_CORRUPT` when the bytes do not match their checksum.
    */
-  read(offset: number, length: number): Promise<Uint8Array>;
+  read(offset: number, length: number): Promise<Bytes>;
   /** Closes the file. */
   close(): Promise<void>;
 }

@@ -8,6 +8,12 @@ import { parseBytes } from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
 import { DecodeError, InvalidArgumentError, InvariantViolation, invariant } from '../errors.js';
 
+/**
+ * Bytes that Synod returns: a `Uint8Array<ArrayBuffer>`, which `Blob`, `fetch` and WebCrypto accept. A view into bytes
+ * that you passed in shares their buffer, even if that is a `SharedArrayBuffer`.
+ */
+export type Bytes = ReturnType<typeof Uint8Array.of>;
+
 const empty = new Uint8Array(0);
 
 /** Input size from which `ByteReader.raw` expects to create many views, and therefore caches the `ArrayBuffer`. */
@@ -26,15 +32,15 @@ const manyViewsBytesMin = 1024;
  */
 export class ByteWriter {
   // No DataView: creating one costs more than it saves for the few numbers in a message.
-  #buffer: Uint8Array;
+  #buffer: Bytes;
   // The most recently returned view. It is reused while the length stays the same, because creating a view costs as
   // much as encoding a message. Messages of one kind often have the same length.
-  #view: Uint8Array = empty;
+  #view: Bytes = empty;
   #length = 0;
 
   /** @param capacity - Initial size of the buffer in bytes, or the initial buffer. The buffer grows as needed. */
   constructor(capacity: number | Uint8Array = 256) {
-    this.#buffer = typeof capacity === 'number' ? new Uint8Array(capacity) : capacity;
+    this.#buffer = typeof capacity === 'number' ? new Uint8Array(capacity) : (capacity as Bytes);
   }
 
   /** Number of bytes written so far. */
@@ -150,13 +156,13 @@ export class ByteWriter {
   }
 
   /** Returns the written bytes as a view, without copying. Valid until the next write or {@link clear}. */
-  view(): Uint8Array {
+  view(): Bytes {
     if (this.#view.length !== this.#length) this.#view = this.#buffer.subarray(0, this.#length);
     return this.#view;
   }
 
   /** Returns a copy of the written bytes. */
-  copy(): Uint8Array {
+  copy(): Bytes {
     const length = this.#length;
     if (length > 64) return this.#buffer.slice(0, length);
     // Short arrays are allocated on the heap, and a loop fills them faster than slice().
@@ -166,7 +172,7 @@ export class ByteWriter {
   }
 
   /** Returns the written bytes without copying, and continues with a new empty buffer. */
-  take(): Uint8Array {
+  take(): Bytes {
     const taken = this.view();
     this.#buffer = empty;
     this.#view = empty;
@@ -205,14 +211,14 @@ export class ByteWriter {
  * Reads values from a byte array in sequence. Every method throws {@link DecodeError} instead of reading past the end.
  */
 export class ByteReader {
-  readonly #bytes: Uint8Array;
-  #buffer: ArrayBufferLike | undefined;
+  readonly #bytes: Bytes;
+  #buffer: ArrayBuffer | undefined;
   #position = 0;
 
   /** @param bytes - The bytes to read. Not copied. */
   constructor(bytes: Uint8Array) {
     if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to read');
-    this.#bytes = bytes;
+    this.#bytes = bytes as Bytes;
   }
 
   /** Offset of the next byte. */
@@ -276,7 +282,7 @@ export class ByteReader {
   }
 
   /** Reads bytes preceded by their length, as a view into the source (no copy). */
-  bytes(): Uint8Array {
+  bytes(): Bytes {
     return this.raw(this.varint());
   }
 
@@ -285,7 +291,7 @@ export class ByteReader {
    *
    * @param length - Number of bytes.
    */
-  raw(length: number): Uint8Array {
+  raw(length: number): Bytes {
     const start = this.#advance(length);
     const bytes = this.#bytes;
     if (bytes.length < manyViewsBytesMin || bytes.constructor !== Uint8Array)
@@ -357,7 +363,7 @@ export function compareBytes(left: Uint8Array, right: Uint8Array): number {
 
 // These classes exist in every JavaScript runtime and are deterministic. They are declared here, because this package
 // is compiled without the type definitions of Node.js or the DOM.
-declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+declare const TextEncoder: new () => { encode(text: string): Bytes };
 declare const TextDecoder: new (
   label: 'utf-8',
   options: { readonly fatal: boolean; readonly ignoreBOM: boolean },
@@ -375,7 +381,7 @@ const shortTextMax = 32;
  * @param text - Any string; each lone surrogate becomes U+FFFD.
  * @throws {@link InvalidArgumentError} when it is not a string.
  */
-export function encodeUtf8(text: string): Uint8Array {
+export function encodeUtf8(text: string): Bytes {
   if (typeof text !== 'string')
     throw new InvalidArgumentError(`the text to encode is ${describeValue(text)}: it must be a string`);
   if (text.length > shortTextMax) return encoder.encode(text);
@@ -428,7 +434,7 @@ export class BytePool {
   #used = blockBytes;
 
   /** Returns an array of zeros that overlaps no other array. Arrays longer than 4 KiB get their own buffer. */
-  allocate(length: number): Uint8Array {
+  allocate(length: number): Bytes {
     if (length === 0 || length > blockBytes / 4) return new Uint8Array(length);
     if (this.#used + length > blockBytes) {
       this.#block = new ArrayBuffer(blockBytes);
@@ -440,7 +446,7 @@ export class BytePool {
   }
 
   /** Returns a copy of `bytes`. */
-  copy(bytes: Uint8Array): Uint8Array {
+  copy(bytes: Uint8Array): Bytes {
     const copy = this.allocate(bytes.length);
     copy.set(bytes);
     return copy;

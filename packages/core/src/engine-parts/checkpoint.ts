@@ -1,5 +1,5 @@
 /** Encodes the complete in-memory state of an engine, so that a recording can begin while the engine runs. */
-import { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import { ByteReader, type Bytes, ByteWriter } from '../encoding/bytes.js';
 import { type ValueClasses, ValueReader, ValueWriter } from '../encoding/plain-values.js';
 import { DecodeError } from '../errors.js';
 import type { EngineKind } from '../ids.js';
@@ -29,11 +29,7 @@ const sharedClasses: ValueClasses = [
  * Encodes an engine's state. An object that the state refers to twice is decoded as two objects. The buffer is sized
  * for a log of `logBytes`, because growing it would take longer than the encoding.
  */
-export function writeCheckpoint(
-  { kind, classes }: CheckpointFormat,
-  state: object,
-  logBytes: number,
-): Uint8Array {
+export function writeCheckpoint({ kind, classes }: CheckpointFormat, state: object, logBytes: number): Bytes {
   const writer = new ByteWriter(Math.ceil(1.25 * logBytes));
   writer.string(kind);
   new ValueWriter(writer, [...sharedClasses, ...classes]).value(state);

@@ -3,7 +3,7 @@
  * appended (§6), and removes it if the entry is truncated. Multi-Paxos adds a membership when its slot is decided.
  * The checks for a requested membership change are the same for both protocols.
  */
-import { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import { ByteReader, type Bytes, ByteWriter } from '../encoding/bytes.js';
 import type { FieldVisitor } from '../encoding/plain-values.js';
 import type { Refusal } from '../engine/engine.js';
 import type { Entry } from '../engine/entry.js';
@@ -96,7 +96,7 @@ export class Memberships {
 }
 
 /** Encodes a membership as the data of an entry. */
-export function encodeMembership(membership: Membership): Uint8Array {
+export function encodeMembership(membership: Membership): Bytes {
   const writer = new ByteWriter(64);
   writeMembership(writer, membership);
   return writer.take();

@@ -10,7 +10,7 @@
 
 import { parseFunctions, parseKnown } from '../checks/arguments.js';
 import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
-import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import type { ByteReader, Bytes, ByteWriter } from '../encoding/bytes.js';
 import type { Fingerprint, FingerprintView } from '../encoding/fingerprint.js';
 import type { Effect } from '../errors.js';
 import type { EngineKind, GroupId, LogIndex, NodeId } from '../ids.js';
@@ -286,7 +286,7 @@ export interface ConsensusEngine<Message extends EngineMessage> {
    * Encodes the complete in-memory state, so that a recording can be replayed from this step on. Only engines with this
    * method can be recorded. The encoding can change between versions.
    */
-  checkpoint?(): Uint8Array;
+  checkpoint?(): Bytes;
   /** Returns the size of the in-memory log in bytes. The cost of checkpoints and fingerprints is proportional to it. */
   logBytes?(): number;
   /**

@@ -1,4 +1,5 @@
 /** An entry of the replicated log: one command, no-op or membership at one index. */
+import type { Bytes } from '../encoding/bytes.js';
 import type { LogIndex, Term } from '../ids.js';
 
 /**
@@ -26,7 +27,7 @@ export interface Entry {
   /** Type of the entry. */
   readonly kind: EntryKind;
   /** The command or encoded membership; empty for a no-op. Not copied: do not modify. */
-  readonly data: Uint8Array;
+  readonly data: Bytes;
   /**
    * Id of the proposal that created the entry. It exists only in the proposing node's memory and is never stored or
    * sent. When the entry is committed, the id tells the caller which pending proposal has succeeded.

@@ -1,5 +1,7 @@
 /** Records every step of an engine without changing its behaviour. */
+
 import { parseKnown } from '../checks/arguments.js';
+import type { Bytes } from '../encoding/bytes.js';
 import { ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,
@@ -28,7 +30,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
    * Receives each block of the recording and may keep it. A replay can begin at any checkpoint, so the blocks before a
    * checkpoint can be deleted.
    */
-  readonly write: (block: Uint8Array, isCheckpoint: boolean) => void;
+  readonly write: (block: Bytes, isCheckpoint: boolean) => void;
   /** Returns a hash of the state machine, for `findDivergence`. Called at every `applied` input, so it must be cheap. */
   readonly stateHash?: () => string;
   /**

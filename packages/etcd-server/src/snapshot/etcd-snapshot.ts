@@ -242,7 +242,7 @@ function survey(
 
 function* readVersions(database: BboltReader): Generator<KeyValue> {
   for (const [key, value] of database.entries('key')) {
-    const kv = decode('KeyValue', value);
+    const kv = decode('KeyValue', value) as KeyValue;
     // `etcdutl snapshot restore --bump-revision` leaves an empty entry, at the revision that the command marks as
     // compacted.
     if (value.length === 0) continue;

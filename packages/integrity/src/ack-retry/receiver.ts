@@ -1,5 +1,6 @@
 /** The receiving end: delivers each block once and acknowledges what it has received. */
 
+import type { Bytes } from '@synod/core';
 import { parseBytes, parseObject } from '@synod/core/internal';
 import {
   checkTime,
@@ -53,7 +54,7 @@ export interface ReceiverEffects {
    * Blocks to deliver to the application. Each block appears exactly once. Blocks received in order are views of the
    * bytes passed to `step`.
    */
-  readonly deliver: readonly Uint8Array[];
+  readonly deliver: readonly Bytes[];
   /** Segments to send, in order. */
   readonly send: readonly Segment[];
   /** Events to report. At most 64 of them are `segmentRefused` events. */
@@ -146,7 +147,7 @@ export class DeliveryReceiver {
   /** Sequence number after the last block of the session, once known. */
   #end: number | undefined;
   #answer: Segment | undefined;
-  #deliver: Uint8Array[] | undefined;
+  #deliver: Bytes[] | undefined;
   #events: ReceiverEvent[] | undefined;
   #delivered = 0;
   #duplicates = 0;
@@ -345,12 +346,12 @@ export class DeliveryReceiver {
       return;
     }
     if (segment.isLast) this.#end = sequence + 1;
-    if (sequence === arrivals.next) this.#acceptInOrder(segment.block);
-    else this.#acceptOutOfOrder(sequence, segment.block);
+    if (sequence === arrivals.next) this.#acceptInOrder(segment.block as Bytes);
+    else this.#acceptOutOfOrder(sequence, segment.block as Bytes);
     this.#reportEnd();
   }
 
-  #acceptInOrder(block: Uint8Array): void {
+  #acceptInOrder(block: Bytes): void {
     const arrivals = this.#arrivals;
     // The block fills a gap, at least in part. Acknowledge immediately, because the sender is waiting for this
     // acknowledgement.
@@ -363,7 +364,7 @@ export class DeliveryReceiver {
     this.#count(arrivals.held > 0);
   }
 
-  #acceptOutOfOrder(sequence: number, block: Uint8Array): void {
+  #acceptOutOfOrder(sequence: number, block: Bytes): void {
     const arrivals = this.#arrivals;
     const { selective, ordered, windowBlocks, windowBytes } = this.#settings;
     this.#outOfOrder++;
@@ -380,7 +381,7 @@ export class DeliveryReceiver {
     this.#count(true);
   }
 
-  #deliverBlock(block: Uint8Array): void {
+  #deliverBlock(block: Bytes): void {
     this.#delivered++;
     if (this.#deliver === undefined) this.#deliver = [block];
     else this.#deliver.push(block);
@@ -446,7 +447,7 @@ class Arrivals {
   #next: number;
   /** One more than the highest received sequence number. */
   #highest: number;
-  #blocks: Uint8Array[] = new Array<Uint8Array>(16).fill(noBlock);
+  #blocks: Bytes[] = new Array<Bytes>(16).fill(noBlock);
   #isReceived = new Uint8Array(16);
   #held = 0;
   #bytes = 0;
@@ -482,7 +483,7 @@ class Arrivals {
   }
 
   /** Stores a block that was received out of order and is not stored yet. */
-  hold(sequence: number, block: Uint8Array): void {
+  hold(sequence: number, block: Bytes): void {
     while (sequence - this.#next >= this.#isReceived.length) this.#grow();
     const place = sequence % this.#isReceived.length;
     this.#isReceived[place] = 1;
@@ -501,7 +502,7 @@ class Arrivals {
   /**
    * If the next block in order has already arrived, removes it from the buffer, advances `next` and returns the block.
    */
-  takeNext(): Uint8Array | undefined {
+  takeNext(): Bytes | undefined {
     if (this.#held === 0) return undefined;
     const place = this.#next % this.#isReceived.length;
     if (this.#isReceived[place] === 0) return undefined;
@@ -536,7 +537,7 @@ class Arrivals {
 
   #grow(): void {
     const [blocks, isReceived] = [this.#blocks, this.#isReceived];
-    this.#blocks = new Array<Uint8Array>(isReceived.length * 2).fill(noBlock);
+    this.#blocks = new Array<Bytes>(isReceived.length * 2).fill(noBlock);
     this.#isReceived = new Uint8Array(isReceived.length * 2);
     for (let sequence = this.#next; sequence < this.#highest; sequence++) {
       const [old, place] = [sequence % isReceived.length, sequence % this.#isReceived.length];

@@ -3,7 +3,7 @@
  * stored in logs: add new ones, but never change existing ones.
  */
 
-import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { ByteReader, type Bytes, ByteWriter, DecodeError } from '@synod/core';
 import { parseBytes, parseInteger, parseObject } from '@synod/core/internal';
 import type { CompareResult, CompareTarget, SortTarget } from './transaction.js';
 
@@ -114,7 +114,7 @@ const shared = new ByteWriter(1024);
  * @param tag - The tag. It takes at most 35 bytes, which do not count towards `requestBytesMax`.
  * @throws InvalidArgumentError when a number is out of range.
  */
-export function encodeTagged(command: Uint8Array, tag: CommandTag): Uint8Array {
+export function encodeTagged(command: Uint8Array, tag: CommandTag): Bytes {
   parseBytes(command, 'command');
   parseObject(tag, 'tag');
   const { origin, request, ifMetadataVersion, quotaBytes } = tag;

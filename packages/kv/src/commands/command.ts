@@ -5,7 +5,7 @@
  * decoder checks this.
  */
 
-import { ByteWriter, InvalidArgumentError } from '@synod/core';
+import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
 import { parseBytes, parseInteger, parseObject } from '@synod/core/internal';
 import { checkKey, checkSource } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
@@ -69,7 +69,7 @@ const shared = new ByteWriter(1024);
  * const command = encodePut({ key: 'colour', value: 'green' }, { session, sequence: 1 });
  * ```
  */
-export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint8Array {
+export function encodePut(request: PutRequest, sequence?: SessionSequence): Bytes {
   return encodeTransaction({ success: [operationOf('put', request)] }, sequence);
 }
 
@@ -80,7 +80,7 @@ export function encodePut(request: PutRequest, sequence?: SessionSequence): Uint
  * @returns The command. Decode its result with {@link readDeleteRange}.
  * @throws InvalidArgumentError when the key is empty.
  */
-export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Uint8Array {
+export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Bytes {
   return encodeTransaction({ success: [operationOf('deleteRange', request)] }, sequence);
 }
 
@@ -101,7 +101,7 @@ export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: Sessio
  * });
  * ```
  */
-export function encodeTransaction(transaction: Transaction, sequence?: SessionSequence): Uint8Array {
+export function encodeTransaction(transaction: Transaction, sequence?: SessionSequence): Bytes {
   parseObject(transaction, 'transaction');
   shared.clear();
   shared.u8(commandFormat);
@@ -125,7 +125,7 @@ export function encodeTransaction(transaction: Transaction, sequence?: SessionSe
  * @returns The command. Decode its result with {@link readCompareAndSet}.
  * @throws InvalidArgumentError unless exactly one of `expectedModRevision` and `expectedValue` is given.
  */
-export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Uint8Array {
+export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Bytes {
   parseObject(request, 'request');
   const { key, value, lease = 0n } = request;
   return encodeTransaction(
@@ -144,7 +144,7 @@ export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: Se
  *
  * @returns The command. {@link readSession} returns the session id from its result.
  */
-export function encodeOpenSession(): Uint8Array {
+export function encodeOpenSession(): Bytes {
   return Uint8Array.of(commandFormat, commandKinds.openSession);
 }
 
@@ -155,7 +155,7 @@ export function encodeOpenSession(): Uint8Array {
  * @param session - The session id.
  * @throws InvalidArgumentError when it is not an integer of 1 or more.
  */
-export function encodeCloseSession(session: number): Uint8Array {
+export function encodeCloseSession(session: number): Bytes {
   shared.clear();
   shared.u8(commandFormat);
   shared.u8(commandKinds.closeSession);

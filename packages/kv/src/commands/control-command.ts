@@ -1,6 +1,6 @@
 /** Commands for compaction, leases, alarms and metadata, and their encoding. Their result is `done` or `refused`. */
 
-import { type ByteReader, ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
+import { type ByteReader, type Bytes, ByteWriter, DecodeError, InvalidArgumentError } from '@synod/core';
 import { parseArray, parseInteger, parseObject } from '@synod/core/internal';
 import { readLease, readUint64, writeLease, writeUint64 } from '../key-value.js';
 import { alarmTypes, commandFormat, commandKinds } from './command-format.js';
@@ -43,7 +43,7 @@ export type ControlCommand =
  * @param revision - The oldest revision that stays readable.
  * @throws InvalidArgumentError when it is not an integer of 0 or more.
  */
-export function encodeCompact(revision: number): Uint8Array {
+export function encodeCompact(revision: number): Bytes {
   const writer = begin('compact');
   writer.varint(parseInteger(revision, 'revision', 0));
   return writer.copy();
@@ -56,7 +56,7 @@ export function encodeCompact(revision: number): Uint8Array {
  * @param bytes - An integer of 0 or more, or `Infinity` to compact only with {@link encodeCompact}.
  * @throws InvalidArgumentError for any other number.
  */
-export function encodeSetHistoryLimit(bytes: number): Uint8Array {
+export function encodeSetHistoryLimit(bytes: number): Bytes {
   const writer = begin('setHistoryLimit');
   const isLimited = bytes !== Number.POSITIVE_INFINITY;
   writer.boolean(isLimited);
@@ -70,7 +70,7 @@ export function encodeSetHistoryLimit(bytes: number): Uint8Array {
  * @param lease - Id and time to live.
  * @throws InvalidArgumentError when one of them is out of range.
  */
-export function encodeGrantLease(lease: Lease): Uint8Array {
+export function encodeGrantLease(lease: Lease): Bytes {
   parseObject(lease, 'lease');
   if (lease.id === 0n)
     throw new InvalidArgumentError('the lease id is 0, which means no lease: use another id');
@@ -89,7 +89,7 @@ export function encodeGrantLease(lease: Lease): Uint8Array {
  * expiry cannot revoke a new lease with the same id.
  * @throws InvalidArgumentError when a number is out of range.
  */
-export function encodeRevokeLease(id: bigint, ifIndex?: number): Uint8Array {
+export function encodeRevokeLease(id: bigint, ifIndex?: number): Bytes {
   const writer = begin('revokeLease');
   writeLease(writer, id);
   writer.boolean(ifIndex !== undefined);
@@ -104,7 +104,7 @@ export function encodeRevokeLease(id: bigint, ifIndex?: number): Uint8Array {
  * @param active - Whether to raise it.
  * @throws InvalidArgumentError when the member is out of range or the type is unknown.
  */
-export function encodeSetAlarm(alarm: Alarm, active: boolean): Uint8Array {
+export function encodeSetAlarm(alarm: Alarm, active: boolean): Bytes {
   const { member, type } = parseObject(alarm, 'alarm');
   if (typeof member !== 'bigint' || BigInt.asUintN(64, member) !== member) {
     throw new InvalidArgumentError(`member is ${String(member)}: it must be a bigint from 0 to 2^64 - 1`);
@@ -125,7 +125,7 @@ export function encodeSetAlarm(alarm: Alarm, active: boolean): Uint8Array {
  * @param entries - The changes, applied in this order.
  * @throws InvalidArgumentError when a name or value is not a string.
  */
-export function encodeSetMetadata(entries: readonly MetadataEntry[]): Uint8Array {
+export function encodeSetMetadata(entries: readonly MetadataEntry[]): Bytes {
   parseArray(entries, 'entries');
   const writer = begin('setMetadata');
   writer.varint(entries.length);

@@ -2,6 +2,7 @@
  * The store: keys with their history, leases, alarms and metadata. A command is fully checked before its first change,
  * so it cannot fail halfway.
  */
+import type { Bytes } from '@synod/core';
 import { invariant, unreachable } from '@synod/core/internal';
 import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-command.js';
 import type { RefusalCode } from '../commands/refusal.js';
@@ -219,8 +220,8 @@ function versionAfter(
   revision: number,
 ): KeyValue {
   return {
-    key: put.key,
-    value: put.value ?? before?.value ?? emptyValue,
+    key: put.key as Bytes,
+    value: (put.value ?? before?.value ?? emptyValue) as Bytes,
     createRevision: before?.createRevision ?? revision,
     modRevision: revision,
     version: (before?.version ?? 0) + 1,

@@ -6,7 +6,15 @@
  * which can still be read, has only the current keys after the sessions. The numeric codes in this file are stored on
  * disk: add new ones, but never change existing ones.
  */
-import { ByteReader, ByteWriter, compareBytes, DecodeError, encodeUtf8, type Fingerprint } from '@synod/core';
+import {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
+  compareBytes,
+  DecodeError,
+  encodeUtf8,
+  type Fingerprint,
+} from '@synod/core';
 import { copyKeyValue, type KeyValue, readKeyValue } from '../key-value.js';
 import { type KvLimits, LimitsDifferError, limitNumbers } from '../limits.js';
 import type { KeyValueStore } from './key-value-store.js';
@@ -86,7 +94,7 @@ export function digestOf(state: State): Fingerprint {
 }
 
 /** Encodes a state as a snapshot, in chunks of 64 KiB (the last may be smaller). The caller may keep the chunks. */
-export function* snapshotOf(state: State): Generator<Uint8Array> {
+export function* snapshotOf(state: State): Generator<Bytes> {
   const writer = new ByteWriter();
   for (const _ of recordsOf(state, writer)) {
     if (writer.length >= chunkBytesMax) yield* wholeChunks(writer);
@@ -95,7 +103,7 @@ export function* snapshotOf(state: State): Generator<Uint8Array> {
 }
 
 // Yields all complete chunks, and keeps the rest in the writer.
-function* wholeChunks(writer: ByteWriter): Generator<Uint8Array> {
+function* wholeChunks(writer: ByteWriter): Generator<Bytes> {
   const written = writer.copy();
   let start = 0;
   for (; start + chunkBytesMax <= written.length; start += chunkBytesMax) {
@@ -247,7 +255,7 @@ export class SnapshotReader {
   }
 
   // Returns the next complete record without its length prefix, as a view that is valid until the next write.
-  #next(): Uint8Array | undefined {
+  #next(): Bytes | undefined {
     const unread = this.#end - this.#begin;
     if (this.#state === 'end') {
       if (unread > 0) throw new DecodeError(`${unread} bytes follow the end of the snapshot`);
@@ -261,7 +269,7 @@ export class SnapshotReader {
     return this.#advance(unread, 4, length);
   }
 
-  #advance(unread: number, skipped: number, length: number): Uint8Array | undefined {
+  #advance(unread: number, skipped: number, length: number): Bytes | undefined {
     if (unread < skipped + length) return undefined;
     const start = this.#begin + skipped;
     this.#begin = start + length;
@@ -349,7 +357,7 @@ export class SnapshotReader {
     this.#digest.key(kv);
   }
 
-  #bodyOf(reader: ByteReader, kind: number): Uint8Array {
+  #bodyOf(reader: ByteReader, kind: number): Bytes {
     expectKind(reader, kind);
     const body = reader.raw(reader.remaining);
     this.#digest.record(kind, body);

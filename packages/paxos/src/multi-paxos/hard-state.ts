@@ -5,7 +5,7 @@
  * votes are stored here as ranges of slots until their slots are decided.
  */
 
-import { ByteReader, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
+import { ByteReader, type Bytes, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
 import type { SlotRange } from './slot-ranges.js';
 
@@ -46,7 +46,7 @@ const writer = new ByteWriter(128);
  * @param state - The hard state. It is not validated.
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
-export function encodeHardState(state: HardState): Uint8Array {
+export function encodeHardState(state: HardState): Bytes {
   parseObject(state, 'state');
   writer.clear();
   writer.u8(formatVersion);

@@ -4,6 +4,7 @@
  */
 
 import {
+  type Bytes,
   type ConsensusEngine,
   type DurableWrite,
   type Effects,
@@ -218,7 +219,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     return new MultiPaxosEngine(cloneState(this.#state));
   }
 
-  checkpoint(): Uint8Array {
+  checkpoint(): Bytes {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined }, this.logBytes());
   }
 

@@ -4,7 +4,7 @@
  * following slots. A membership entry acts as a barrier, called a stop-sign: the proposer pauses until the entry is
  * decided and a phase-1 quorum of the new members has promised.
  */
-import type { Entry, LogIndex, NodeId, Term } from '@synod/core';
+import type { Bytes, Entry, LogIndex, NodeId, Term } from '@synod/core';
 import { holdsMembership, Lease } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/internal';
 import { learn, rememberReplaced } from './decisions.js';
@@ -212,7 +212,7 @@ export function proposeNext(state: PaxosState): void {
     if (next === undefined) break;
     taken++;
     const { kind = 'command', proposal, data } = next;
-    put(state, { index: slot, term: proposer.ballot, kind, data, proposal });
+    put(state, { index: slot, term: proposer.ballot, kind, data: data as Bytes, proposal });
   }
   if (taken > 0) proposer.queue.splice(0, taken);
   if (proposer.nextSlot > from) {

@@ -3,7 +3,15 @@
  * Sender and receiver are known from the connection. A record consists of format version, promised ballot, last vote
  * and decision.
  */
-import { ByteReader, ByteWriter, DecodeError, type MessageCodec, type NodeId, type Term } from '@synod/core';
+import {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
+  DecodeError,
+  type MessageCodec,
+  type NodeId,
+  type Term,
+} from '@synod/core';
 import { unreachable } from '@synod/core/internal';
 import { isBallot } from '../ballot.js';
 import type { SynodMessage, SynodVote } from './messages.js';
@@ -109,7 +117,7 @@ export interface SynodRecord {
 const formatVersion = 1;
 
 /** Encodes a record. */
-export function encodeSynodRecord({ promised, vote, decided }: SynodRecord): Uint8Array {
+export function encodeSynodRecord({ promised, vote, decided }: SynodRecord): Bytes {
   const writer = new ByteWriter(64);
   writer.u8(formatVersion);
   writer.varint(promised);

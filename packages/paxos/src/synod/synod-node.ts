@@ -7,6 +7,7 @@
  */
 
 import {
+  type Bytes,
   checkMembership,
   type Fingerprint,
   FingerprintBuilder,
@@ -64,13 +65,13 @@ export interface SynodSave {
   /** Sequence number: 1, 2, 3 and so on since the node was started. */
   readonly sequence: number;
   /** The complete record of the node. */
-  readonly record: Uint8Array;
+  readonly record: Bytes;
 }
 
 /** The outcome of `propose` or `learn`. */
 export type SynodOutcome =
   /** This value is chosen and will never change. Reported once, and again for each later `propose` or `learn`. */
-  | { readonly type: 'decided'; readonly value: Uint8Array }
+  | { readonly type: 'decided'; readonly value: Bytes }
   /** No value was chosen at the time of the latest `learn`. One may have been chosen since. */
   | { readonly type: 'nothing' };
 
@@ -99,7 +100,7 @@ export interface SynodStatus {
   /** Highest ballot that the acceptor has promised; 0 for none. */
   readonly promised: number;
   /** The chosen value, if the node knows it. */
-  readonly decided: Uint8Array | undefined;
+  readonly decided: Bytes | undefined;
 }
 
 /** Limits of a Synod node. All have defaults. */
@@ -291,7 +292,7 @@ export class SynodNode {
       phase: proposer.phase,
       ballot: proposer.ballot,
       promised: acceptor.promised,
-      decided: this.#decided,
+      decided: this.#decided as Bytes | undefined,
     };
   }
 
@@ -349,7 +350,7 @@ export class SynodNode {
   }
 
   #reportDecision(value: Uint8Array): void {
-    this.#outcomes.push({ type: 'decided', value });
+    this.#outcomes.push({ type: 'decided', value: value as Bytes });
   }
 
   /** Starts a ballot. If a ballot is already in progress, that ballot serves this request too. */

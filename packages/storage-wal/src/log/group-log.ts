@@ -2,7 +2,14 @@
  * Tracks where on disk the current state of one group is stored. Does not contain the entries themselves, which the
  * engine keeps in memory. Updated when a batch is written to its segment, not before.
  */
-import { type GroupId, type GroupIdentity, type LogIndex, type LogPosition, logStart } from '@synod/core';
+import {
+  type Bytes,
+  type GroupId,
+  type GroupIdentity,
+  type LogIndex,
+  type LogPosition,
+  logStart,
+} from '@synod/core';
 import type { LogChange } from './batch.js';
 
 /** Approximate number of bytes that an entry takes on disk in addition to its data. */
@@ -15,7 +22,7 @@ export class GroupLog {
   /** Segments that contain the group's live entries: those that were not overwritten, truncated or discarded. */
   readonly extents = new LiveExtents();
   #discarded: LogPosition = logStart;
-  #hardState: Uint8Array | undefined;
+  #hardState: Bytes | undefined;
   #discardSegment: number | undefined;
   #hardStateSegment: number | undefined;
   #identity: GroupIdentity | undefined;
@@ -97,7 +104,7 @@ export class GroupLog {
 }
 
 /** Copies the caller's bytes. Reuses the previous buffer if the length is the same. */
-function keep(before: Uint8Array | undefined, bytes: Uint8Array): Uint8Array {
+function keep(before: Bytes | undefined, bytes: Uint8Array): Bytes {
   if (before === undefined || before.length !== bytes.length) return new Uint8Array(bytes);
   before.set(bytes);
   return before;

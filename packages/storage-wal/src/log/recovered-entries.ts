@@ -4,6 +4,7 @@
  * large buffer from being garbage-collected.
  */
 import {
+  type Bytes,
   type Entry,
   type GroupIdentity,
   type LogIndex,
@@ -21,7 +22,7 @@ const packedBytesMax = 1 << 12;
 export class RecoveredEntries {
   #entries: Entry[] = [];
   #discarded: LogPosition = logStart;
-  #hardState: Uint8Array | undefined;
+  #hardState: Bytes | undefined;
   #identity: GroupIdentity | undefined;
   #block = new Uint8Array(0);
   #blockUsed = 0;
@@ -84,7 +85,7 @@ export class RecoveredEntries {
     return low;
   }
 
-  #keep(data: Uint8Array): Uint8Array {
+  #keep(data: Uint8Array): Bytes {
     if (data.length > packedBytesMax) return new Uint8Array(data);
     if (this.#block.length - this.#blockUsed < data.length) {
       this.#block = new Uint8Array(blockBytes);

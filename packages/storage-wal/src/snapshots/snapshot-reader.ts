@@ -3,6 +3,7 @@
  * data is read on demand. Each chunk is verified by its checksum.
  */
 import {
+  type Bytes,
   type FileHandle,
   type FileSystem,
   type GroupId,
@@ -112,7 +113,7 @@ export class SnapshotFileReader implements SnapshotReader {
   }
 
   /** See {@link SnapshotReader.read}. */
-  async read(offset: number, length: number): Promise<Uint8Array> {
+  async read(offset: number, length: number): Promise<Bytes> {
     if (this.#closed)
       throw new InvalidArgumentError('this snapshot reader is closed: open the snapshot again');
     if (!Number.isSafeInteger(offset) || offset < 0)
@@ -144,7 +145,7 @@ export class SnapshotFileReader implements SnapshotReader {
     await this.#init.onClosed();
   }
 
-  async #readChunk(number: number): Promise<Uint8Array> {
+  async #readChunk(number: number): Promise<Bytes> {
     const { handle, file, ends } = this.#init;
     const { chunkBytes } = ends.header;
     const length = Math.min(chunkBytes, this.bytesTotal - number * chunkBytes) + chunkOverheadBytes;

@@ -1,6 +1,7 @@
 /** Conformance suite for durable storages, as cases for any test runner. It uses a storage only through its contract. */
 
 import {
+  type Bytes,
   ByteWriter,
   createMembership,
   isIncarnation,
@@ -229,7 +230,7 @@ const writeCases: StorageCases = {
   },
 };
 
-function membershipBytes(): Uint8Array {
+function membershipBytes(): Bytes {
   const writer = new ByteWriter();
   writeMembership(writer, createMembership(['n1', 'n2', 'n3']));
   return writer.take();

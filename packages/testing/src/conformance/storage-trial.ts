@@ -1,5 +1,6 @@
 /** Types, test data and assertions of the storage conformance suite. */
 import {
+  type Bytes,
   compareBytes,
   createMembership,
   type DurableWrite,
@@ -54,7 +55,7 @@ export function entryAt(index: LogIndex, term: Term = 1, length = 24): Entry {
 }
 
 /** Returns bytes that are derived from a number. */
-export function bytesOf(number: number, length: number): Uint8Array {
+export function bytesOf(number: number, length: number): Bytes {
   return Uint8Array.from({ length }, (_, position) => (number * 7 + position * 13) % 256);
 }
 
@@ -84,7 +85,7 @@ export async function storeSnapshot(
 }
 
 /** Returns all bytes of the stored snapshot. */
-export async function snapshotBytes(group: GroupStorage): Promise<Uint8Array | undefined> {
+export async function snapshotBytes(group: GroupStorage): Promise<Bytes | undefined> {
   const reader = await group.openSnapshot();
   if (reader === undefined) return undefined;
   try {

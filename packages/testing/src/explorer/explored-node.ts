@@ -4,6 +4,7 @@
  * once and shared by all cluster states that contain the same node state.
  */
 import {
+  type Bytes,
   type ConsensusEngine,
   type DurableWrite,
   EffectExecutor,
@@ -48,7 +49,7 @@ export interface ExploredNode<Message extends EngineMessage> {
   readonly id: NodeId;
   readonly engine: ConsensusEngine<Message>;
   readonly status: EngineStatus;
-  readonly hardState: Uint8Array | undefined;
+  readonly hardState: Bytes | undefined;
   /** The durable log, from index 1 on. */
   readonly disk: readonly Entry[];
   readonly saves: readonly PendingSave<Message>[];
@@ -177,7 +178,7 @@ function started<Message extends EngineMessage>(
 
 function promiseOf<Message extends EngineMessage>(
   { engine }: NodeSetting<Message>,
-  hardState: Uint8Array | undefined,
+  hardState: Bytes | undefined,
 ): DurableVote | undefined {
   if (engine.readHardState === undefined) return undefined;
   return hardState === undefined ? { term: 0, votedFor: undefined } : engine.readHardState(hardState);
@@ -190,7 +191,7 @@ class Turn<Message extends EngineMessage> {
   readonly #before: ExploredNode<Message>;
   readonly #executor: EffectExecutor<Message>;
   readonly #sent: Message[] = [];
-  #hardState: Uint8Array | undefined;
+  #hardState: Bytes | undefined;
   #disk: readonly Entry[];
   #machineIndex: LogIndex;
   #termsLed: readonly Term[];

@@ -1,5 +1,6 @@
 /** Model of one node's disk, reduced to what an engine can observe. */
 import {
+  type Bytes,
   type DurableWrite,
   type Entry,
   type LogIndex,
@@ -11,7 +12,7 @@ import {
 /** A disk on which every write is atomic and in order. */
 export class DiskModel {
   /** The last saved hard state. */
-  hardState: Uint8Array | undefined;
+  hardState: Bytes | undefined;
   /** Position up to which the log was discarded. */
   discarded = logStart;
   /** The durable entries, by index. */

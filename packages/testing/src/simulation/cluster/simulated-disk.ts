@@ -3,6 +3,7 @@
  * absent. The store simulates delays, lost writes and errors.
  */
 import {
+  type Bytes,
   compareBytes,
   type DurableWrite,
   type Entry,
@@ -24,7 +25,7 @@ export interface StoredSnapshot {
 
 /** Durable state of one group on one node. */
 export class SimulatedDisk {
-  #hardState: Uint8Array | undefined;
+  #hardState: Bytes | undefined;
   #identity: GroupIdentity | undefined;
   #discarded: LogPosition = logStart;
   readonly #entries = new Map<LogIndex, Entry>();
