@@ -46,6 +46,7 @@ export default defineConfig({
           page('An event stream with consumer offsets', '/guide/event-stream'),
           page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),
+          page('Run an engine yourself', '/guide/run-an-engine'),
           page('Test runners, bundlers and runtimes', '/guide/tools'),
           page('Testing your state machine', '/guide/testing-your-state-machine'),
           page('Many groups in one process', '/guide/many-groups'),

@@ -1,10 +1,14 @@
 /**
- * Runs the examples of the guides "Reliable delivery" and "Testing your state machine" against the built packages. The
- * latter includes their output; update it with `vitest -u` after a change of the engine or the simulator.
+ * Runs the examples of the guides "Reliable delivery", "Run an engine yourself" and "Testing your state machine"
+ * against the built packages. The last includes their output;
+ * update it with `vitest -u` after a change of the engine or the simulator.
  */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, runCommand } from '@synod/testing/processes';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 
 afterEach(cleanUp);
 
@@ -33,4 +37,40 @@ it('a bank with an incomplete snapshot is found, and its script is reduced and r
   expect(output).toMatch(/violates a rule after [\s\S]*\n {2}equal states: /);
   expect(output).toMatch(/\nagain: seed \d+ violates a rule/);
   await expect(output).toMatchFileSnapshot('../examples/test-forgetful-bank.txt');
+});
+
+function runCode(code: string, ...values: string[]): Promise<string> {
+  const resolved = code.replace(
+    /'@synod\/([\w-]+)'/g,
+    (_, name) => `'${new URL(`../../packages/${name}/dist/index.js`, import.meta.url)}'`,
+  );
+  return runCommand(process.execPath, '--input-type=module', '-e', resolved, 'example', ...values);
+}
+
+const read = (file: string) => readFileSync(new URL(file, import.meta.url), 'utf8');
+
+it.each(['raft', 'paxos'])(
+  'engines of %s restart from their files and catch up by a snapshot',
+  async (name) => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-engines-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const paxos =
+      "import { createMultiPaxosEngine as createEngine, multiPaxosMessageCodec as codec } from '@synod/paxos';";
+    const raft = read('../examples/engine-on-disk.js');
+    const code = name === 'raft' ? raft : raft.replace(/import .* from '@synod\/raft';/, paxos);
+    expect(await runCode(code, directory)).toBe('a 10\nb 10\nc 10\n');
+    expect(await runCode(code, directory)).toBe('a 20\nb 20\nc 20\n');
+  },
+);
+
+it.each([
+  ['raft', 0, /^. leads\n(. applies hello\n){3}$/],
+  ['paxos', 0, /^. leads\n(. applies hello\n){3}$/],
+  ['paxos', 1, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
+  ['integrity', 1, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
+])('the README of %s has a short example number %i that works', async (name, position, expected) => {
+  const code =
+    [...read(`../../packages/${name}/README.md`).matchAll(/^```js\n(.*?)^```/gms)][position]?.[1] ?? '';
+  expect(code.split('\n').length).toBeLessThanOrEqual(40);
+  expect(await runCode(code)).toMatch(expected);
 });

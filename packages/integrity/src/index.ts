@@ -31,7 +31,7 @@ export type {
 } from './ack-retry/receiver.js';
 export { DeliveryReceiver } from './ack-retry/receiver.js';
 export type { RetryBudgetOptions } from './ack-retry/retransmission.js';
-export { encodeSegment } from './ack-retry/segment-codec.js';
+export { encodeSegment, segmentBytes } from './ack-retry/segment-codec.js';
 export type {
   AcceptSegment,
   AcknowledgementSegment,

@@ -17,7 +17,7 @@
  * release can add types.
  */
 
-import { ByteReader, type ByteWriter, DecodeError, isSynodError } from '@synod/core';
+import { ByteReader, type Bytes, ByteWriter, DecodeError, isSynodError } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
 import {
   beginFrame,
@@ -65,6 +65,13 @@ export interface SegmentSink<Accepted> {
   onDamaged(): void;
   /** A frame has a valid checksum but is not a valid segment. */
   onInvalid(reason: string): void;
+}
+
+/** Returns one segment as a sealed frame, ready to send. {@link encodeSegment} writes several into one buffer. */
+export function segmentBytes(segment: Segment): Bytes {
+  const writer = new ByteWriter();
+  encodeSegment(segment, writer);
+  return writer.take();
 }
 
 /**

@@ -137,11 +137,13 @@ function give(run: ScenarioRun, [id = '', ...words]: Words): void {
     const data = encodeUtf8(`t${term}i${offset + 1}`);
     disk.entries.set(offset + 1, { index: offset + 1, term: Number(term), kind: 'command', data });
   }
-  disk.hardState = run.engine.encodeHardState({
-    term: Number(options.get('term') ?? terms.at(-1) ?? 0),
-    votedFor: options.get('vote'),
-    commitIndex: Number(options.get('commit') ?? 0),
-  });
+  disk.hardState = run.engine
+    .encodeHardState({
+      term: Number(options.get('term') ?? terms.at(-1) ?? 0),
+      votedFor: options.get('vote'),
+      commitIndex: Number(options.get('commit') ?? 0),
+    })
+    .slice();
   run.given[id] = disk;
 }
 
