@@ -174,6 +174,9 @@ importers:
       '@synod/raft':
         specifier: workspace:*
         version: link:../../packages/raft
+      '@synod/telemetry':
+        specifier: workspace:*
+        version: link:../../packages/telemetry
       '@synod/testing':
         specifier: workspace:*
         version: link:../../packages/testing
@@ -532,6 +535,9 @@ importers:
       '@synod/storage-wal':
         specifier: workspace:^
         version: link:../storage-wal
+      '@synod/telemetry':
+        specifier: workspace:^
+        version: link:../telemetry
       '@synod/transport-ws':
         specifier: workspace:^
         version: link:../transport-ws
@@ -563,9 +569,15 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/node':
+        specifier: workspace:^
+        version: link:../node
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica
+      '@synod/transport-ws':
+        specifier: workspace:^
+        version: link:../transport-ws
       prom-client:
         specifier: 15.1.3
         version: 15.1.3

@@ -1,3 +1,3 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/monitoring.ts', 'src/tracing.ts'] });
+export default library({ entry: ['src/index.ts', 'src/internal.ts', 'src/monitoring.ts', 'src/tracing.ts'] });

@@ -1,5 +1,6 @@
 /** Exit codes of the program, for scripts and supervisors. They are part of the public interface. */
 import { isSynodError, StateMachineError } from '@synod/core';
+import { causes, describeCauses, lostDiskExitCode } from '@synod/telemetry/internal';
 
 /** Success. */
 export const exitOk = 0;
@@ -17,7 +18,7 @@ export const exitCodes: Readonly<Record<string, number>> = {
   NO_LEADER: 6,
   // A node, or a cluster that fails to start.
   STORAGE_CORRUPT: 10,
-  INCARNATION_LOST: 11,
+  INCARNATION_LOST: lostDiskExitCode,
   DATA_LOST: 11,
   STORAGE_FAILED: 12,
   STORAGE_LOST: 12,
@@ -53,16 +54,9 @@ export function exitCodeOf(error: unknown): number {
  * @param error - The caught error.
  */
 export function describeError(error: unknown): string {
-  const parts: string[] = [];
-  for (const link of causes(error)) {
-    const message = link instanceof Error ? link.message : String(link);
-    if (parts.some((part) => part.includes(message))) continue;
-    parts.push(isSynodError(link) ? `${link.code}: ${message}` : message);
-  }
   const skip = skipOption(error);
-  if (skip !== undefined)
-    return `${parts.join('\n  caused by ')}\n  to skip the command, start all nodes with: ${skip}`;
-  return parts.join('\n  caused by ');
+  const advice = skip === undefined ? '' : `\n  to skip the command, start all nodes with: ${skip}`;
+  return describeCauses(error) + advice;
 }
 
 /** Returns the option with which nodes skip the command that the state machine failed on. */
@@ -72,13 +66,4 @@ function skipOption(error: unknown): string | undefined {
       return `--skip-command ${link.at.index}@${link.at.term}`;
   }
   return undefined;
-}
-
-function* causes(error: unknown): Generator<unknown> {
-  let link = error;
-  // The depth is limited because a chain of causes can be cyclic.
-  for (let depth = 0; depth < 8 && link !== undefined; depth++) {
-    yield link;
-    link = link instanceof Error ? link.cause : undefined;
-  }
 }

@@ -7,6 +7,7 @@ import * as http2 from 'node:http2';
 import * as path from 'node:path';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import type { ExplainDocument } from '@synod/telemetry';
 import {
   cleanUp,
   eventually,
@@ -17,7 +18,6 @@ import {
 } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, afterEach, expect, test } from 'vitest';
-import type { ExplainDocument } from '../src/rest/explain-documents.js';
 import { fetchJson, Program, readJson, runSynod } from './cluster-process.js';
 import { healthy } from './real-etcd.js';
 

@@ -3,8 +3,8 @@
  * unknown outcome.
  */
 import type { Random } from '@synod/core';
+import { readErrorDocument } from '@synod/telemetry/internal';
 import { NodeClient, NodeUnreachableError } from '../src/client/node-client.js';
-import { readErrorDocument } from '../src/rest/rest-errors.js';
 
 /** A request to a gateway or node. */
 export interface OutgoingRequest {

@@ -4,9 +4,9 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import type { ExplainDocument } from '@synod/telemetry';
 import { reservePorts, runCommand, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import type { ExplainDocument } from '../src/rest/explain-documents.js';
 import { Program, readJson } from './cluster-process.js';
 
 /**

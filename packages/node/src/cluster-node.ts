@@ -113,6 +113,7 @@ export class ClusterNode<Result> {
   #state: NodeState = 'starting';
   #failure: SynodError | undefined;
   #hasCaughtUp = false;
+  #catchingUp: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -363,8 +364,8 @@ export class ClusterNode<Result> {
     if (this.leader === undefined) return;
     this.#retries.wake();
     // Stale reads need one barrier after the start. Request it now, so that they work even if the quorum is lost before
-    // the first request.
-    if (!this.#hasCaughtUp) this.barrier().catch(() => undefined);
+    // the first request. It is repeated until it succeeds, because a node that is not ready may get no request.
+    this.#catchingUp ??= this.ready().catch(() => undefined);
   }
 
   #restartTask(task: (signal: AbortSignal) => void): void {

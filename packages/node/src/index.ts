@@ -8,7 +8,13 @@
  */
 export type { CloseOptions, ClusterNode, NodeState, NodeStatus, SubmitOptions } from './cluster-node.js';
 export { type EngineChoice, formatTerm, withEngine } from './engines.js';
-export { type KnownMembers, type NodeUrls, parseAddress, type SavedMembers } from './members/addresses.js';
+export {
+  type KnownMembers,
+  type NodeUrls,
+  parseAddress,
+  parseUrls,
+  type SavedMembers,
+} from './members/addresses.js';
 export {
   type ClusterMember,
   isMemberList,

@@ -14,6 +14,7 @@ import { parseChoice, parseInteger, parseKnown, parseNodeId, parseObject } from 
 import type { HostEvent, ReplicaLimits } from '@synod/replica';
 import type { EngineChoice } from './engines.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './members/addresses.js';
+import type { PeerCalls } from './peer-calls.js';
 import type { Platform, PlatformEvent } from './platform.js';
 import type { WaitingEvent } from './waiting-report.js';
 
@@ -89,6 +90,7 @@ export interface NodeOptions<Result> {
         engine: ConsensusEngine<Message>,
         choice: EngineChoice<Message>,
         start: EngineStart,
+        node: { readonly timing: NodeTiming; readonly peers: PeerCalls },
       ) => ConsensusEngine<Message>)
     | undefined;
   /** Receives the outcome of each call of `submit`, for traces. Called in the asynchronous context of that call. */

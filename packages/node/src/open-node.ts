@@ -84,7 +84,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       onEvent: ({ group, event }) => events.emit(group, event),
     });
     opened = host;
-    const replica = openGroup(host, founders, options, settings);
+    const replica = openGroup(host, peers, founders, options, settings);
     const node = new ClusterNode({ options, settings, host, replica, peers, addresses, events, problems });
     opened = { close: () => node.stop() };
     network?.onJoin((request) => answerJoin(node, request, options.joinNeedsAdd === true));
@@ -129,6 +129,7 @@ async function findFounders<Result>(
 
 function openGroup<Result>(
   host: ReplicaHost,
+  peers: PeerCalls,
   founders: readonly NodeId[],
   options: NodeOptions<Result>,
   { engine: kind, timing, snapshots }: NodeSettings,
@@ -144,7 +145,7 @@ function openGroup<Result>(
         // A node that joined later may list any nodes that it knows.
         if (options.founders !== undefined && founders.includes(host.id))
           checkPeers(options.founders, founders, engine.status().membership);
-        return options.wrapEngine?.(engine, choice, start) ?? engine;
+        return options.wrapEngine?.(engine, choice, start, { timing, peers }) ?? engine;
       },
       snapshotEveryEntries: snapshotEntries,
       limits: options.limits ?? {},

@@ -23,6 +23,14 @@
  * @packageDocumentation
  */
 export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
+export type {
+  ExplainDocument,
+  HandlerOptions,
+  NodeStatusDocument,
+  RecordingRange,
+  RecordOptions,
+  RequestHandler,
+} from '@synod/telemetry';
 export type { ServeOptions } from './clients/client-server.js';
 export {
   CallTimeoutError,
@@ -50,6 +58,7 @@ export {
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
+export type { MonitoringOptions } from './node/monitoring.js';
 export type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './node/node.js';
 export { type OpenOptions, open, type Timing } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';

@@ -2,8 +2,15 @@
 
 import type { Server } from 'node:http';
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseFunction, parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/internal';
-import { type NodeEvent, type NodeTiming, parseAddress } from '@synod/node';
+import {
+  describeValue,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseNodeId,
+  parseObject,
+} from '@synod/core/internal';
+import { type NodeEvent, type NodeTiming, type NodeUrls, parseAddress, parseUrls } from '@synod/node';
 import {
   openSystemPlatform,
   type PeerCredentials,
@@ -13,6 +20,7 @@ import {
 import type { ServeOptions } from './clients/client-server.js';
 import { type Machine, parseMachine } from './machine/machine.js';
 import { MachineNode } from './node/machine-node.js';
+import type { MonitoringOptions } from './node/monitoring.js';
 import type { Node } from './node/node.js';
 import { NodeWarnings } from './node/node-warnings.js';
 import { openReplayFile, ReplayGuard, setupOf } from './node/replay-guard.js';
@@ -80,6 +88,8 @@ export interface OpenOptions<State, Commands, Views = unknown> extends PeerCrede
    * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
    */
   readonly serve?: ServeOptions<Commands, Views>;
+  /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
+  readonly monitoring?: MonitoringOptions;
   /** Receives the events of the node, for logs and metrics. */
   readonly onEvent?: (event: NodeEvent) => void;
 }
@@ -99,6 +109,7 @@ const optionNames: readonly (keyof OpenOptions<unknown, unknown>)[] = [
   'insecureAllowAnyPeer',
   'timing',
   'serve',
+  'monitoring',
   'onEvent',
 ];
 
@@ -146,12 +157,14 @@ export async function open<State, Commands, Views>(
     throw new InvalidArgumentError("directory is missing: set it to this node's data directory");
   const setup = setupOf(machine);
   const address = await ownAddress(options);
+  const listen = listenOf(options, address);
+  const ownUrls = parseMonitoring(options, listen, address);
   const platform = await openSystemPlatform({
     id,
     directory,
     address,
     cluster: options.cluster ?? 'synod',
-    listen: listenOf(options, address),
+    listen,
     token: options.token,
     tls: options.tls,
     insecureAllowAnyPeer: options.insecureAllowAnyPeer,
@@ -165,6 +178,7 @@ export async function open<State, Commands, Views>(
   const node = new MachineNode({
     machine,
     replay,
+    monitoring: options.monitoring,
     timeOfDay: Date.now,
     isChecked,
     node: {
@@ -174,7 +188,7 @@ export async function open<State, Commands, Views>(
       timing,
       join,
       founders: peers === undefined ? undefined : addresses.map(([each]) => each),
-      addresses: Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])),
+      addresses: { ...Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])), [id]: ownUrls },
       onEvent: (event) => {
         warnings.observe(event);
         return onEvent?.(event);
@@ -223,6 +237,24 @@ function listenOf(
   throw new InvalidArgumentError(
     `the address of ${id} is ${address}: with listen.server it needs a path, such as ${address}/synod`,
   );
+}
+
+/** Checks the option `monitoring`, and returns the URLs that this node publishes. */
+function parseMonitoring(
+  { id, monitoring = {} }: NodeOptions,
+  listen: SystemPlatformOptions['listen'],
+  peer: string | undefined,
+): NodeUrls {
+  const { url, traces = false } = parseKnown(monitoring, 'monitoring', ['url', 'record', 'traces']);
+  if (typeof traces !== 'boolean')
+    throw new InvalidArgumentError(`monitoring.traces is ${describeValue(traces)}: it must be true or false`);
+  const urls = parseUrls({ peer, client: typeof url === 'string' ? url.replace(/\/$/, '') : url }, id);
+  // The transport answers all requests below its path.
+  if ('server' in listen && `${urls.client}/`.replace('http', 'ws').startsWith(`${peer}/`))
+    throw new InvalidArgumentError(
+      `monitoring.url is ${url}, but peers connect at ${listen.path}: use a path outside of that one, such as /ops`,
+    );
+  return urls;
 }
 
 function parseTiming(timing: Timing = {}): NodeTiming {

@@ -1,9 +1,13 @@
 /**
- * Prometheus metrics of replicas and their process.
+ * Status, Prometheus metrics, diagnosis, recordings and traces for a node. A {@link NodeObserver} collects them, and
+ * {@link createRequestHandler} serves them. The meters also work with a replica alone.
  *
  * @packageDocumentation
  * @mergeModuleWith <project>
  */
+export type * from './documents/explain-documents.js';
+export type * from './documents/status-documents.js';
+export type { Download } from './http/downloads.js';
 export { type MetricDefinition, type MetricName, metricDefinitions } from './metrics/definitions.js';
 export {
   type FormatOptions,
@@ -16,3 +20,11 @@ export {
 } from './metrics/format.js';
 export { ProcessMeter } from './metrics/process-meter.js';
 export { ReplicaMeter } from './metrics/replica-meter.js';
+export {
+  NodeObserver,
+  type ObserverOptions,
+  type RecordingRange,
+  type RecordOptions,
+  type StatusDetail,
+} from './node-observer.js';
+export { createRequestHandler, type HandlerOptions, type RequestHandler } from './request-handler.js';

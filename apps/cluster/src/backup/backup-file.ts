@@ -6,7 +6,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
-import { formatAmount } from '../signals/quantities.js';
+import { formatAmount } from '@synod/telemetry/internal';
 import { BackupDamagedError, BackupReader, type BackupSummary } from './backup-format.js';
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;

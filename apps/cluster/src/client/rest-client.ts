@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { describeThrown } from '@synod/core/internal';
 import type { MemberRequest } from '@synod/node';
+import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';
 import { encodeKey } from '../rest/key-encoding.js';
 import type { MembersDocument, PutDocument, ReadDocument } from '../rest/rest-documents.js';
-import { fieldOf, parseJson, RestError, readErrorDocument } from '../rest/rest-errors.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import {
   bodyOf,

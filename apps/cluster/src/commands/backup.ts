@@ -5,6 +5,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger, parseNodeId } from '@synod/core/internal';
 import { formatTerm } from '@synod/node';
+import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
@@ -13,7 +14,6 @@ import type { ClusterIdentity } from '../node/cluster-directory.js';
 import { parseEngineKind } from '../node/node-options.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
-import { formatAmount } from '../signals/quantities.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 

@@ -1,8 +1,9 @@
 /** `synod explain`: says what is wrong with a cluster, since when, and what to do. */
+
+import type { ExplainDocument, Finding, Question } from '@synod/telemetry';
+import { formatDuration } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
-import type { ExplainDocument, Finding, Question } from '../rest/explain-documents.js';
-import { formatDuration } from '../signals/quantities.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { type Paint, paintFor, printLine } from './terminal.js';
 

@@ -1,6 +1,7 @@
 /** `synod log-level` and `synod resync`: maintenance of one running node. */
+
+import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
-import { type LogThreshold, logLevels } from '../log/log-lines.js';
 import type { ResyncDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';

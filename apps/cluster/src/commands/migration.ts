@@ -8,12 +8,12 @@ import {
   readEtcdSnapshot,
 } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
+import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import { checkAbsent, loadBackup, writeNewFile } from '../backup/backup-file.js';
 import { createCluster } from '../offline/restore-cluster.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
-import { formatAmount } from '../signals/quantities.js';
 import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';

@@ -2,11 +2,7 @@
 
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { IncarnationLostError } from '@synod/replica';
-import { type Command, Option } from 'commander';
-import { isWildcard } from '../addresses.js';
-import { describeError } from '../exit-codes.js';
-import type { FeedEvent } from '../http/event-feed.js';
-import type { NodeReport } from '../local/node-process.js';
+import type { FeedEvent } from '@synod/telemetry/internal';
 import {
   formatJson,
   formatText,
@@ -15,7 +11,11 @@ import {
   type LogThreshold,
   logLevels,
   logLineOf,
-} from '../log/log-lines.js';
+} from '@synod/telemetry/internal';
+import { type Command, Option } from 'commander';
+import { isWildcard } from '../addresses.js';
+import { describeError } from '../exit-codes.js';
+import type { NodeReport } from '../local/node-process.js';
 import { limitHeapGrowth } from '../node/heap-settings.js';
 import { type JoinFlags, lostDiskError, readJoinOptions } from '../node/join-cluster.js';
 import { startNode } from '../node/node-host.js';

@@ -2,10 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
+import { isNoteworthy, recordingExtension } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { writeNewFile } from '../backup/backup-file.js';
-import { isNoteworthy } from '../log/frequent-events.js';
-import { recordingExtension } from '../node/recording-files.js';
 import {
   describeDivergence,
   describeRun,

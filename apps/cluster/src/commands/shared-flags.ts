@@ -1,8 +1,8 @@
 /** Options that several commands share: timing, snapshots, recordings, certificates and tokens. */
 
 import { snapshotDefaults, timingDefaults } from '@synod/node';
+import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
-import { recordBytesMaxDefault } from '../node/node-options.js';
 import { storeHelp } from '../node/store-choice.js';
 
 /**

@@ -1,10 +1,10 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 
 import { formatTerm } from '@synod/node';
+import { RestError } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
 import type { ClusterDocument, NodeStatusDocument, NodeViewDocument } from '../rest/rest-documents.js';
-import { RestError } from '../rest/rest-errors.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { alignColumns, paintFor, printLine } from './terminal.js';
 

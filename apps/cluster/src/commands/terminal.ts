@@ -2,9 +2,9 @@
 
 import * as fs from 'node:fs';
 import { isSynodError, SynodError } from '@synod/core';
+import type { EventFeed } from '@synod/telemetry/internal';
+import { noticeOf } from '@synod/telemetry/internal';
 import { describeError } from '../exit-codes.js';
-import type { EventFeed } from '../http/event-feed.js';
-import { noticeOf } from '../rest/operator-notices.js';
 import type { EventDocument } from '../rest/rest-documents.js';
 
 /** Text styles. */

@@ -1,11 +1,11 @@
 /** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseInteger } from '@synod/core/internal';
+import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
+import { formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
 import { describeError } from '../exit-codes.js';
-import type { ExplainDocument, NodeSummary } from '../rest/explain-documents.js';
-import { formatBytes, formatDuration } from '../signals/quantities.js';
 import { readDiagnosis } from './explain.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { shutdownRequested } from './shutdown-signal.js';

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
+import { noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseHostPort } from '../addresses.js';
 import { exitCodes } from '../exit-codes.js';
@@ -14,7 +15,6 @@ import {
   startLocalCluster,
 } from '../local/local-cluster.js';
 import { type EngineFlags, readEngineFlags } from '../node/node-options.js';
-import { noticeInLine } from '../rest/operator-notices.js';
 import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paintFor, printLine, printNotices } from './terminal.js';

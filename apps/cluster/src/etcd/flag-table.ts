@@ -1,5 +1,5 @@
 /** The flags of `synod etcd`. Their names are those of etcd 3.4 and 3.5 (`etcd --help`). */
-import { recordBytesMaxDefault } from '../node/node-options.js';
+import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { storeHelp } from '../node/store-choice.js';
 
 /** Flags that have an effect, with their default and description. A default of type boolean marks a boolean flag. */

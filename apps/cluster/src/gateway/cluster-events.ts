@@ -3,12 +3,18 @@
  * stopped after a disconnect, and publishes each event once.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { HttpRequest } from '@synod/telemetry/internal';
+import {
+  EventFeed,
+  EventStreamDecoder,
+  eventStreamLimits,
+  fieldOf,
+  logLineOf,
+  parseJson,
+  streamEvents,
+} from '@synod/telemetry/internal';
 import { bodyOf } from '../client/node-client.js';
-import { EventFeed, EventStreamDecoder, eventStreamLimits, streamEvents } from '../http/event-feed.js';
-import type { HttpRequest } from '../http/http-request.js';
-import { logLineOf } from '../log/log-lines.js';
 import type { EventDocument } from '../rest/rest-documents.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 import { withoutLocal } from './proxy.js';
 

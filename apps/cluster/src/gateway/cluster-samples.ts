@@ -1,7 +1,7 @@
 /** Measurements of the last five minutes, one sample per second, for the charts of the dashboard. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { NodeId } from '@synod/core';
-import type { TrafficSignals } from '../rest/explain-documents.js';
+import type { TrafficSignals } from '@synod/telemetry';
 import type { SampleDocument } from '../rest/rest-documents.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 

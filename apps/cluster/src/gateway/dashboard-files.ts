@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import type { HttpAnswer, HttpRoute } from '../http/http-server.js';
+import type { HttpAnswer, HttpRoute } from '@synod/telemetry/internal';
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',

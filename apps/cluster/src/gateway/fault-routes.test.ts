@@ -1,5 +1,5 @@
+import { EventFeed } from '@synod/telemetry/internal';
 import { expect, it, onTestFinished } from 'vitest';
-import { EventFeed } from '../http/event-feed.js';
 import { HttpServer } from '../http/http-server.js';
 import { faultRoutes } from './fault-routes.js';
 

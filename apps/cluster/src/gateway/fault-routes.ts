@@ -2,12 +2,17 @@
 
 import type { NodeId } from '@synod/core';
 import { isLoopback } from '@synod/node/system';
-import { checkHost, checkOrigin } from '../http/client-access.js';
-import type { EventFeed } from '../http/event-feed.js';
-import type { HttpRequest } from '../http/http-request.js';
-import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
+import type { EventFeed, HttpRequest } from '@synod/telemetry/internal';
+import {
+  checkHost,
+  checkOrigin,
+  type HttpAnswer,
+  type HttpRoute,
+  json,
+  parseJson,
+  RestError,
+} from '@synod/telemetry/internal';
 import { parseFault } from '../rest/fault-kinds.js';
-import { parseJson, RestError } from '../rest/rest-errors.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 
 type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'processOf'> & {

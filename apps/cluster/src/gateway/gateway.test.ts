@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
+import { type HttpHandler, json, RestError } from '@synod/telemetry/internal';
 import { reservePorts, waitFor } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { type HttpHandler, HttpServer, json } from '../http/http-server.js';
-import { RestError } from '../rest/rest-errors.js';
+import { HttpServer } from '../http/http-server.js';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

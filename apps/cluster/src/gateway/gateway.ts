@@ -5,25 +5,29 @@
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
-import { type MetricValues, ProcessMeter } from '@synod/telemetry';
-import { reachableHost, urlOf } from '../addresses.js';
-import type { Observation } from '../explain/cluster-view.js';
-import { explainRoute } from '../explain/explain-route.js';
-import { checkHost, checkOrigin } from '../http/client-access.js';
-import { EventFeed } from '../http/event-feed.js';
-import { gatewayConnections } from '../http/http-limits.js';
-import type { HttpRequest } from '../http/http-request.js';
+import { formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
+import type { HttpRequest, Observation } from '@synod/telemetry/internal';
 import {
+  checkHost,
+  checkOrigin,
+  EventFeed,
+  explainer,
+  fieldOf,
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
   type HttpRoute,
-  HttpServer,
   json,
-} from '../http/http-server.js';
-import { metricsAnswer, serverMetrics } from '../http/metrics-text.js';
+  metricsAnswer,
+  noStore,
+  parseJson,
+  RestError,
+  serverMetrics,
+} from '@synod/telemetry/internal';
+import { reachableHost, urlOf } from '../addresses.js';
+import { gatewayConnections } from '../http/http-limits.js';
+import { HttpServer } from '../http/http-server.js';
 import type { ClusterDocument, EventDocument } from '../rest/rest-documents.js';
-import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
@@ -35,7 +39,6 @@ import { type KnownNode, NodeDirectory } from './node-directory.js';
 import { NodeProxy } from './proxy.js';
 import { streamRecordings } from './recordings.js';
 
-const noStore = { 'cache-control': 'no-store' };
 /** Requests that change only the node that receives them, so the balancer must not choose the node. */
 const pathsOfOneNode: readonly string[] = ['/v1/resync', '/v1/log-level'];
 
@@ -131,6 +134,7 @@ export class Gateway {
   /** The gateway answers only what concerns itself or all nodes together. The last routes pass everything else on. */
   #routes(): readonly HttpRoute[] {
     const get = (path: string, handler: HttpHandler): HttpRoute => ({ method: 'GET', path, handler });
+    const explain = explainer(() => this.#observe());
     const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
     return [
       get('/v1/health', () => this.#health()),
@@ -147,8 +151,8 @@ export class Gateway {
       get('/v1/recording', (request, outgoing) =>
         streamRecordings(this.directory.nodes(), request, outgoing),
       ),
-      get('/metrics', () => metricsAnswer(this.#metrics())),
-      explainRoute(() => this.#observe()),
+      get('/metrics', () => metricsAnswer(formatMetrics(this.#metrics()))),
+      get('/v1/explain', async () => json(await explain(), 200, noStore)),
       { method: 'POST', path: '/v1/balancer', handler: (request) => this.#setStrategy(request) },
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
       // Requests for keys have their own route only because traces are named after routes.
@@ -245,7 +249,7 @@ export class Gateway {
       timeMs: Date.now(),
       nodes,
       gatewayTraffic: { ...this.#server.traffic.document(), ...hidden },
-      etcd: known.some(({ status }) => status?.memberId !== undefined) ? { nameOf: (id) => id } : undefined,
+      program: known.find(({ status }) => status !== undefined)?.status?.program,
     };
   }
 

@@ -2,10 +2,9 @@
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { NodeId } from '@synod/core';
+import type { HttpReply } from '@synod/telemetry/internal';
+import { type HttpRequest, RestError, readErrorDocument, readTimeoutMs } from '@synod/telemetry/internal';
 import { bodyOf, type NodeResponse } from '../client/node-client.js';
-import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
-import type { HttpReply } from '../http/http-server.js';
-import { RestError, readErrorDocument } from '../rest/rest-errors.js';
 import type { KnownNode } from './node-directory.js';
 import { withoutLocal } from './proxy.js';
 

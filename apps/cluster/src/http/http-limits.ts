@@ -1,7 +1,7 @@
 /** Limits of the resources that clients can use on a server: memory, connections, file descriptors and time. */
 
-import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
+import { descriptorLimit } from '@synod/telemetry/internal';
 
 /** Limits of the resources that clients can use. */
 export interface HttpLimits {
@@ -132,18 +132,4 @@ function checkRemaining(left: number, limit: number, reserved: number, what: str
   throw new InvalidArgumentError(
     `this process has a limit of ${limit} open files, but ${what} needs at least ${reserved + clientsMin}: raise the limit, for example with ulimit -n 1024`,
   );
-}
-
-/**
- * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
- * limit at startup.
- */
-export function descriptorLimit(): number {
-  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
-  try {
-    const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
 }

@@ -1,7 +1,14 @@
 import * as net from 'node:net';
+import {
+  EventFeed,
+  EventStreamDecoder,
+  eventStreamLimits,
+  type HttpRoute,
+  json,
+  streamEvents,
+} from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
-import { EventFeed, EventStreamDecoder, eventStreamLimits, streamEvents } from './event-feed.js';
-import { type HttpRoute, HttpServer, json } from './http-server.js';
+import { HttpServer } from './http-server.js';
 
 /** Maximum time to wait for asynchronous results: long, for busy machines. */
 const pollTimeout = { timeout: 10_000 };

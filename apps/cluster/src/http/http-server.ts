@@ -1,58 +1,36 @@
 /**
- * HTTP/1.1 server of nodes and gateway. Routes match the raw path, because keys are bytes. Bodies have a size limit,
- * slow clients have deadlines, and every error has the same JSON format, whether it occurs before, in or after a
- * handler.
+ * HTTP/1.1 server of nodes and gateway. Bodies have a size limit, slow clients have deadlines, and every error has the
+ * same JSON format, whether it occurs before, in or after a handler.
  */
 
-import type { ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import {
+  BodyBudget,
+  ClientAccess,
+  checkListedHost,
+  closeWithConnection,
+  errorDocument,
+  findRoute,
+  type HttpReply,
+  HttpRequest,
+  type HttpRoute,
+  RecentTraffic,
+  RestError,
+  restErrorOf,
+  sendAnswer,
+  sendError,
+} from '@synod/telemetry/internal';
 import type { ListenAddress } from '../addresses.js';
-import { errorDocument, RestError, restErrorOf } from '../rest/rest-errors.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { TlsPolicy } from '../security/security-options.js';
 import { tracing } from '../tracing/process-tracing.js';
-import { ClientAccess, checkListedHost } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
-import { BodyBudget, HttpRequest } from './http-request.js';
 import { detectTls, listenOn } from './listeners.js';
-import { RecentTraffic } from './recent-traffic.js';
-
-/**
- * Result of a handler. `streamed`: the handler writes the response itself. `delegated`: another component also reads
- * the body and ends the response.
- */
-export type HttpReply = 'streamed' | 'delegated' | HttpAnswer;
-
-/** A complete response. */
-export interface HttpAnswer {
-  /** HTTP status. */
-  readonly status: number;
-  /** Headers, names in lower case. */
-  readonly headers?: Readonly<http.OutgoingHttpHeaders>;
-  /** The body. */
-  readonly body: string | Uint8Array;
-}
-
-/** Handles one request. If the promise rejects, the client gets an error document. */
-export type HttpHandler = (
-  request: HttpRequest,
-  outgoing: http.ServerResponse,
-) => HttpReply | Promise<HttpReply>;
-
-/** Handler for one method and path. */
-export interface HttpRoute {
-  /** `GET` serves `HEAD` too. */
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** Raw path. One `*` matches any characters, including slashes. The first matching route is used. */
-  readonly path: string;
-  /** Handles the request. */
-  readonly handler: HttpHandler;
-}
 
 /** TLS and token settings of a server. */
 export interface HttpSecurity {
@@ -282,7 +260,7 @@ export class HttpServer {
     closeWithConnection(outgoing);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
-      const { route, ...location } = this.#find(incoming);
+      const { route, ...location } = findRoute(this.#routes, incoming);
       request = new HttpRequest({
         incoming,
         outgoing,
@@ -295,7 +273,7 @@ export class HttpServer {
       if (hosts !== undefined && !('encrypted' in incoming.socket)) checkListedHost(request, hosts);
       reply = await route.handler(request, outgoing);
       if (reply === 'streamed') this.#trackStream(outgoing);
-      else if (reply !== 'delegated') send(outgoing, reply, !this.#isDraining);
+      else if (reply !== 'delegated') sendAnswer(outgoing, reply, !this.#isDraining);
     } catch (error) {
       const refused = restErrorOf(error);
       this.traffic.refusal(refused.code);
@@ -312,26 +290,6 @@ export class HttpServer {
     outgoing.once('close', () => this.#streams.delete(outgoing));
   }
 
-  #find(incoming: http.IncomingMessage): { route: HttpRoute; target: string; path: string; rest: string } {
-    const target = originForm(incoming.url ?? '/');
-    const queryAt = target.indexOf('?');
-    const path = queryAt < 0 ? target : target.slice(0, queryAt);
-    const method = incoming.method === 'HEAD' ? 'GET' : incoming.method;
-    const allowed = new Set<string>();
-    for (const route of this.#routes) {
-      const rest = matchPath(route.path, path);
-      if (rest === undefined) continue;
-      if (route.method === method) return { route, target, path, rest };
-      allowed.add(route.method);
-    }
-    if (allowed.size === 0) {
-      const message = `unknown path ${shorten(path)}: the documentation of the REST interface lists all routes`;
-      throw new RestError({ code: 'ROUTE_NOT_FOUND', message });
-    }
-    const message = `${incoming.method} is not supported for ${shorten(path)}: use ${[...allowed].join(' or ')}`;
-    throw new RestError({ code: 'METHOD_NOT_ALLOWED', message });
-  }
-
   /**
    * Reads and discards the rest of a refused body. Closing the connection immediately would make the operating system
    * reset it, and the client would not receive the response.
@@ -345,24 +303,6 @@ export class HttpServer {
   }
 }
 
-/**
- * Returns a response with a JSON document.
- *
- * @param status - HTTP status. Default 200.
- * @param headers - Additional headers.
- */
-export function json(
-  document: unknown,
-  status = 200,
-  headers: Readonly<Record<string, string>> = {},
-): HttpAnswer {
-  return {
-    status,
-    headers: { 'content-type': 'application/json', ...headers },
-    body: JSON.stringify(document),
-  };
-}
-
 function traced(route: HttpRoute): HttpRoute {
   const active = tracing();
   if (active === undefined || !active.covers(route.path)) return route;
@@ -371,48 +311,6 @@ function traced(route: HttpRoute): HttpRoute {
     handler: (request, outgoing) =>
       active.serveHttp(route, request.headers, () => route.handler(request, outgoing)),
   };
-}
-
-/** Converts the absolute form of a request target, which proxies and old clients send (RFC 9112 §3.2.2), to a path. */
-function originForm(url: string): string {
-  if (url.startsWith('/')) return url;
-  const match = /^https?:\/\/[^/?#]*(\/[^#]*)?$/i.exec(url);
-  if (match === null)
-    throw new RestError({ code: 'MALFORMED_REQUEST', message: 'the request target must begin with /' });
-  return match[1] ?? '/';
-}
-
-function matchPath(pattern: string, path: string): string | undefined {
-  const star = pattern.indexOf('*');
-  if (star < 0) return pattern === path ? '' : undefined;
-  const suffix = pattern.slice(star + 1);
-  if (path.length < pattern.length - 1 || !path.startsWith(pattern.slice(0, star)) || !path.endsWith(suffix))
-    return undefined;
-  return path.slice(star, path.length - suffix.length);
-}
-
-function send(
-  outgoing: http.ServerResponse,
-  { status, headers, body }: HttpAnswer,
-  keepAlive: boolean,
-): void {
-  if (outgoing.destroyed || outgoing.headersSent) return;
-  if (!keepAlive) outgoing.shouldKeepAlive = false;
-  const length = typeof body === 'string' ? Buffer.byteLength(body) : body.length;
-  outgoing.writeHead(status, { 'content-length': length, ...headers });
-  outgoing.end(body);
-}
-
-/** Makes browsers ask the user for the token (RFC 7617 §2). */
-const challenge = { 'www-authenticate': 'Basic realm="synod", charset="UTF-8"' };
-
-function sendError(outgoing: http.ServerResponse, error: RestError, keepAlive: boolean): void {
-  // The status of a stream was already sent, so the only way to report an error is to close the connection.
-  if (outgoing.headersSent) outgoing.destroy();
-  else {
-    const response = json(errorDocument(error), error.status, error.status === 401 ? challenge : {});
-    send(outgoing, response, keepAlive);
-  }
 }
 
 /** Responds to malformed or too slow requests, for which Node.js creates no response object. Returns the error code. */
@@ -446,33 +344,4 @@ async function until(condition: () => boolean, timeoutMs: number): Promise<void>
   const deadline = performance.now() + timeoutMs;
   while (!condition() && performance.now() < deadline)
     await new Promise((resolve) => setTimeout(resolve, drainPollMs));
-}
-
-function shorten(path: string): string {
-  return path.length > 80 ? `${path.slice(0, 80)}…` : path;
-}
-
-const waitingBySocket = new WeakMap<Socket, Set<ServerResponse>>();
-
-/**
- * Ensures that a new response emits `close` when its connection closes.
- *
- * The response to a pipelined request (RFC 9112 §9.3.2) waits until the earlier responses are complete. If the connection
- * closes before that, Node.js does not emit `close` on the response, so a stream would never release its resources.
- */
-function closeWithConnection(outgoing: ServerResponse): void {
-  if (outgoing.socket !== null) return;
-  const { socket } = outgoing.req;
-  const waiting = waitingBySocket.get(socket) ?? watchSocket(socket);
-  const remove = () => waiting.delete(outgoing);
-  waiting.add(outgoing.once('socket', remove).once('close', remove));
-}
-
-function watchSocket(socket: Socket): Set<ServerResponse> {
-  const waiting = new Set<ServerResponse>();
-  waitingBySocket.set(socket, waiting);
-  socket.once('close', () => {
-    for (const outgoing of waiting) outgoing.destroy().emit('close');
-  });
-  return waiting;
 }

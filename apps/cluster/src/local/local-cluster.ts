@@ -8,16 +8,16 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
 import type { NodeTiming, SnapshotPolicy } from '@synod/node';
+import type { RecordingPolicy } from '@synod/telemetry/internal';
+import { RestError } from '@synod/telemetry/internal';
 import { urlOf } from '../addresses.js';
 import { faultsOfNode } from '../faults/node-faults.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
 import type { ReadStrategy } from '../gateway/node-balancer.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
-import type { RecordingPolicy } from '../node/recording-files.js';
 import type { StoreKind } from '../node/store-choice.js';
 import type { ActiveFault } from '../rest/rest-documents.js';
-import { RestError } from '../rest/rest-errors.js';
 import {
   type ClientPortFlags,
   type ClientSecurity,

@@ -5,9 +5,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
+import { fieldOf } from '@synod/telemetry/internal';
 import type { NodeFaults } from '../faults/node-faults.js';
 import type { ProcessDocument } from '../rest/rest-documents.js';
-import { fieldOf } from '../rest/rest-errors.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =

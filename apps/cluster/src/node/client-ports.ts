@@ -1,13 +1,12 @@
 /** The client ports of a node. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
+import type { HttpHandler, HttpRoute } from '@synod/telemetry/internal';
+import { ClientAccess, RestError, readTimeoutMs, restErrorOf } from '@synod/telemetry/internal';
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
-import { ClientAccess } from '../http/client-access.js';
 import { bodyLimits } from '../http/http-limits.js';
-import { readTimeoutMs } from '../http/http-request.js';
-import { type HttpHandler, type HttpRoute, HttpServer } from '../http/http-server.js';
-import { RestError, restErrorOf } from '../rest/rest-errors.js';
+import { HttpServer } from '../http/http-server.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';

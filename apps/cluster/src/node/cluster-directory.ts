@@ -7,8 +7,8 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
 import { createDirectory } from '@synod/storage-wal';
+import { fieldOf, parseJson } from '@synod/telemetry/internal';
 import { syncDirectory } from '../backup/backup-file.js';
-import { fieldOf, parseJson } from '../rest/rest-errors.js';
 
 /** Identity of a cluster, as stored in its directory. */
 export interface ClusterIdentity {

@@ -16,9 +16,9 @@ import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
-import type { HttpRequest } from '../http/http-request.js';
+import type { HttpRequest } from '@synod/telemetry/internal';
+import { RestError } from '@synod/telemetry/internal';
 import type { NodeStatusDocument } from '../rest/rest-documents.js';
-import { RestError } from '../rest/rest-errors.js';
 import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 

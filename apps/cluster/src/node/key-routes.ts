@@ -13,8 +13,16 @@ import {
   readPut,
   type SessionSequence,
 } from '@synod/kv';
-import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
-import { type HttpAnswer, type HttpRoute, json } from '../http/http-server.js';
+import {
+  fieldOf,
+  type HttpAnswer,
+  type HttpRequest,
+  type HttpRoute,
+  json,
+  parseJson,
+  RestError,
+  readTimeoutMs,
+} from '@synod/telemetry/internal';
 import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
 import type {
   CompareAndSetDocument,
@@ -22,7 +30,6 @@ import type {
   PutDocument,
   ReadDocument,
 } from '../rest/rest-documents.js';
-import { fieldOf, parseJson, RestError } from '../rest/rest-errors.js';
 import { credentialsOf, throwAsRestError } from './etcd-member.js';
 import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 

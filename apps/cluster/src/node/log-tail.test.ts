@@ -6,8 +6,9 @@ import {
   encodeOpenSession,
   encodePut,
 } from '@synod/kv';
+import { LogTail } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
-import { LogTail } from './log-tail.js';
+import { describeCommand } from './command-summary.js';
 
 function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<EngineMessage> {
   const unused = (): never => {
@@ -33,7 +34,7 @@ const command = (index: number, data: Bytes): Entry => ({ index, term: 3, kind: 
 
 describe('the tail of the log', () => {
   it('summarizes each entry', () => {
-    const tail = new LogTail();
+    const tail = new LogTail(describeCommand);
     const engine = tail.watch(
       engineCommitting(
         [{ index: 1, term: 3, kind: 'noop', data: new Uint8Array() }],
@@ -68,7 +69,7 @@ describe('the tail of the log', () => {
   it('keeps at most about entriesMax entries', () => {
     const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, encodeOpenSession()));
     for (const batches of [[entries], entries.map((entry) => [entry])]) {
-      const tail = new LogTail(10);
+      const tail = new LogTail(describeCommand, 10);
       const engine = tail.watch(engineCommitting(...batches));
       while (engine.takeEffects() !== undefined);
       expect(tail.last(1_000).length).toBeLessThan(20);

@@ -2,12 +2,13 @@ import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import type { Replica } from '@synod/replica';
+import type { DownloadLimits } from '@synod/telemetry/internal';
+import { backupRoute } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BackupReader } from '../backup/backup-format.js';
 import { RestClient } from '../client/rest-client.js';
-import type { DownloadLimits } from '../http/downloads.js';
 import { HttpServer } from '../http/http-server.js';
-import { LiveBackups, type LiveStore } from './node-downloads.js';
+import { type LiveStore, liveBackup } from './node-downloads.js';
 
 const servers: HttpServer[] = [];
 
@@ -32,14 +33,9 @@ async function serve(
   store: LiveStore,
   limits?: DownloadLimits,
 ): Promise<{ readonly port: number; readonly url: string }> {
-  const backups = new LiveBackups({ node: 'n1', cluster: 'test', engine: 'raft' }, limits);
-  const server = new HttpServer([
-    {
-      method: 'GET',
-      path: '/v1/backup',
-      handler: (request, outgoing) => backups.stream(store, request, outgoing),
-    },
-  ]);
+  const backup = (timeoutMs: number) =>
+    liveBackup({ node: 'n1', cluster: 'test', engine: 'raft' }, store, timeoutMs);
+  const server = new HttpServer([backupRoute({ backup }, limits)]);
   servers.push(server);
   const port = await server.listen('127.0.0.1', 0);
   return { port, url: `http://127.0.0.1:${port}` };

@@ -4,6 +4,7 @@ import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } 
 import { parseInteger, parseNodeId } from '@synod/core/internal';
 import type { EtcdSettings, NamedMember } from '@synod/etcd-server';
 import type { KnownMembers, NodeTiming, SnapshotPolicy } from '@synod/node';
+import type { RecordingPolicy } from '@synod/telemetry/internal';
 import {
   type HostPort,
   type ListenAddress,
@@ -20,7 +21,6 @@ import {
   readPeerSecurity,
 } from '../security/security-options.js';
 import { version } from '../version.js';
-import type { RecordingPolicy } from './recording-files.js';
 import { parseStoreKind, type StoreKind } from './store-choice.js';
 
 /** Options of a node that was started with etcd's flags. */
@@ -88,9 +88,6 @@ export interface NodeOptions {
   /** Options of `synod etcd`. Without them, the etcd API is served with its defaults. */
   readonly etcd?: EtcdMemberOptions;
 }
-
-/** Default maximum number of bytes of a node's recording: 256 MiB. */
-export const recordBytesMaxDefault = 256 * 1024 ** 2;
 
 /** Options for timing, snapshots and recordings, as parsed from the command line. */
 export interface EngineFlags {

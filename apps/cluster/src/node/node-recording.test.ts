@@ -9,12 +9,18 @@ import { readRecording } from '@synod/core/recording';
 import { timingDefaults } from '@synod/node';
 import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
 import type { ReplicaStatus } from '@synod/replica';
+import {
+  type HttpRequest,
+  NodeRecording,
+  type RecordingEvent,
+  RecordingFiles,
+  readTimeoutMs,
+  recordingRoute,
+} from '@synod/telemetry/internal';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../http/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
-import { recordingRoute } from './node-downloads.js';
-import { NodeRecording, type RecordingEvent } from './node-recording.js';
-import { RecordingFiles } from './recording-files.js';
+import { appliedFiles } from './node-downloads.js';
 
 const start: EngineStart = {
   id: 'n1',
@@ -45,10 +51,8 @@ async function record(
   bytesMax = 1_000_000,
   { cluster = 'test', retainedEntries = 0, incarnation = 'a1', timing = timingDefaults } = {},
 ) {
-  const recording = await NodeRecording.open<RaftMessage>(
-    { node: 'n1', incarnation },
-    { directory, bytesMax },
-    (event) => events.push(event),
+  const recording = await NodeRecording.open({ node: 'n1', incarnation }, { directory, bytesMax }, (event) =>
+    events.push(event),
   );
   const engine = recording.watch(
     createRaftEngine({ ...start, retainedEntries }),
@@ -243,10 +247,15 @@ describe('a download of the recording', () => {
     const { recording, engine } = await record();
     vi.useRealTimers();
     const status = { appliedIndex: 0, engine: engine.status() };
-    const replica = () => status as ReplicaStatus;
-    const server = new HttpServer([
-      recordingRoute({ recording: () => recording, replica, authorize: async () => {} }),
-    ]);
+    const replica = { status: () => status as ReplicaStatus };
+    const recordedFiles = async (_: unknown, request?: HttpRequest) =>
+      await appliedFiles(
+        await recording.newest(2 ** 24, 0),
+        recording,
+        replica,
+        request ? readTimeoutMs(request) : 1,
+      );
+    const server = new HttpServer([recordingRoute({ recordedFiles })]);
     onTestFinished(() => server.close(0).then(() => recording.close('done')));
     const port = await server.listen('127.0.0.1', 0);
     const request = async () =>

@@ -13,7 +13,7 @@ import {
   type SkippedBytes,
 } from '@synod/core/recording';
 import { type EngineChoice, withEngine } from '@synod/node';
-import { recordingExtension } from '../node/recording-files.js';
+import { recordingExtension } from '@synod/telemetry/internal';
 
 /** Selects the lines of a report. */
 export interface LineSelection {

@@ -12,7 +12,8 @@ import type {
   WalFinding,
   WalInspection,
 } from '@synod/storage-wal';
-import { summaryOf } from '../node/log-tail.js';
+import { describeEntry } from '@synod/telemetry/internal';
+import { describeCommand } from '../node/command-summary.js';
 import { base64Of } from '../rest/key-encoding.js';
 
 /** Selects the records to show. */
@@ -126,7 +127,7 @@ export function dumpDocuments(section: InspectedSection, filter: DumpFilter): re
           term,
           kind,
           bytes: data.length,
-          summary: summaryOf(kind, data),
+          summary: describeEntry(kind, data, describeCommand),
           dataBase64: base64Of(data),
         })),
       },
@@ -147,7 +148,9 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
   if (truncateFrom !== undefined) lines.push(`    truncate from index ${truncateFrom}`);
   if (hardState !== undefined) lines.push(`    hard state ${formatHardState(hardState)}`);
   for (const { index, term, kind, data } of shownEntries(record.change.entries, filter))
-    lines.push(`    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${summaryOf(kind, data)}`);
+    lines.push(
+      `    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${describeEntry(kind, data, describeCommand)}`,
+    );
   return lines;
 }
 

@@ -2,8 +2,8 @@
 
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue, parseInteger } from '@synod/core/internal';
+import { fieldOf } from '@synod/telemetry/internal';
 import type { ActiveFault, FaultType } from './rest-documents.js';
-import { fieldOf } from './rest-errors.js';
 
 interface FaultKind {
   /** Number of nodes. Default: one or more. */

@@ -2,7 +2,7 @@
  * Encodes keys in URLs and values in JSON. Keys and values are bytes, not text: percent-decoding (RFC 3986 §2.1) yields
  * bytes, so `%FF` is a valid key, and JSON documents contain base64 in addition to text.
  */
-import { RestError } from './rest-errors.js';
+import { RestError } from '@synod/telemetry/internal';
 
 const percent = 0x25;
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -1,8 +1,8 @@
 import { InvalidArgumentError, StateMachineError, SynodError } from '@synod/core';
 import { OutcomeUnknownError } from '@synod/replica';
+import { errorDocument, readErrorDocument, restErrorOf } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
 import { describeError, exitCodeOf } from '../exit-codes.js';
-import { errorDocument, readErrorDocument, restErrorOf } from './rest-errors.js';
 
 describe('errors over REST', () => {
   it('an error can be converted to a document and back', () => {

@@ -25,9 +25,8 @@ import {
   ParentBasedSampler,
   type SpanExporter,
 } from '@opentelemetry/sdk-trace-node';
-import type { ConsensusEngine, EngineMessage } from '@synod/core';
 import type { CallInterceptor } from '@synod/etcd-server';
-import { inSpan, type TraceTransport, WriteTracer } from '@synod/telemetry/tracing';
+import { inSpan } from '@synod/telemetry/tracing';
 import { version } from '../version.js';
 
 /** Maximum time for which an unreachable collector delays the exit, in milliseconds. */
@@ -114,14 +113,6 @@ export class OtlpTracing {
         propagation.extract(ROOT_CONTEXT, headers),
       );
     };
-  }
-
-  /** Returns a tracer for the writes of an engine. */
-  traceWrites<Message extends EngineMessage>(
-    engine: ConsensusEngine<Message>,
-    transport: TraceTransport,
-  ): WriteTracer<Message> {
-    return new WriteTracer(engine, transport);
   }
 
   /** Exports the remaining spans. Never rejects. */

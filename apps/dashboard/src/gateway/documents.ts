@@ -1,5 +1,5 @@
 /** Types of the gateway's JSON documents. The gateway serves this page, so both always come from the same build. */
-export type { ExplainDocument, Finding, Question } from '../../../cluster/src/rest/explain-documents.js';
+export type { ExplainDocument, Finding, Question } from '@synod/telemetry';
 export type {
   ActiveFault,
   ChangeDocument,

@@ -65,6 +65,7 @@ export type LogRequest =
       readonly calls: readonly NumberedCommand[];
     };
 
+const describedBytesMax = 512;
 const requestWriter = new ByteWriter();
 const entryWriter = new ByteWriter();
 
@@ -111,6 +112,23 @@ export function decodeEntry(entry: Uint8Array): { readonly stamp: Stamp; readonl
   const version = reader.varint();
   const stamp = { version, nowMs: reader.varint(), uptimeMs: reader.varint() };
   return { stamp, request: decodeRequest(entry, reader) };
+}
+
+/** Describes an entry in a few words, without the inputs of its commands. */
+export function describeEntry(entry: Uint8Array): string {
+  // Long entries are described when they are committed. Decoding them twice would slow the node down.
+  if (entry.length > describedBytesMax) return `commands of ${entry.length} bytes`;
+  try {
+    const { request } = decodeEntry(entry);
+    if (request.type === 'tick') return 'advance the time';
+    if (request.type === 'open') return `open a session for ${request.node}`;
+    if (request.type === 'upgrade') return `upgrade to version ${request.version}`;
+    return request.type === 'direct'
+      ? request.command.name
+      : request.calls.map(({ name }) => name).join(', ');
+  } catch {
+    return `an invalid entry of ${entry.length} bytes`;
+  }
 }
 
 function decodeRequest(entry: Uint8Array, reader: ByteReader): LogRequest {

@@ -34,6 +34,8 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   readonly hasLazySnapshots = true;
   /** The state. */
   readonly state: MachineState;
+  /** Log index of the entry that is being applied, or was applied last. */
+  index: LogIndex = 0;
   readonly #listener: MachineListener;
   #sessions: Sessions;
   #clients: ClientSessions;
@@ -50,6 +52,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   /** Applies an entry. If the entry is a command without a session, returns its outcome. */
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     let outcome: Outcome | undefined;
+    this.index = index;
     try {
       const { stamp, request } = decodeEntry(entry);
       // Upgrade before any timer fires, so that the migration gets the same state on which the leader tested it.

@@ -1,5 +1,5 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
-import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import { isSynodError, type LogIndex, type NodeId, SynodError } from '@synod/core';
 import {
   type ClusterNode,
   type MemberOptions,
@@ -8,6 +8,14 @@ import {
   openNode,
 } from '@synod/node';
 import { ClosedError, IncarnationLostError, NotLeaderError } from '@synod/replica';
+import type {
+  ExplainDocument,
+  HandlerOptions,
+  NodeObserver,
+  NodeStatusDocument,
+  RecordingRange,
+  RequestHandler,
+} from '@synod/telemetry';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { NodeChecks } from '../machine/determinism.js';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
@@ -16,6 +24,7 @@ import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
 import { type CallSettings, parseCallOptions } from '../options.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
+import { Monitoring, type MonitoringOptions } from './monitoring.js';
 import type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './node.js';
 import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
@@ -26,6 +35,7 @@ import type { ReplayGuard } from './replay-guard.js';
 export interface NodeParts<State, Commands> extends Omit<LeaderParts, 'clock'> {
   readonly machine: Machine<State, Commands>;
   readonly replay?: ReplayGuard;
+  readonly monitoring?: MonitoringOptions | undefined;
   readonly node: Omit<NodeOptions<unknown>, 'machine' | 'prepare'>;
 }
 
@@ -41,6 +51,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly #machine: ReplicatedMachine;
   readonly #calls: OpenCalls;
   readonly #reads: Reads;
+  readonly #monitoring: Monitoring;
   #node: ClusterNode<unknown> | undefined;
   #server: ClientServer | undefined;
   #reject: (error: unknown) => void = () => undefined;
@@ -75,6 +86,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       send: (attempt, request, freesSpace) => this.#send(attempt, request, freesSpace),
       explain: () => this.#explain(),
     });
+    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version);
     this.commands = this.#callsOf(parts.machine);
     this.failed = new Promise((_, reject) => {
       this.#reject = reject;
@@ -90,6 +102,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#machine.state.version;
   }
 
+  get isReady(): boolean {
+    return !this.#isClosed && this.#opened().status().isReady;
+  }
+
   get members(): Members {
     return this.#opened().members;
   }
@@ -97,17 +113,15 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   /** Starts the node. If starting fails, the platform is closed. */
   async open(): Promise<ClusterNode<unknown>> {
     const { node: options } = this.#parts;
-    const node = await openNode({
-      ...options,
-      machine: this.#machine,
-      prepare: (request) => this.#prepare(request),
-    }).catch((error: unknown) => {
+    const node = await this.#openNode().catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
+      await this.#monitoring.close();
       throw isSynodError(error) && error.code === 'INCARNATION_LOST'
         ? lostDisk(this.id, options.join)
         : error;
     });
     this.#node = node;
+    this.#monitoring.opened(node);
     node.onEvent((event) => this.#followEvents(event));
     node.ended.addEventListener('abort', () => this.#ended(node));
     node.whileLeading((signal) => this.#lead(node, signal));
@@ -141,6 +155,27 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#opened().members.transferLeadership(to, options);
   }
 
+  async status(): Promise<NodeStatusDocument> {
+    return (await this.#observer()).status();
+  }
+
+  async explain(): Promise<ExplainDocument> {
+    return await (await this.#observer()).explain();
+  }
+
+  async metrics(): Promise<string> {
+    return await (await this.#observer()).metrics();
+  }
+
+  async recording(range?: RecordingRange): Promise<Uint8Array> {
+    return await (await this.#observer()).recording(range);
+  }
+
+  async requestHandler(options?: HandlerOptions): Promise<RequestHandler> {
+    const { createRequestHandler } = await import('@synod/telemetry');
+    return createRequestHandler(await this.#observer(), options);
+  }
+
   async close(): Promise<void> {
     const node = this.#opened();
     const snapshot = () => this.#parts.replay?.snapshot(node.replica);
@@ -150,11 +185,21 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   /** Closes the node without transferring the leadership, as in a crash. */
   async stop(): Promise<void> {
-    await Promise.all([this.#opened().stop(), this.#server?.close()]);
+    await Promise.all([this.#opened().stop(), this.#server?.close()]).finally(() => this.#monitoring.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  async #openNode(): Promise<ClusterNode<unknown>> {
+    const { node: options, monitoring } = this.#parts;
+    return await openNode({
+      ...options,
+      ...(monitoring && (await this.#monitoring.start(monitoring, options))),
+      machine: this.#machine,
+      prepare: (request) => this.#prepare(request),
+    });
   }
 
   #callsOf({ commands }: Machine<State, Commands>): Calls<Commands> {
@@ -168,7 +213,18 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #call(name: string, given: unknown, settings: CallSettings): Promise<unknown> {
     const { timeoutMs, signal, key } = settings;
     const input = this.#machine.state.rehearse(name, validateInput(this.#parts.machine, name, given));
-    return this.#calls.call({ name, input, key }, timeoutMs, signal);
+    const command = { name, input, key };
+    if (!this.#monitoring.isOn) return this.#calls.call(command, timeoutMs, signal);
+    let index: LogIndex | undefined;
+    const result = this.#calls.call(command, timeoutMs, signal, () => {
+      index = this.#machine.index;
+    });
+    this.#monitoring.followCall(result, () => index);
+    return result;
+  }
+
+  #observer(): Promise<NodeObserver> {
+    return this.#monitoring.observer(this.#opened());
   }
 
   #explain(): string {

@@ -1,6 +1,13 @@
 /** Public interface of a node, and of the members of its cluster. */
 import type { NodeId } from '@synod/core';
 import type { MemberOptions, MemberService } from '@synod/node';
+import type {
+  ExplainDocument,
+  HandlerOptions,
+  NodeStatusDocument,
+  RecordingRange,
+  RequestHandler,
+} from '@synod/telemetry';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls } from '../machine/machine.js';
 
@@ -51,6 +58,11 @@ export interface Node<State, Commands> {
    * that fails does not stop later ones. If its effect is `unknown`, it is executed before them or never.
    */
   readonly commands: Calls<Commands>;
+  /**
+   * Whether this node should get requests, for a readiness probe: it is a running member, knows a leader, and has caught
+   * up since its start. It becomes `false` as soon as `close` is called.
+   */
+  readonly isReady: boolean;
   /** Lists and changes the members of the cluster. */
   readonly members: Members;
   /** Never resolves. Rejects when this node can no longer take part, for example because its disk failed. */
@@ -113,6 +125,45 @@ export interface Node<State, Commands> {
    * @returns The new leader.
    */
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId>;
+
+  /** Returns the state of this node: role, log positions, problems, links and disk. It contacts no other node. */
+  status(): Promise<NodeStatusDocument>;
+
+  /**
+   * Asks all nodes for their status, and says what is wrong with the cluster and what to do. It needs no leader, and takes
+   * up to two seconds. Without the option `monitoring`, the first call may first measure for four seconds.
+   *
+   * @example
+   * ```ts
+   * const { verdict, findings } = await node.explain();
+   * if (verdict !== 'healthy') for (const { cause, next } of findings) console.warn(cause, next);
+   * ```
+   */
+  explain(): Promise<ExplainDocument>;
+
+  /** Returns the metrics in the text format of Prometheus. Durations are measured from the first call on. */
+  metrics(): Promise<string>;
+
+  /**
+   * Returns the newest part of this node's recording, as the content of a file for `synod replay`.
+   *
+   * @throws SynodError `NO_RECORDING` without the option `monitoring.record`.
+   */
+  recording(range?: RecordingRange): Promise<Uint8Array>;
+
+  /**
+   * Returns a handler for the application's HTTP server, which serves health, metrics, status, diagnosis, events and
+   * member changes. The commands of the program `synod` and its dashboard work against it. Everything except `/v1/health`
+   * and `/metrics` needs the token.
+   *
+   * @throws InvalidArgumentError when an option is wrong.
+   *
+   * @example With Express.
+   * ```ts
+   * app.use('/ops', await node.requestHandler({ token: process.env.OPS_TOKEN }));
+   * ```
+   */
+  requestHandler(options?: HandlerOptions): Promise<RequestHandler>;
 
   /**
    * Transfers the leadership to another node if this one leads, waits up to 1.5 seconds for open calls, and closes the

@@ -44,6 +44,7 @@ interface OpenCall {
   readonly endMs: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: SynodError) => void;
+  readonly onApplied: (() => void) | undefined;
   /** Attempts that may still take effect. */
   attempts: readonly number[];
   /** Stops listening to the caller's signal. */
@@ -121,8 +122,9 @@ export class OpenCalls {
    * @param command - The command. Its input must not change afterwards. If the input is a promise, this call and all
    * later ones wait for it.
    * @param timeoutMs - Time limit.
+   * @param onApplied - Called while the entry with the command is applied.
    */
-  call(command: Command, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+  call(command: Command, timeoutMs: number, signal?: AbortSignal, onApplied?: () => void): Promise<unknown> {
     const number = ++this.#last;
     if (command.input instanceof Promise)
       command.input
@@ -137,6 +139,7 @@ export class OpenCalls {
         endMs: this.#parts.clock.now() + timeoutMs,
         resolve,
         reject,
+        onApplied,
         attempts: [],
         ignoreSignal: signal === undefined ? undefined : onAbort(signal, () => this.#abort(number, signal)),
       });
@@ -196,6 +199,7 @@ export class OpenCalls {
     this.#silentChecks = 0;
     this.#silentChecksMax = silentChecksMin;
     const call = this.#take(number);
+    call?.onApplied?.();
     if (outcome.type === 'failed') call?.reject(outcome.error);
     // Return a copy, because the original result is part of the replicated state.
     else call?.resolve(copyPlain(outcome.result, 'the result'));

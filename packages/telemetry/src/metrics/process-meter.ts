@@ -1,5 +1,5 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { Histogram, type MetricValues } from './format.js';
 
 /** Interval of the timer whose delay is measured, in milliseconds. */
@@ -20,6 +20,7 @@ export class ProcessMeter {
       process_start_time_seconds: Math.round(performance.timeOrigin / 1000),
       process_resident_memory_bytes: rss,
       process_open_fds: openDescriptors(),
+      process_max_fds: descriptorLimit(),
       nodejs_heap_size_used_bytes: heapUsed,
       nodejs_external_memory_bytes: external,
       synod_event_loop_delay_seconds: this.#delay,
@@ -47,5 +48,19 @@ function openDescriptors(): number | undefined {
     return readdirSync('/proc/self/fd').length - 1;
   } catch {
     return undefined;
+  }
+}
+
+/**
+ * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
+ * limit at startup.
+ */
+export function descriptorLimit(): number {
+  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
+  try {
+    const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
+  } catch {
+    return Number.POSITIVE_INFINITY;
   }
 }

@@ -1,0 +1,70 @@
+/** Describes the commands of the key-value store, for displays of the log. */
+import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
+import { base64Of, textOf } from '../rest/key-encoding.js';
+
+/** Describes a command in a few words. */
+export function describeCommand(data: Uint8Array): string {
+  try {
+    const command = decodeCommand(data, widestKvLimits);
+    switch (command.type) {
+      case 'openSession':
+        return 'open a session';
+      case 'closeSession':
+        return `close session ${command.session}`;
+      case 'compact':
+        return `compact at revision ${command.revision}`;
+      case 'setHistoryLimit':
+        return Number.isFinite(command.bytes)
+          ? `limit the history to ${command.bytes} bytes`
+          : 'keep the whole history';
+      case 'grantLease':
+        return `grant lease ${command.lease.id.toString(16)} for ${command.lease.ttlSeconds} s`;
+      case 'revokeLease':
+        return `revoke lease ${command.id.toString(16)}`;
+      case 'setAlarm':
+        return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
+      // Omits the metadata entries, because they contain password hashes.
+      case 'setMetadata':
+        return 'change the metadata';
+      case 'transaction':
+        return `${transactionSummary(command)}${sessionSummary(command)}`;
+    }
+  } catch {
+    return `an invalid command of ${data.length} bytes`;
+  }
+}
+
+function transactionSummary({ transaction: { compares, success, failure } }: TransactionCommand): string {
+  const [operation] = success;
+  const condition =
+    compares.length === 0
+      ? ''
+      : ` if ${compares.length} condition${compares.length > 1 ? 's are true' : ' is true'}`;
+  if (operation !== undefined && success.length === 1) return `${operationSummary(operation)}${condition}`;
+  return `transaction of ${success.length} or ${failure.length} operations${condition}`;
+}
+
+function operationSummary(operation: Operation<Uint8Array>): string {
+  switch (operation.type) {
+    case 'put':
+      return `put ${preview(operation.key)} = ${operation.value === undefined ? '(unchanged)' : preview(operation.value)}`;
+    case 'deleteRange': {
+      const many = operation.rangeEnd !== undefined && operation.rangeEnd.length > 0;
+      return many ? `delete a range from ${preview(operation.key)}` : `delete ${preview(operation.key)}`;
+    }
+    case 'range':
+      return `read ${preview(operation.key)}`;
+    case 'transaction':
+      return 'nested transaction';
+  }
+}
+
+function sessionSummary({ sequence }: TransactionCommand): string {
+  return sequence === undefined ? '' : ` (session ${sequence.session}, number ${sequence.sequence})`;
+}
+
+function preview(bytes: Uint8Array): string {
+  const text = textOf(bytes);
+  if (text === undefined) return `base64 ${base64Of(bytes.subarray(0, 24))}${bytes.length > 24 ? '…' : ''}`;
+  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
+}

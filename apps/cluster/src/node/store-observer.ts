@@ -1,0 +1,107 @@
+/** Adds what only the program has to the observer of its node: the store, etcd's members, certificates and clients. */
+import type { KvStateMachine } from '@synod/kv';
+import type { MemberRequest } from '@synod/node';
+import {
+  type MembersDocument,
+  type MetricValues,
+  NodeObserver,
+  type NodeStatusDocument,
+  type RecordingRange,
+  type StatusDetail,
+} from '@synod/telemetry';
+import {
+  type FeedEvent,
+  type HttpRequest,
+  type RecordingFile,
+  readTimeoutMs,
+} from '@synod/telemetry/internal';
+import { CertificatesInUse } from '../security/certificates-in-use.js';
+import { tracing } from '../tracing/process-tracing.js';
+import type { ClientPorts } from './client-ports.js';
+import { describeCommand } from './command-summary.js';
+import { credentialsOf, type EtcdMember } from './etcd-member.js';
+import { appliedFiles, liveBackup } from './node-downloads.js';
+import type { NodeOptions } from './node-options.js';
+
+/** The observer of the program's node. */
+export class StoreObserver extends NodeObserver {
+  readonly certificates = new CertificatesInUse((event) => this.publish(event));
+  readonly #machine: KvStateMachine;
+  readonly #etcd: EtcdMember;
+  #ports: ClientPorts | undefined;
+
+  constructor(options: NodeOptions, machine: KvStateMachine, etcd: EtcdMember) {
+    const { id, cluster, engine, version, recording } = options;
+    super({
+      id,
+      cluster,
+      version,
+      program: options.etcd === undefined ? 'node' : 'etcd',
+      record: recording,
+      traces: tracing() !== undefined,
+      stateHash: () => machine.digest(),
+      describeCommand,
+      backup: (timeoutMs) => liveBackup({ node: id, cluster, engine }, etcd.opened(), timeoutMs),
+    });
+    this.#machine = machine;
+    this.#etcd = etcd;
+  }
+
+  /** Reports the traffic of the client ports. Must be called before the node is attached. */
+  follow(ports: ClientPorts): void {
+    this.#ports = ports;
+    this.traffic = ports.server.traffic;
+  }
+
+  /**
+   * While authentication is enabled, client addresses are omitted by default, because anyone can read the status without
+   * logging in as an etcd user.
+   */
+  override status({
+    withHash,
+    withClients = this.#etcd.server?.isAuthEnabled === false,
+  }: StatusDetail = {}): NodeStatusDocument {
+    const status = super.status({ withClients });
+    const problems = [...(status.problems ?? []), ...this.certificates.problems()];
+    const hash = withHash === true && { hash: this.#machine.hash() };
+    return {
+      ...status,
+      ...this.#etcd.status(),
+      ...(problems.length > 0 && { problems }),
+      certificates: this.certificates.certificates(),
+      addresses: { ...status.addresses, client: this.#ports?.urls[0] ?? '' },
+      clients: { ...status.clients, connections: this.#ports?.server.connections ?? 0 },
+      ...(status.engine && { keyValue: { ...this.#machine.stats(), ...hash } }),
+    };
+  }
+
+  override metricValues(): MetricValues {
+    const etcd = this.#ports && this.#etcd.metrics.values(this.#etcd.server, this.#ports.etcdTraffic);
+    return { ...super.metricValues(), ...etcd };
+  }
+
+  override members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument> {
+    return super.members(this.#etcd.names().resolve(request), timeoutMs);
+  }
+
+  override async recordedFiles(
+    range: RecordingRange,
+    request?: HttpRequest,
+  ): Promise<readonly RecordingFile[]> {
+    const { replica } = this.attached();
+    const newest = await super.recordedFiles(range);
+    if (request === undefined || this.recorder === undefined) return newest;
+    const files = await appliedFiles(newest, this.recorder, replica, readTimeoutMs(request));
+    await this.#etcd.authorizeRoot(credentialsOf(request));
+    return files;
+  }
+
+  override close(): Promise<void> {
+    this.certificates.close();
+    return super.close();
+  }
+
+  protected override present(event: FeedEvent): FeedEvent {
+    return this.#etcd.names().inDocument(event);
+  }
+}

@@ -1,0 +1,130 @@
+/** Loads `@synod/telemetry` for a node: at its start if an option asks for it, and otherwise at the first use. */
+import { isSynodError, type LogIndex } from '@synod/core';
+import type { ClusterNode, NodeOptions } from '@synod/node';
+import type { NodeObserver, ObserverOptions, RecordOptions } from '@synod/telemetry';
+import { describeEntry } from '../machine/log-format.js';
+import type { ReplicatedMachine } from '../machine/replicated-machine.js';
+
+/**
+ * Monitoring from the start of the node. Without these options, measuring begins with the first call of `status`,
+ * `explain`, `metrics` or `requestHandler`, and the dashboard shows no log entries.
+ */
+export interface MonitoringOptions {
+  /**
+   * URL at which operators reach this node's `requestHandler`, such as `http://10.0.0.1:8080/ops`. The other nodes learn
+   * it, so a gateway that knows one node finds all.
+   */
+  readonly url?: string | undefined;
+  /** Records every step of the consensus engine, for `synod replay`. Default: off. */
+  readonly record?: RecordOptions | undefined;
+  /**
+   * Adds the stages of a command on all nodes to the active OpenTelemetry span of its caller. The application registers
+   * the SDK itself. Default `false`.
+   */
+  readonly traces?: boolean | undefined;
+}
+
+/** The call with which the observer of another node asks for the status of this one. */
+const statusMethod = 'status';
+const statusMs = 1000;
+
+/** The observer of one node, once it is needed. */
+export class Monitoring {
+  readonly #options: ObserverOptions;
+  /** The observer, if it was loaded before the node was opened. */
+  #early: NodeObserver | undefined;
+  #observer: Promise<NodeObserver> | undefined;
+  #stopWaiting: (() => void) | undefined;
+  #isClosed = false;
+
+  /** @param version - Version of the machine. */
+  constructor(
+    { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
+    machine: ReplicatedMachine,
+    version: number,
+  ) {
+    this.#options = {
+      id,
+      cluster: platform.transport.clusterId ?? '',
+      version: String(version),
+      stateHash: () => machine.digest().toString(16),
+      describeCommand: describeEntry,
+    };
+  }
+
+  /** Whether {@link Monitoring.start} was called. */
+  get isOn(): boolean {
+    return this.#early !== undefined;
+  }
+
+  /** Loads the observer before the node is opened, and returns the options that connect the two. */
+  async start(
+    { record, traces }: MonitoringOptions,
+    { platform, onEvent }: Pick<NodeOptions<unknown>, 'platform' | 'onEvent'>,
+  ): Promise<Pick<NodeOptions<unknown>, 'wrapEngine' | 'onEvent'>> {
+    try {
+      const { NodeObserver } = await import('@synod/telemetry');
+      this.#early = new NodeObserver({ ...this.#options, record, traces });
+      const hooks = await this.#early.hooks(platform);
+      return {
+        wrapEngine: hooks.wrapEngine,
+        onEvent: (event) => {
+          hooks.onEvent(event);
+          return onEvent?.(event);
+        },
+      };
+    } catch (error) {
+      await Promise.all([platform.transport.close(), platform.storage.close()]);
+      throw error;
+    }
+  }
+
+  /** Attaches the observer. If there is none yet, a diagnosis on another node will load it. */
+  opened(node: ClusterNode<unknown>): void {
+    if (this.#early !== undefined) return this.#early.attach(node);
+    this.#stopWaiting = node.peers.handle(statusMethod, async (request) => {
+      const copy = new Uint8Array(request);
+      await this.observer(node);
+      return await node.peers.call(node.id, statusMethod, copy, statusMs);
+    });
+  }
+
+  /** Returns the observer, and loads it if necessary. */
+  async observer(node: ClusterNode<unknown>): Promise<NodeObserver> {
+    if (this.#early !== undefined) return this.#early;
+    this.#observer ??= import('@synod/telemetry').then(async ({ NodeObserver }) => {
+      const observer = new NodeObserver(this.#options);
+      this.#stopWaiting?.();
+      observer.attach(node);
+      if (this.#isClosed) await observer.close();
+      return observer;
+    });
+    return await this.#observer;
+  }
+
+  /**
+   * Traces a call, and counts it as refused if it fails without having been applied.
+   *
+   * @param indexOf - Returns the log index of the call once it is applied.
+   */
+  followCall(result: Promise<unknown>, indexOf: () => LogIndex | undefined): void {
+    const outcome = result.then(
+      () => indexOf() ?? 0,
+      (error: unknown) => {
+        const index = indexOf();
+        if (index !== undefined) return index;
+        if (isSynodError(error) && error.code !== 'ABORTED') this.#early?.traffic.refusal(error.code);
+        throw error;
+      },
+    );
+    // The caller gets the error from `result`.
+    outcome.catch(() => undefined);
+    this.#early?.traceWrite(outcome);
+  }
+
+  /** Stops measuring and completes the recording. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await (this.#early ?? (await this.#observer?.catch(() => undefined)))?.close();
+  }
+}

@@ -1,0 +1,73 @@
+/** Builds the status of a node, and parses the status that another process has sent. */
+import type { ClusterNode, Platform } from '@synod/node';
+import type { SystemPlatform } from '@synod/node/system';
+import {
+  snapshotFailedProblem,
+  stateDivergedProblem,
+  storageFullProblem,
+} from '../events/operator-notices.js';
+
+import { fieldOf, parseJson } from '../http/rest-errors.js';
+import type { NodeStatusDocument } from './status-documents.js';
+
+/** Returns the fields of the status that the node itself knows. There is no node while its storage is opened. */
+export function describeNode(
+  node: ClusterNode<unknown> | undefined,
+): Pick<NodeStatusDocument, 'state' | 'addresses'> & Partial<NodeStatusDocument> {
+  if (node === undefined)
+    return { state: 'starting', reason: 'it is opening its storage', addresses: { peer: '', client: '' } };
+  const { state, isReady, reason, host, replica } = node.status();
+  const { engine, applied: _, ...runtime } = replica;
+  const { peer = '', client = '' } = node.urlsOf(node.id);
+  const system = systemOf(node.platform);
+  const isFull = node.platform.storage.space?.isFull === true;
+  const problems = [
+    ...(isFull ? [storageFullProblem] : []),
+    ...(replica.diverged ? [stateDivergedProblem] : []),
+    ...(replica.snapshotFailure === undefined || isFull
+      ? []
+      : [snapshotFailedProblem(replica.snapshotFailure)]),
+  ];
+  return {
+    ...(host.founders && { founders: host.founders }),
+    state,
+    ready: isReady,
+    ...(reason !== undefined && { reason }),
+    ...(problems.length > 0 && { problems }),
+    addresses: { peer, client },
+    engine,
+    replica: { ...runtime, ...node.replica.metrics() },
+    storage: { ...system?.storage.stats(), full: isFull },
+    transport: { ...system?.transport.stats(), admission: host.admission },
+  };
+}
+
+/** Returns a platform if it has a real disk and network. */
+export function systemOf(platform: Platform | undefined): SystemPlatform | undefined {
+  return platform !== undefined && 'directory' in platform ? (platform as SystemPlatform) : undefined;
+}
+
+/**
+ * Parses JSON text as a node status; returns `undefined` for any other text. Validates only the identity, state and
+ * role of the node.
+ */
+export function readNodeStatus(text: string): NodeStatusDocument | undefined {
+  const document = parseJson(text);
+  return isNodeStatus(document) ? document : undefined;
+}
+
+/** Returns whether a parsed document is a node status. */
+export function isNodeStatus(document: unknown): document is NodeStatusDocument {
+  if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
+    return false;
+  const engine = fieldOf(document, 'engine');
+  if (engine === undefined) return true;
+  const leader = fieldOf(engine, 'leader');
+  const hasIdentity =
+    typeof fieldOf(engine, 'role') === 'string' && typeof fieldOf(engine, 'id') === 'string';
+  return (
+    hasIdentity &&
+    typeof fieldOf(engine, 'term') === 'number' &&
+    (leader === undefined || typeof leader === 'string')
+  );
+}

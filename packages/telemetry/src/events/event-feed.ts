@@ -1,0 +1,175 @@
+/**
+ * Publishes events to many readers. The newest events stay in a bounded history, so that a new or reconnecting reader
+ * gets what it missed.
+ */
+
+import type { ServerResponse } from 'node:http';
+import type { NodeId } from '@synod/core';
+import type { EventDocument } from '../documents/status-documents.js';
+import type { HttpRequest } from '../http/http-request.js';
+import { RestError } from '../http/rest-errors.js';
+
+/** An event to publish. */
+export interface FeedEvent {
+  /** Node on which it happened. */
+  readonly node: NodeId;
+  /** Time in milliseconds since 1970. */
+  readonly timeMs: number;
+  /** See {@link EventDocument.gatewayTimeMs}. */
+  readonly gatewayTimeMs?: number;
+  /** The event: plain data with a type. */
+  readonly event: EventDocument['event'];
+}
+
+/** A numbered stream of events with a bounded history. */
+export class EventFeed {
+  readonly #eventsMax: number;
+  readonly #history: EventDocument[] = [];
+  readonly #readers = new Set<(event: EventDocument) => void>();
+  #lastId: number;
+
+  /**
+   * @param startedAtMs - Start time of the process in milliseconds since 1970. Event ids begin at this time in
+   * microseconds, so the ids of a restarted process are greater than all earlier ones and readers can resume. If the
+   * clock was set back between the two starts, the new ids can be smaller; see {@link EventFeed.since}.
+   * @param eventsMax - Maximum number of events in the history. Default 1000.
+   */
+  constructor(startedAtMs: number, eventsMax = 1000) {
+    this.#eventsMax = eventsMax;
+    this.#lastId = startedAtMs * 1000;
+  }
+
+  /** Adds an event and passes it to the readers. */
+  publish(event: FeedEvent): void {
+    this.#lastId += 1;
+    const numbered: EventDocument = { id: this.#lastId, ...event };
+    this.#history.push(numbered);
+    // Remove old events in batches, because each removal from the front shifts the whole array.
+    if (this.#history.length >= this.#eventsMax * 2)
+      this.#history.splice(0, this.#history.length - this.#eventsMax);
+    for (const reader of this.#readers) reader(numbered);
+  }
+
+  /**
+   * Returns the events in the history after a given one, oldest first.
+   *
+   * @param id - Id of the last event that the reader has; 0 for all. An id that this process never assigned is from an
+   * earlier process, so the reader gets the whole history.
+   */
+  since(id: number): readonly EventDocument[] {
+    const after = id > this.#lastId ? 0 : id;
+    const missed = Math.min(this.#lastId - after, this.#eventsMax, this.#history.length);
+    return missed > 0 ? this.#history.slice(this.#history.length - missed) : [];
+  }
+
+  /**
+   * Subscribes to later events.
+   *
+   * @param reader - Called with each event. Must not throw.
+   * @returns A function that ends the subscription.
+   */
+  subscribe(reader: (event: EventDocument) => void): () => void {
+    this.#readers.add(reader);
+    return () => this.#readers.delete(reader);
+  }
+
+  /** Number of readers. */
+  get readers(): number {
+    return this.#readers.size;
+  }
+}
+
+/** Limits of the streams of one feed. */
+export interface EventStreamLimits {
+  /** Maximum number of concurrent readers. */
+  readonly readersMax: number;
+  /** Maximum number of buffered bytes per reader. A reader that exceeds this limit is disconnected. */
+  readonly bufferedBytesMax: number;
+  /** Interval in milliseconds at which a comment line is sent on the stream to detect dead connections. */
+  readonly heartbeatMs: number;
+}
+
+/** Defaults: 64 readers, 1 MiB, 15 seconds. */
+export const eventStreamLimits: EventStreamLimits = {
+  readersMax: 64,
+  bufferedBytesMax: 1024 * 1024,
+  heartbeatMs: 15_000,
+};
+
+/**
+ * Streams an `EventFeed` as server-sent events (WHATWG HTML §9.2): `text/event-stream` with one JSON document per
+ * event, and `Last-Event-ID` to resume after a disconnect. A client that reads too slowly is disconnected to limit
+ * memory use; it can reconnect and resume.
+ *
+ * @param request - The request. Its `Last-Event-ID` header or `since` parameter is the last event that the client has.
+ * If both are absent, the whole history is sent.
+ * @param outgoing - The response to write to.
+ * @throws {@link RestError} `TOO_MANY_STREAMS` when there are too many readers.
+ */
+export function streamEvents(
+  feed: EventFeed,
+  request: HttpRequest,
+  outgoing: ServerResponse,
+  limits: EventStreamLimits = eventStreamLimits,
+): void {
+  if (feed.readers >= limits.readersMax) {
+    throw new RestError({
+      code: 'TOO_MANY_STREAMS',
+      message: `too many event streams: at most ${limits.readersMax} are allowed, so close one of them`,
+      retryable: true,
+    });
+  }
+  outgoing.writeHead(200, {
+    'content-type': 'text/event-stream',
+    // `no-transform` keeps compressing middleware from buffering the stream.
+    'cache-control': 'no-store, no-transform',
+    'x-accel-buffering': 'no',
+  });
+  const send = (text: string): void => {
+    // Events about the shutdown may be published after the server has ended its streams.
+    if (outgoing.writableEnded) return;
+    outgoing.write(text);
+    if (outgoing.writableLength > limits.bufferedBytesMax) outgoing.destroy();
+  };
+  send(`retry: 1000\n\n${feed.since(startOf(request)).map(formatEvent).join('')}`);
+  const unsubscribe = feed.subscribe((event) => send(formatEvent(event)));
+  const heartbeat = setInterval(() => send(': heartbeat\n\n'), limits.heartbeatMs);
+  outgoing.on('close', () => {
+    clearInterval(heartbeat);
+    unsubscribe();
+  });
+}
+
+function startOf(request: HttpRequest): number {
+  const lastId = request.headers['last-event-id'] ?? request.query.get('since') ?? '';
+  const id = Number(lastId);
+  return Number.isSafeInteger(id) && id > 0 ? id : 0;
+}
+
+function formatEvent(event: EventDocument): string {
+  return `id: ${event.id}\ndata: ${JSON.stringify(event)}\n\n`;
+}
+
+/** Decodes a stream of server-sent events from chunks of any size, with limited memory. */
+export class EventStreamDecoder {
+  #rest = '';
+
+  /**
+   * Decodes the next chunk.
+   *
+   * @param text - The chunk.
+   * @returns The `data` of each event that is now complete.
+   */
+  push(text: string): string[] {
+    const blocks = (this.#rest + text).split('\n\n');
+    this.#rest = blocks.pop() ?? '';
+    // Discards an event that exceeds the limit, so that the sender cannot exhaust the memory.
+    if (this.#rest.length > eventStreamLimits.bufferedBytesMax) this.#rest = '';
+    return blocks.map(dataOf).filter((data) => data !== '');
+  }
+}
+
+function dataOf(block: string): string {
+  const lines = block.split('\n').filter((line) => line.startsWith('data:'));
+  return lines.map((line) => line.slice(line[5] === ' ' ? 6 : 5)).join('\n');
+}

@@ -1,0 +1,145 @@
+/**
+ * The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. Routes
+ * read and change the level while the node runs.
+ */
+import { InvalidArgumentError } from '@synod/core';
+import type { EventDocument } from '../documents/status-documents.js';
+import { fieldOf, parseJson } from '../http/rest-errors.js';
+import { type HttpRoute, json, noStore } from '../http/routes.js';
+import type { FeedEvent } from './event-feed.js';
+import { noticeOf } from './operator-notices.js';
+
+type Event = EventDocument['event'];
+
+/** What is printed for an event. */
+export interface LogLine {
+  readonly level: LogLevel;
+  readonly message: string;
+}
+
+/** The levels, from most to least output. */
+export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
+
+/** Importance of a line. */
+export type LogLevel = (typeof logLevels)[number];
+
+/** The lowest level that is printed. Shared by the log and the routes. */
+export interface LogThreshold {
+  level: LogLevel;
+}
+
+/** Level and sentence by type of event. `{name}` stands for a field of the event. */
+const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
+  started: ['info', '{message}'],
+  waiting: ['warn', '{message}'],
+  unprotected: ['warn', '{message}'],
+  waitingEnded: ['info', '{message}'],
+  admitted: ['info', 'admitted by its peers'],
+  stopped: ['info', 'stopped'],
+  failed: ['error', 'failed: {reason}'],
+  dataLossFound: ['error', 'data was lost: {reason}'],
+  campaignStarted: ['info', 'starts an election for term {term}: {reason}'],
+  transferStarted: ['info', 'transfers the leadership to {to}: {reason}'],
+  membershipChanged: ['info', 'the members changed at index {index}: {reason}'],
+  peerUp: ['info', 'connected to {peer}'],
+  peerDown: ['warn', 'lost the connection to {peer}: {reason}'],
+  connectionFailed: ['warn', '{message}'],
+  peerRefused: ['warn', 'refused {peer} ({refusal.code}): {refusal.reason}'],
+  incarnationCorrected: [
+    'warn',
+    'accepts {peer} again: the voters confirmed that it runs on its original disk',
+  ],
+  refusedByPeer: ['warn', 'refused by {peer} ({refusal.code}): {refusal.reason}'],
+  connectionRejected: ['warn', 'rejected a connection from {remote} to the peer port: {reason}'],
+  damaged: ['warn', 'received damaged data from {peer}: {reason}'],
+  listenerFailed: ['error', 'the peer port failed: {reason}'],
+  certificateRenewed: ['info', 'the certificate of the {use} was renewed'],
+  diskSlow: ['warn', '{message}'],
+  diskFast: ['info', '{message}'],
+  diskFilling: ['warn', '{message}'],
+  tornTailCut: ['warn', 'removed {bytes} bytes of an unacknowledged write from {file}'],
+  snapshotSendStarted: ['info', 'sends a snapshot of {bytes} bytes to {peer}'],
+  snapshotInstalled: ['info', 'installed the snapshot at index {at.index} from {from}'],
+  commandSkipped: ['warn', 'skipped the command at index {at.index}'],
+  recordingStarted: ['info', 'records its steps in {directory}'],
+  recordingPaused: ['warn', 'the recording is paused and will be retried: {reason}'],
+  recordingStopped: ['warn', 'the recording has stopped: {reason}'],
+  processStalled: ['warn', '{message}'],
+  clockStepped: ['warn', '{message}'],
+  writesWait: ['warn', '{message}'],
+  clientsRefused: ['warn', '{message}'],
+};
+
+/** Returns whether lines of a level are printed. */
+export function isEnabled(level: LogLevel, threshold: LogThreshold): boolean {
+  return logLevels.indexOf(level) >= logLevels.indexOf(threshold.level);
+}
+
+/** Returns the routes `GET` and `PUT /v1/log-level`. */
+export function logLevelRoutes(threshold: LogThreshold): readonly HttpRoute[] {
+  const path = '/v1/log-level';
+  const current = () => json({ level: threshold.level }, 200, noStore);
+  return [
+    { method: 'GET', path, handler: current },
+    {
+      method: 'PUT',
+      path,
+      handler: async (request) => {
+        const requested = fieldOf(parseJson((await request.body()).toString('utf8')), 'level');
+        const level = logLevels.find((each) => each === requested);
+        if (level === undefined)
+          throw new InvalidArgumentError(`the body must be {"level": …} with one of ${logLevels.join(', ')}`);
+        threshold.level = level;
+        return current();
+      },
+    },
+  ];
+}
+
+/** Returns the log level and the sentence for an event. Events without a sentence have the level `debug`. */
+export function logLineOf(event: Event): LogLine {
+  const { level, message } = describe(event);
+  return {
+    level,
+    message: typeof event.repeats === 'number' ? `${message} (${event.repeats} times)` : message,
+  };
+}
+
+/** Formats a line for people. Replaces control characters, because text from a peer could contain them. */
+export function formatText({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
+  const time = new Date(timeMs).toISOString().slice(11);
+  return `${time} ${level.toUpperCase().padEnd(5)} ${node} ${event.type}  ${message.replaceAll(/\p{Cc}+/gu, ' ')}`;
+}
+
+/** Formats a line as JSON, with the fields of the event. */
+export function formatJson({ timeMs, node, event }: FeedEvent, { level, message }: LogLine): string {
+  const { type, ...fields } = event;
+  const head = { time: new Date(timeMs).toISOString(), level, node, event: type, message };
+  // `head` is spread twice: first to put its keys in front, then to override event fields of the same name.
+  return JSON.stringify({ ...head, ...fields, ...head });
+}
+
+function describe(event: Event): LogLine {
+  const notice = noticeOf(event);
+  if (notice !== undefined)
+    return { level: notice.startsWith('warning') ? 'warn' : 'info', message: notice.replace(/^\w+ /, '') };
+  const sentence = sentenceOf(event);
+  if (sentence === undefined) return { level: 'debug', message: JSON.stringify(event) };
+  const valueAt = (_: string, path: string): string =>
+    String(path.split('.').reduce<unknown>(fieldOf, event));
+  return { level: sentence[0], message: sentence[1].replaceAll(/\{([\w.]+)\}/g, valueAt) };
+}
+
+function sentenceOf(event: Event): readonly [LogLevel, string] | undefined {
+  const { type } = event;
+  if (type === 'leaderChanged')
+    return [
+      'info',
+      event.leader === undefined ? 'the leader is unknown' : 'the leader is {leader} in term {term}',
+    ];
+  if (type === 'roleChanged' && event.to === 'leader') return ['info', 'elected for term {term}: {reason}'];
+  if (type === 'roleChanged' && event.from === 'leader') return ['warn', 'stepped down: {reason}'];
+  if (type === 'campaignStarted' && event.preVote === true) return ['info', 'asks for pre-votes: {reason}'];
+  if (type === 'failed' && 'error' in event) return ['error', 'the storage failed: {error}'];
+  return sentences[type];
+}

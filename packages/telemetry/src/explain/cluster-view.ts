@@ -1,0 +1,119 @@
+/** What is known about a cluster at one moment, arranged for the rules of the diagnosis. */
+import type { EngineStatus, NodeId } from '@synod/core';
+import type {
+  Finding,
+  PeerSignals,
+  SignalsDocument,
+  TrafficSignals,
+} from '../documents/explain-documents.js';
+import type { NodeStatusDocument, ProcessDocument, Program } from '../documents/status-documents.js';
+import { limits } from '../signals/quantities.js';
+
+/** The input of a diagnosis. */
+export interface Observation {
+  /** The node that collected the observation, or `gateway`. */
+  readonly observer: NodeId;
+  /** Time of the observation, in milliseconds since 1970. */
+  readonly timeMs: number;
+  readonly nodes: readonly ObservedNode[];
+  readonly gatewayTraffic?: TrafficSignals;
+  /** How the nodes were started. Default `node`. */
+  readonly program?: Program | undefined;
+}
+
+/** One member. */
+export interface ObservedNode {
+  readonly id: NodeId;
+  /** Its current status; absent when it did not answer. */
+  readonly status?: NodeStatusDocument | undefined;
+  /** Why there is no status. */
+  readonly reason?: string | undefined;
+  /** State of its process, if the observer started that process. */
+  readonly process?: ProcessDocument | undefined;
+}
+
+/** A link as measured by the node `from`. */
+export interface Link extends PeerSignals {
+  readonly from: NodeId;
+}
+
+/**
+ * A node status in which `signals` is present. Signals are the node's recent measurements of its links, disk, clock and
+ * clients.
+ */
+export type Report = NodeStatusDocument & { readonly signals: SignalsDocument };
+
+/** An observation, and values derived from it. */
+export interface ClusterView extends Observation {
+  readonly reports: readonly Report[];
+  readonly links: readonly Link[];
+  /** Recent traffic on the client ports of the nodes and the gateway. */
+  readonly ports: readonly { readonly id: NodeId; readonly traffic: TrafficSignals }[];
+  readonly voters: readonly NodeId[];
+  /** Size of a majority of the voters. */
+  readonly quorum: number;
+  readonly leader: NodeId | undefined;
+  /** The leader's engine status, if the leader answered. */
+  readonly leading: EngineStatus | undefined;
+}
+
+/** A finding that has an age in milliseconds instead of a start time. */
+export type Symptom = Omit<Finding, 'sinceMs'> & { readonly ageMs?: number | undefined };
+
+/** Derives a {@link ClusterView} from an observation. */
+export function viewOf(observation: Observation): ClusterView {
+  const { nodes, gatewayTraffic } = observation;
+  const ids = nodes.map(({ id }) => id);
+  const reports = nodes.flatMap(({ status }) =>
+    status?.signals === undefined ? [] : [{ ...status, signals: status.signals }],
+  );
+  const links = reports.flatMap(({ id, signals }) =>
+    signals.peers.filter(({ peer }) => ids.includes(peer)).map((link) => ({ from: id, ...link })),
+  );
+  const engines = nodes
+    .flatMap(({ status }) => status?.engine ?? [])
+    .sort((left, right) => right.term - left.term);
+  const leading = engines.find(({ role }) => role === 'leader');
+  // A follower keeps reporting a dead leader until its election timeout expires. So use a follower's report only if its
+  // link to that leader works.
+  const following = engines.find(
+    ({ id, leader }) =>
+      links.some((link) => link.from === id && link.peer === leader && works(link)) &&
+      !engines.some((each) => each.id === leader),
+  );
+  const members = (leading ?? engines[0])?.membership.members ?? [];
+  const voters =
+    members.length === 0 ? ids : members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+  const ports = reports.map(({ id, signals }) => ({ id, traffic: signals.traffic }));
+  return {
+    ...observation,
+    reports,
+    links,
+    ports: gatewayTraffic === undefined ? ports : [...ports, { id: 'gateway', traffic: gatewayTraffic }],
+    voters,
+    quorum: Math.floor(voters.length / 2) + 1,
+    leader: leading?.id ?? following?.leader,
+    leading,
+  };
+}
+
+/** Returns whether a link is connected and pings on it are answered. */
+export function works({ connected, silentMs }: PeerSignals): boolean {
+  return connected && silentMs <= limits.silentMs;
+}
+
+/** Returns the time since any of the links last worked; `undefined` if the list is empty. */
+export function silenceOf(links: readonly Link[]): number | undefined {
+  return links.length === 0 ? undefined : Math.min(...links.map(({ silentMs }) => silentMs));
+}
+
+/** Returns the number of committed entries that a node has not stored or applied; `undefined` when unknown. */
+export function lagOf({ leading }: ClusterView, { id, status }: ObservedNode): number | undefined {
+  if (leading === undefined) return undefined;
+  // Statuses are from different moments, so only indexes within one status are compared.
+  const stored = leading.peers.find((peer) => peer.id === id)?.matchIndex ?? leading.commitIndex;
+  const { commitIndex = 0, appliedIndex = 0 } = status?.engine ?? {};
+  // A new leader starts with a match index of 0 for each peer, so 0 may only mean that the index is unknown.
+  if (stored === 0 && status === undefined) return undefined;
+  return Math.max(0, leading.commitIndex - Math.max(stored, commitIndex), commitIndex - appliedIndex);
+}

@@ -1,0 +1,63 @@
+/** Collects the statuses of all nodes over the peer connections, which needs neither a leader nor a gateway. */
+import type { NodeId } from '@synod/core';
+import type { ClusterNode } from '@synod/node';
+import type { ExplainDocument } from '../documents/explain-documents.js';
+import { readNodeStatus } from '../documents/node-status.js';
+import type { NodeStatusDocument } from '../documents/status-documents.js';
+import { describeCauses } from '../events/causes.js';
+import type { Observation, ObservedNode } from './cluster-view.js';
+
+const method = 'status';
+const timeoutMs = 1_000;
+
+/** Returns a function that diagnoses the cluster. Concurrent calls share one observation; the first loads the rules. */
+export function explainer(observe: () => Observation | Promise<Observation>): () => Promise<ExplainDocument> {
+  let pending: Promise<Observation> | undefined;
+  return async () => {
+    const { diagnose } = await import('./diagnose.js');
+    pending ??= Promise.resolve(observe()).finally(() => {
+      pending = undefined;
+    });
+    return diagnose(await pending);
+  };
+}
+
+/** Responds to status requests from peers. A request for another node's status is forwarded to that node. */
+export function answerStatusCalls({ id, peers }: ClusterNode<unknown>, own: () => NodeStatusDocument): void {
+  peers.handle(method, (payload) => {
+    const wanted = Buffer.from(payload).toString();
+    return wanted === id
+      ? Buffer.from(JSON.stringify(own()))
+      : peers.call(wanted, method, payload, timeoutMs);
+  });
+}
+
+/**
+ * Asks each peer for its status: directly or, if that fails, through the other peers. Takes at most two seconds.
+ *
+ * @param node - The node; `undefined` while it opens its storage.
+ * @param own - Returns the status of this node.
+ */
+export async function observeCluster(
+  node: ClusterNode<unknown> | undefined,
+  own: () => NodeStatusDocument,
+): Promise<Observation> {
+  const others = await Promise.all(node?.knownPeers().map(({ id }) => observePeer(node, id)) ?? []);
+  const status = own();
+  const nodes = [{ id: status.id, status }, ...others].sort((left, right) => (left.id < right.id ? -1 : 1));
+  return { observer: status.id, program: status.program, timeMs: Date.now(), nodes };
+}
+
+async function observePeer({ peers, platform }: ClusterNode<unknown>, id: NodeId): Promise<ObservedNode> {
+  const ask = async (through: NodeId): Promise<ObservedNode> => {
+    const answer = await peers.call(through, method, Buffer.from(id), timeoutMs);
+    const status = readNodeStatus(Buffer.from(answer).toString());
+    return status?.id === id ? { id, status } : { id, reason: 'its response is not its status' };
+  };
+  try {
+    return await ask(id);
+  } catch (error) {
+    const others = platform.transport.connected().filter((peer) => peer !== id);
+    return await Promise.any(others.map(ask)).catch(() => ({ id, reason: describeCauses(error) }));
+  }
+}

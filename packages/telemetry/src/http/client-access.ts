@@ -1,0 +1,134 @@
+/** Decides who may use a client port: by token, and by the origin of a browser's request. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { HttpRequest } from './http-request.js';
+import { RestError } from './rest-errors.js';
+
+/** Paths that need no token. Load balancers and supervisors poll the health check, which reveals almost nothing. */
+const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health']);
+
+/**
+ * Authenticates clients by token. The token is sent as `Authorization: Bearer TOKEN`, or as the password of
+ * `Authorization: Basic`: browsers ask the user for this password and then send it with every request of the dashboard.
+ */
+export class ClientAccess {
+  readonly #digests: readonly Buffer[];
+
+  /** @param tokens - Accepted tokens. With none, every request is accepted. */
+  constructor(tokens: readonly string[] = []) {
+    this.#digests = tokens.map(digest);
+  }
+
+  /**
+   * Authenticates a request.
+   *
+   * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
+   * @throws {@link RestError} `ORIGIN_REFUSED` for a write from a web page of another origin. The token is not enough,
+   * because a browser that knows it also adds it to requests that other pages send.
+   */
+  check(request: HttpRequest): void {
+    if (this.#digests.length === 0 || openPaths.has(request.path)) return;
+    this.checkToken(request.header('authorization'));
+    if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
+  }
+
+  /**
+   * Checks only the token.
+   *
+   * @param authorization - The header `Authorization`.
+   * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
+   */
+  checkToken(authorization: string | undefined): void {
+    if (this.#digests.length === 0) return;
+    const presented = presentedToken(authorization);
+    if (presented === undefined) throw unauthorized('the request has no token');
+    if (!this.#accepts(presented)) throw unauthorized('the token of the request is not valid');
+  }
+
+  /**
+   * Compares digests in constant time. All digests have the same length, so the duration reveals nothing about a token.
+   */
+  #accepts(token: string): boolean {
+    const presented = digest(token);
+    let accepted = false;
+    for (const known of this.#digests) accepted = timingSafeEqual(known, presented) || accepted;
+    return accepted;
+  }
+}
+
+function presentedToken(header: string | undefined): string | undefined {
+  const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(header ?? '') ?? [];
+  if (/^bearer$/i.test(scheme)) return value;
+  if (!/^basic$/i.test(scheme)) return undefined;
+  const pair = Buffer.from(value, 'base64').toString('utf8');
+  const colon = pair.indexOf(':');
+  return colon < 0 ? undefined : pair.slice(colon + 1);
+}
+
+function digest(token: string): Buffer {
+  return createHash('sha256').update(token).digest();
+}
+
+function unauthorized(what: string): RestError {
+  const message = `${what}: send Authorization: Bearer TOKEN, or use synod with --token-file`;
+  return new RestError({ code: 'UNAUTHORIZED', message });
+}
+
+// Protects a local gateway from requests sent by web pages of other origins. A page can make a visitor's browser send
+// requests to 127.0.0.1. Such requests are detected by their `Origin` header. With DNS rebinding, the page's own host
+// name resolves to this machine; those requests are detected by their `Host` header.
+
+/**
+ * Refuses a write that was sent by a web page of another origin.
+ *
+ * @throws {@link RestError} `ORIGIN_REFUSED`.
+ */
+export function checkOrigin(request: HttpRequest): void {
+  const origin = request.header('origin');
+  if (origin === undefined) return;
+  const host = request.header('host') ?? '';
+  if (origin === `http://${host}` || origin === `https://${host}`) return;
+  throw new RestError({
+    code: 'ORIGIN_REFUSED',
+    message: `writes from the origin ${origin.slice(0, 100)} are refused: only pages served by this gateway may write`,
+  });
+}
+
+/**
+ * Refuses a request whose `Host` header is not a name of this gateway.
+ *
+ * @param boundHost - Host that the gateway is bound to.
+ * @throws {@link RestError} `HOST_REFUSED`.
+ */
+export function checkHost(request: HttpRequest, boundHost: string): void {
+  const host = hostNameOf(request);
+  if (isAddress(host) || host === 'localhost' || host === boundHost.toLowerCase()) return;
+  throw new RestError({
+    code: 'HOST_REFUSED',
+    message: `while fault injection is enabled, this gateway accepts writes only with the host name localhost, ${boundHost} or an IP address: use one of these`,
+  });
+}
+
+/**
+ * Refuses a request whose `Host` header is not listed.
+ *
+ * @param hosts - The allowed host names.
+ * @throws {@link RestError} `HOST_REFUSED`.
+ */
+export function checkListedHost(request: HttpRequest, hosts: readonly string[]): void {
+  const host = hostNameOf(request);
+  if (hosts.some((each) => each.toLowerCase() === host)) return;
+  const message = `the host name ${host.slice(0, 100)} is refused: use TLS, or add it to --host-whitelist`;
+  throw new RestError({ code: 'HOST_REFUSED', status: 421, message });
+}
+
+function hostNameOf(request: HttpRequest): string {
+  return (request.header('host') ?? '')
+    .replace(/:\d+$/, '')
+    .replace(/^\[|\]$/g, '')
+    .toLowerCase();
+}
+
+/** Returns whether a host is an IP address. IP addresses are safe from DNS rebinding, which needs a host name. */
+function isAddress(host: string): boolean {
+  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host) || /^[0-9a-f:.]*:[0-9a-f:.]*$/.test(host);
+}

@@ -1,0 +1,166 @@
+/**
+ * Errors of the REST interface. Every failure becomes a JSON document with a code, a message that says what to do, and
+ * whether the operation may have taken effect. Status codes follow RFC 9110.
+ */
+import { type Effect, isSynodError, SynodError } from '@synod/core';
+import type { ErrorDocument } from '../documents/status-documents.js';
+
+/** Constructor options of a {@link RestError}. */
+export interface RestErrorInit {
+  /** HTTP status. Default: the status for the code. */
+  readonly status?: number;
+  /** Stable code in upper snake case. */
+  readonly code: string;
+  /** What was wrong and what to do. */
+  readonly message: string;
+  /** Whether the operation may have taken effect. Default `none`. */
+  readonly effect?: Effect;
+  /** Whether the same request can succeed later. Default `false`. */
+  readonly retryable?: boolean;
+  /** The error that caused this one. */
+  readonly cause?: unknown;
+}
+
+/** An error with its HTTP status. */
+export class RestError extends SynodError {
+  /** HTTP status. */
+  readonly status: number;
+
+  /** @param init - Code, message and optional fields. */
+  constructor(init: RestErrorInit) {
+    super(init);
+    this.status = init.status ?? statusOfCode(init.code);
+  }
+}
+
+/** Error codes by HTTP status. All other codes are internal errors with status 500. */
+const codesByStatus: Readonly<Record<number, readonly string[]>> = {
+  400: [
+    'INVALID_ARGUMENT',
+    'DECODE_FAILED',
+    'MALFORMED_REQUEST',
+    'MALFORMED_JSON',
+    'MALFORMED_COMMAND',
+    'KEY_EMPTY',
+  ],
+  401: ['UNAUTHORIZED'],
+  403: ['FAULTS_DISABLED', 'ORIGIN_REFUSED', 'HOST_REFUSED'],
+  404: ['KEY_NOT_FOUND', 'ROUTE_NOT_FOUND', 'NODE_NOT_FOUND'],
+  405: ['METHOD_NOT_ALLOWED'],
+  408: ['REQUEST_TIMEOUT'],
+  409: [
+    'SESSION_EXPIRED',
+    'SEQUENCE_STALE',
+    'RESPONSES_OMITTED',
+    'PROCESS_STATE',
+    'CONFLICT',
+    'INCARNATION_LOST',
+  ],
+  410: ['COMPACTED'],
+  413: ['BODY_TOO_LARGE', 'TOO_LARGE', 'REQUEST_TOO_LARGE'],
+  429: ['OVERLOADED', 'TOO_MANY_STREAMS'],
+  431: ['HEADERS_TOO_LARGE'],
+  501: ['UNSUPPORTED'],
+  503: [
+    'NOT_LEADER',
+    'NO_LEADER',
+    'NO_HEALTHY_NODE',
+    'STARTING',
+    'NOT_ADMITTED',
+    'CLOSED',
+    'SUPERSEDED',
+    'ABORTED',
+    'REPLICA_FAILED',
+    'STORAGE_CLOSED',
+    'STORAGE_FULL',
+    'STATE_DIVERGED',
+    'CORRUPT',
+    'NOT_READY',
+  ],
+  504: ['TIMED_OUT', 'OUTCOME_UNKNOWN', 'NODE_UNREACHABLE'],
+  507: ['NO_SPACE'],
+};
+const statusByCode: ReadonlyMap<string, number> = new Map(
+  Object.entries(codesByStatus).flatMap(([status, codes]) =>
+    codes.map((code): [string, number] => [code, Number(status)]),
+  ),
+);
+
+/** Returns the HTTP status for an error code. Default 500. */
+function statusOfCode(code: string): number {
+  return statusByCode.get(code) ?? 500;
+}
+
+/**
+ * Errors that are permanent for callers in the same process, because a closed or failed replica stays closed. A client
+ * of the REST interface can retry on another node, or on this one after a restart.
+ */
+const finalHereOnly: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STORAGE_CLOSED'];
+
+/** Converts any caught value to a {@link RestError}. */
+export function restErrorOf(error: unknown): RestError {
+  if (error instanceof RestError) return error;
+  if (!isSynodError(error)) {
+    const message = error instanceof Error ? error.message : String(error);
+    return new RestError({ code: 'INTERNAL', message, effect: 'unknown', cause: error });
+  }
+  return new RestError({
+    code: error.code,
+    message: error.message,
+    effect: error.effect,
+    retryable: error.retryable || (error.effect === 'none' && finalHereOnly.includes(error.code)),
+    cause: error,
+  });
+}
+
+/** Converts an error to its JSON document. */
+export function errorDocument(error: RestError): ErrorDocument {
+  const { code, message, effect, retryable } = error;
+  return { error: { code, message, effect, retryable } };
+}
+
+/**
+ * Parses an {@link ErrorDocument} that was received. Returns `undefined` when the text is not such a document.
+ *
+ * @param status - HTTP status of the response.
+ * @param text - Body of the response.
+ */
+export function readErrorDocument(status: number, text: string): RestError | undefined {
+  const error = fieldOf(parseJson(text), 'error');
+  const code = fieldOf(error, 'code');
+  const message = fieldOf(error, 'message');
+  if (typeof code !== 'string' || typeof message !== 'string') return undefined;
+  return new RestError({
+    status,
+    code,
+    message,
+    // Everything except an explicit `none` is treated as unknown, because a wrong `none` could make a client write
+    // twice.
+    effect: fieldOf(error, 'effect') === 'none' ? 'none' : 'unknown',
+    retryable: fieldOf(error, 'retryable') === true,
+  });
+}
+
+/**
+ * Parses JSON from an untrusted source.
+ *
+ * @returns The value, or `undefined` when the text is not valid JSON.
+ */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Reads a field of a value of unknown type.
+ *
+ * @param value - Any value.
+ * @returns The field's value, or `undefined` when there is none.
+ */
+export function fieldOf(value: unknown, name: string): unknown {
+  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
+  return Reflect.get(value, name);
+}

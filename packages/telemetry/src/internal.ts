@@ -1,0 +1,65 @@
+/**
+ * Parts that the program `synod` shares with the observer of a node: routes, errors, events and log lines. They are not
+ * meant for applications, and may change in any minor version.
+ *
+ * @packageDocumentation
+ */
+export { readNodeStatus } from './documents/node-status.js';
+export { causes, describeCauses } from './events/causes.js';
+export {
+  EventFeed,
+  EventStreamDecoder,
+  eventStreamLimits,
+  type FeedEvent,
+  streamEvents,
+} from './events/event-feed.js';
+export { isNoteworthy } from './events/frequent-events.js';
+export {
+  formatJson,
+  formatText,
+  isEnabled,
+  type LogLevel,
+  type LogThreshold,
+  logLevelRoutes,
+  logLevels,
+  logLineOf,
+} from './events/log-lines.js';
+export { describeEntry, LogTail } from './events/log-tail.js';
+export { isServing, lostDiskExitCode, noticeInLine, noticeOf } from './events/operator-notices.js';
+export type { Observation } from './explain/cluster-view.js';
+export { explainer } from './explain/observe-cluster.js';
+export { ClientAccess, checkHost, checkListedHost, checkOrigin } from './http/client-access.js';
+export type { DownloadLimits } from './http/downloads.js';
+export { BodyBudget, HttpRequest, readTimeoutMs } from './http/http-request.js';
+export {
+  errorDocument,
+  fieldOf,
+  parseJson,
+  RestError,
+  readErrorDocument,
+  restErrorOf,
+} from './http/rest-errors.js';
+export {
+  closeWithConnection,
+  findRoute,
+  type HttpAnswer,
+  type HttpHandler,
+  type HttpReply,
+  type HttpRoute,
+  json,
+  noStore,
+  sendAnswer,
+  sendError,
+} from './http/routes.js';
+export { metricsAnswer, serverMetrics } from './metrics/metrics-text.js';
+export { descriptorLimit } from './metrics/process-meter.js';
+export { backupRoute, operatorRoutes, recordingRoute } from './operator-routes.js';
+export { NodeRecording, type RecordingEvent, recordBytesMaxDefault } from './recording/node-recording.js';
+export {
+  type RecordingFile,
+  RecordingFiles,
+  type RecordingPolicy,
+  recordingExtension,
+} from './recording/recording-files.js';
+export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';
+export { RecentTraffic } from './signals/recent-traffic.js';

@@ -1,0 +1,369 @@
+/** Observes one node: collects its events and measurements, and derives status, metrics and diagnosis from them. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LogIndex, NodeId } from '@synod/core';
+import { parseInteger, parseKnown, parseNodeId } from '@synod/core/internal';
+import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
+import type { ExplainDocument } from './documents/explain-documents.js';
+import { describeNode } from './documents/node-status.js';
+import type {
+  EventDocument,
+  LogDocument,
+  MembersDocument,
+  NodeStatusDocument,
+  Program,
+} from './documents/status-documents.js';
+import { describeCauses } from './events/causes.js';
+import { EventFeed, type FeedEvent } from './events/event-feed.js';
+import { isNoteworthy, RepeatedEvents } from './events/frequent-events.js';
+import { logLineOf } from './events/log-lines.js';
+import { LogTail } from './events/log-tail.js';
+import { adviceFor } from './explain/advice.js';
+import type { Observation } from './explain/cluster-view.js';
+import { answerStatusCalls, explainer, observeCluster } from './explain/observe-cluster.js';
+import type { Download } from './http/downloads.js';
+import type { HttpRequest } from './http/http-request.js';
+import { RestError } from './http/rest-errors.js';
+import { type FormatOptions, formatMetrics, type MetricValues } from './metrics/format.js';
+import { NodeMetrics } from './metrics/node-metrics.js';
+import { NodeRecording, parseRecordOptions } from './recording/node-recording.js';
+import { type RecordingFile, type RecordingPolicy, readFiles } from './recording/recording-files.js';
+import { NodeSignals } from './signals/node-signals.js';
+import { RecentTraffic } from './signals/recent-traffic.js';
+
+/** Options of a {@link NodeObserver}. */
+export interface ObserverOptions {
+  /** Id of the node. */
+  readonly id: NodeId;
+  /** Name of the cluster, which is reported while the node opens. */
+  readonly cluster: string;
+  /** Version of the application, for the status. Default `unknown`. */
+  readonly version?: string | undefined;
+  /** How the node is started. Findings and errors name the options of this program. Default `library`. */
+  readonly program?: Program | undefined;
+  /** Records every step of the consensus engine, for `synod replay`. Default: off. */
+  readonly record?: RecordOptions | undefined;
+  /** Creates OpenTelemetry spans for writes. The application registers the SDK itself. Default `false`. */
+  readonly traces?: boolean | undefined;
+  /** Returns a hash of the state, with which `synod replay` compares nodes. Called after every batch, so it must be cheap. */
+  readonly stateHash?: (() => string) | undefined;
+  /** Describes a command in a few words, for the dashboard's log. Must not throw. Default: its size. */
+  readonly describeCommand?: ((command: Uint8Array) => string) | undefined;
+  /**
+   * Takes a backup for `GET /v1/backup` within a time limit in milliseconds, and returns its bytes as they are produced.
+   * Default: the route answers `UNSUPPORTED`.
+   */
+  readonly backup?: ((timeoutMs: number) => Promise<Download>) | undefined;
+}
+
+/** Where and how much a node records. */
+export interface RecordOptions {
+  /** Directory of the files, which contain all commands. Several nodes can share it. */
+  readonly directory: string;
+  /** Maximum total size of the node's files in bytes, at least 4096. The oldest are deleted. Default 256 MiB. */
+  readonly bytesMax?: number | undefined;
+}
+
+/** Which part of a recording to return. It consists of whole files, so it can be larger. */
+export interface RecordingRange {
+  /** How far to go back. Default 10. */
+  readonly minutes?: number | undefined;
+  /** Size at which no older files are added. Default 16 MiB. */
+  readonly bytes?: number | undefined;
+}
+
+/** What a status contains in addition. */
+export interface StatusDetail {
+  /** The digest of the whole store, if the program has one. It is slow to compute. */
+  readonly withHash?: boolean;
+  /** The addresses of the busiest clients. Default `true`. */
+  readonly withClients?: boolean;
+}
+
+const optionNames: readonly (keyof ObserverOptions)[] = [
+  'id',
+  'cluster',
+  'version',
+  'program',
+  'record',
+  'traces',
+  'stateHash',
+  'describeCommand',
+  'backup',
+];
+/** Time after which the measurements tell a stopped peer from a paused or unreachable one, in milliseconds. */
+const warmUpMs = 4_000;
+/** Time limit for passing a trace context to a peer, in milliseconds. */
+const traceCallMs = 10_000;
+
+/**
+ * The observer of one node. Pass its {@link NodeObserver.hooks} to `openNode`, and then call
+ * {@link NodeObserver.attach}. It can also be attached to a node that already runs, but then it has no recording, traces
+ * or log entries. Its timers do not keep the process alive.
+ */
+export class NodeObserver {
+  /** Id of the node. */
+  readonly id: NodeId;
+  /** @internal */
+  readonly events = new EventFeed(Date.now());
+  /** @internal */
+  traffic = new RecentTraffic();
+  /** @internal */
+  recorder: NodeRecording | undefined;
+  readonly #options: ObserverOptions;
+  readonly #record: RecordingPolicy | undefined;
+  readonly #metrics = new NodeMetrics();
+  readonly #repeated = new RepeatedEvents((event) => this.#emit(event));
+  readonly #explain = explainer(() => this.#observeCluster());
+  #node: ClusterNode<unknown> | undefined;
+  #signals: NodeSignals | undefined;
+  /** Present if the node was opened with the hooks. */
+  #log: LogTail | undefined;
+  #tracer: { follow(outcome: Promise<LogIndex>): void } | undefined;
+  /** Time from which the measurements suffice for a diagnosis. */
+  #warmAtMs = 0;
+  #hasFailed = false;
+  #closed: Promise<void> | undefined;
+
+  /** @throws InvalidArgumentError when an option is wrong. */
+  constructor(options: ObserverOptions) {
+    const { id, record, program = 'library' } = parseKnown(options, 'options', optionNames);
+    this.id = parseNodeId(id, 'id');
+    this.#options = { ...options, program };
+    this.#record = record === undefined ? undefined : parseRecordOptions(record);
+  }
+
+  /**
+   * Returns the options with which `openNode` lets this observer see the engine and all events.
+   *
+   * @throws InvalidArgumentError when the directory of the recording cannot be used.
+   */
+  async hooks(
+    platform: Platform,
+  ): Promise<{ readonly [Name in 'wrapEngine' | 'onEvent']: NonNullable<NodeOptions<unknown>[Name]> }> {
+    const { id, cluster, traces, stateHash, describeCommand } = this.#options;
+    const log = new LogTail(describeCommand ?? ((command) => `a command of ${command.length} bytes`));
+    this.#log = log;
+    const owner = { node: id, incarnation: platform.storage.incarnations.own };
+    if (this.#record !== undefined)
+      this.recorder = await NodeRecording.open(
+        owner,
+        this.#record,
+        (event) => this.publish(event),
+        adviceFor(this.#options).recording,
+      );
+    const tracing = traces === true ? await import('./tracing.js') : undefined;
+    return {
+      onEvent: (event) => this.#observe(event),
+      wrapEngine: (created, { codec, commitIndexOf }, _start, { timing, peers }) => {
+        const subject = { cluster, codec, commitIndexOf, ...(stateHash && { stateHash }) };
+        const engine = log.watch(this.recorder?.watch(created, subject, timing) ?? created);
+        if (tracing === undefined) return engine;
+        const tracer = new tracing.WriteTracer(engine, {
+          call: (peer, method, payload) => peers.call(peer, method, payload, traceCallMs),
+          handle: (method, handler) => peers.handle(method, (payload) => handler({ payload })),
+        });
+        this.#tracer = tracer;
+        return tracer.engine;
+      },
+    };
+  }
+
+  /** Starts to measure a node, and to answer the observers of its peers. */
+  attach(node: ClusterNode<unknown>): void {
+    this.#node = node;
+    if (this.#log === undefined) {
+      node.onEvent((event) => this.#observe(event));
+      this.#warmAtMs = performance.now() + warmUpMs;
+    }
+    node.failed.catch(() => {
+      this.#hasFailed = true;
+    });
+    this.#metrics.follow(node.replica);
+    this.#signals = new NodeSignals(node, this.traffic, (event) => this.publish(event));
+    this.#signals.onRoundTrip = (peer, ms) => this.#metrics.observeRoundTrip(peer, ms);
+    answerStatusCalls(node, () => this.status({ withClients: true }));
+  }
+
+  /** Returns the state of the node. It contacts no other node. */
+  status({ withClients = true }: StatusDetail = {}): NodeStatusDocument {
+    const { id, cluster, program, version = 'unknown' } = this.#options;
+    return {
+      id,
+      cluster,
+      program,
+      version,
+      pid: process.pid,
+      uptimeMs: Math.round(performance.now()),
+      ...describeNode(this.#node),
+      members: this.#node && this.#withUrls(this.#node.members.known()).members,
+      certificates: [],
+      clients: { connections: 0, refusals: Object.fromEntries(this.traffic.totals) },
+      signals: this.#signals?.document(withClients),
+    };
+  }
+
+  /**
+   * Asks all nodes for their status, and says what is wrong with the cluster and what to do. It needs no leader, and
+   * takes up to two seconds. If the observer was attached to a running node just now, it may first measure for four.
+   */
+  explain(): Promise<ExplainDocument> {
+    return this.#explain();
+  }
+
+  /** Returns the metrics in the text format of Prometheus. Durations are measured from the first call on. */
+  metrics(options: FormatOptions = { etcdNames: this.#options.program === 'etcd' }): Promise<string> {
+    return formatMetrics(this.metricValues(), options);
+  }
+
+  /**
+   * Returns the newest part of the recording, as the content of a file for `synod replay`.
+   *
+   * @throws SynodError `NO_RECORDING` without the option `record`.
+   */
+  async recording(range: RecordingRange = {}): Promise<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of readFiles(await this.recordedFiles(range))) chunks.push(chunk);
+    return Buffer.concat(chunks);
+  }
+
+  /**
+   * Traces a write as a child of the active span. Does nothing unless `traces` is set and that span is sampled.
+   *
+   * @param outcome - Resolves with the log index of the write, as `submit` does.
+   */
+  traceWrite(outcome: Promise<LogIndex>): void {
+    this.#tracer?.follow(outcome);
+  }
+
+  /** Stops measuring and completes the recording. Call it after the node has stopped. */
+  async close(): Promise<void> {
+    this.#signals?.close();
+    this.#metrics.close();
+    this.#closed ??= this.recorder?.close('the node was closed', { hasFailed: this.#hasFailed });
+    await this.#closed;
+  }
+
+  /**
+   * Returns the node, or throws `STARTING` until it is attached.
+   *
+   * @internal
+   */
+  attached(): ClusterNode<unknown> {
+    if (this.#node !== undefined) return this.#node;
+    const message = `node ${this.id} is starting`;
+    throw new RestError({ code: 'STARTING', message, retryable: true });
+  }
+
+  /** @internal */
+  metricValues(): MetricValues {
+    return this.#metrics.values(this.status(), this.#node?.platform);
+  }
+
+  /**
+   * Shows or changes the members.
+   *
+   * @internal
+   */
+  async members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument> {
+    return this.#withUrls(await this.attached().members.execute(request, timeoutMs));
+  }
+
+  /**
+   * Returns the newest applied entries. Others are left out, because they may enable the authentication of the program.
+   *
+   * @internal
+   */
+  log(count: number): LogDocument {
+    const applied = this.#node?.replica.status().appliedIndex ?? 0;
+    if (this.#log === undefined && this.#node !== undefined) {
+      const message = 'this node keeps no log entries for display: open it with the option monitoring';
+      throw new RestError({ code: 'UNSUPPORTED', message });
+    }
+    const entries = this.#log?.last(count).filter(({ index }) => index <= applied) ?? [];
+    return { node: this.id, entries };
+  }
+
+  /**
+   * Returns the files of {@link NodeObserver.recording}. The program overrides it to authorize the request.
+   *
+   * @internal
+   */
+  async recordedFiles(range: RecordingRange, _request?: HttpRequest): Promise<readonly RecordingFile[]> {
+    const { minutes = 10, bytes = 16 * 1024 * 1024 } = parseKnown(range, 'options', ['minutes', 'bytes']);
+    const sinceMs = Date.now() - parseInteger(minutes, 'minutes', 1) * 60_000;
+    parseInteger(bytes, 'bytes', 1);
+    if (this.recorder !== undefined) return await this.recorder.newest(bytes, sinceMs);
+    const message = `recording is off: start the nodes with ${adviceFor(this.#options).recording.directory}`;
+    throw new RestError({ status: 404, code: 'NO_RECORDING', message });
+  }
+
+  /** @internal */
+  async backup(timeoutMs: number): Promise<Download> {
+    if (this.#options.backup !== undefined) return await this.#options.backup(timeoutMs);
+    throw new RestError({ code: 'UNSUPPORTED', message: `the program of ${this.id} takes no backups` });
+  }
+
+  /**
+   * Publishes an event, unless it is routine or has just been published.
+   *
+   * @internal
+   */
+  publish(event: EventDocument['event']): void {
+    if (isNoteworthy(event.type)) this.#repeated.add(event);
+  }
+
+  /**
+   * Returns an event as its readers get it. The program overrides it to insert the names of members.
+   *
+   * @internal
+   */
+  protected present(event: FeedEvent): FeedEvent {
+    return event;
+  }
+
+  #observe({ event }: NodeEvent): void {
+    this.#signals?.observe(event);
+    this.#metrics.countTransportEvent(event);
+    this.publish(event);
+  }
+
+  #emit(original: EventDocument['event']): void {
+    const event = toPlainData(original);
+    this.events.publish(this.present({ node: this.id, timeMs: Date.now(), event }));
+    if (this.recorder === undefined) return;
+    const { level, message } = logLineOf(event);
+    if (level !== 'debug') this.recorder.note(message);
+  }
+
+  async #observeCluster(): Promise<Observation> {
+    const observe = () => observeCluster(this.#node, () => this.status({ withClients: true }));
+    const first = await observe();
+    const leftMs = this.#warmAtMs - performance.now();
+    const isConnected = first.nodes.every(({ status }) =>
+      status?.signals?.peers.every((link) => link.connected),
+    );
+    if (leftMs <= 0 || isConnected) return first;
+    await sleep(leftMs);
+    return await observe();
+  }
+
+  /** Adds the URLs that the peers have reported. The log has those of the founders only after a member change. */
+  #withUrls({ members, ...list }: MemberList): MembersDocument {
+    return {
+      ...list,
+      members: members.map(({ id, role, address, clientUrl: known }) => {
+        const clientUrl = this.#signals?.clientUrlOf(id) ?? known;
+        return { id, role, ...(address && { peerUrl: address }), ...(clientUrl && { clientUrl }) };
+      }),
+    };
+  }
+}
+
+/** Converts an event to plain data: errors are not JSON-serializable, and cause chains can be cyclic. */
+function toPlainData(event: EventDocument['event']): EventDocument['event'] {
+  const entries = Object.entries(event).map(([name, value]) => [
+    name,
+    value instanceof Error ? describeCauses(value) : value,
+  ]);
+  return { ...Object.fromEntries(entries), type: event.type };
+}

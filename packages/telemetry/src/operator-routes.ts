@@ -1,0 +1,123 @@
+/** The HTTP routes that every node has. Their JSON documents are described in the folder `documents`. */
+import { parseInteger } from '@synod/core/internal';
+import { type ClusterNode, parseMemberRequest } from '@synod/node';
+import type { ResyncDocument } from './documents/status-documents.js';
+import { streamEvents } from './events/event-feed.js';
+import { type DownloadLimits, Downloads } from './http/downloads.js';
+import { type HttpRequest, readTimeoutMs } from './http/http-request.js';
+import { parseJson, RestError } from './http/rest-errors.js';
+import { type HttpAnswer, type HttpHandler, type HttpRoute, json, noStore } from './http/routes.js';
+import { metricsAnswer } from './metrics/metrics-text.js';
+import type { NodeObserver } from './node-observer.js';
+import { readFiles } from './recording/recording-files.js';
+
+/**
+ * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
+ * write-ahead log uses too. The timeout is long because a gateway reads from one node after the other.
+ */
+const recordingLimits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
+/** Each backup uses memory for the old values of the data that changes while it runs. */
+const backupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
+
+/** Returns the routes. The caller must authenticate the requests. */
+export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
+  const get = (path: string, handler: HttpHandler): HttpRoute => ({ method: 'GET', path, handler });
+  const respond = (document: object, status = 200) =>
+    json(document, status, { 'synod-node': observer.id, ...noStore });
+  const members = async (request: HttpRequest, fields: object): Promise<HttpAnswer> => {
+    const document = await observer.members(parseMemberRequest(fields), readTimeoutMs(request));
+    return respond(document, document.waitsFor === undefined ? 200 : 202);
+  };
+  return [
+    get('/v1/status', (request) => respond(observer.status({ withHash: request.flag('hash') }))),
+    get('/v1/health', () => {
+      const { id, ready = false, state, engine, reason, problems } = observer.status();
+      const document = { node: id, healthy: ready, state, leader: engine?.leader, reason, problems };
+      return respond(document, ready ? 200 : 503);
+    }),
+    get('/metrics', (request) =>
+      metricsAnswer(
+        observer.metrics(request.query.has('etcd') ? { etcdNames: request.flag('etcd') } : undefined),
+      ),
+    ),
+    get('/v1/explain', async () => respond(await observer.explain())),
+    get('/v1/log', (request) =>
+      respond(observer.log(parseInteger(numberOf(request, 'last') ?? 50, 'last', 1, 1_000))),
+    ),
+    get('/v1/events', (request, outgoing) => {
+      streamEvents(observer.events, request, outgoing);
+      return 'streamed';
+    }),
+    backupRoute(observer),
+    recordingRoute(observer),
+    get('/v1/members', (request) => members(request, { type: 'list' })),
+    {
+      method: 'PUT',
+      path: '/v1/members/*',
+      handler: async (request) =>
+        members(request, { ...(await readMember(request)), type: 'set', id: request.rest }),
+    },
+    {
+      method: 'DELETE',
+      path: '/v1/members/*',
+      handler: (request) =>
+        members(request, { type: 'remove', id: request.rest, ifIndex: numberOf(request, 'ifIndex') }),
+    },
+    {
+      method: 'POST',
+      path: '/v1/transfer-leadership',
+      handler: (request) => members(request, { type: 'transfer', to: request.query.get('to') ?? undefined }),
+    },
+    { method: 'POST', path: '/v1/resync', handler: () => respond(resync(observer.attached())) },
+  ];
+}
+
+/** Returns the route `GET /v1/backup`. */
+export function backupRoute(observer: Pick<NodeObserver, 'backup'>, limits = backupLimits): HttpRoute {
+  const downloads = new Downloads('backups', limits);
+  return {
+    method: 'GET',
+    path: '/v1/backup',
+    handler: (request, outgoing) => downloads.send(outgoing, () => observer.backup(readTimeoutMs(request))),
+  };
+}
+
+/** Returns the route `GET /v1/recording`, which streams the newest files of the node's recording. */
+export function recordingRoute(observer: Pick<NodeObserver, 'recordedFiles'>): HttpRoute {
+  const downloads = new Downloads('downloads of the recording', recordingLimits);
+  return {
+    method: 'GET',
+    path: '/v1/recording',
+    handler: (request, outgoing) =>
+      downloads.send(outgoing, async () => {
+        const range = { minutes: numberOf(request, 'minutes'), bytes: numberOf(request, 'bytes') };
+        return { body: readFiles(await observer.recordedFiles(range, request)) };
+      }),
+  };
+}
+
+function numberOf({ query }: HttpRequest, name: string): number | undefined {
+  return query.has(name) ? Number(query.get(name)) : undefined;
+}
+
+async function readMember(request: HttpRequest): Promise<object> {
+  const body = parseJson((await request.body()).toString('utf8'));
+  if (typeof body === 'object' && body !== null) return body;
+  const message =
+    'the body is not a JSON object: send {"role": "voter", "urls": {"peer": "ws://…"}}, for example';
+  throw new RestError({ code: 'MALFORMED_JSON', message });
+}
+
+/** Replaces the local state with a snapshot from the leader. */
+function resync({ id, engine, replica }: ClusterNode<unknown>): ResyncDocument {
+  if (engine === 'paxos') {
+    const message = `${id} uses Multi-Paxos, which cannot request a snapshot: restart the node, or replace it with a new one`;
+    throw new RestError({ code: 'UNSUPPORTED', message });
+  }
+  if (replica.isLeader) {
+    const message = `${id} is the leader, which cannot request a snapshot from itself: try again when another node is leader`;
+    throw new RestError({ code: 'NOT_READY', message, retryable: true });
+  }
+  replica.requestSnapshot();
+  return { node: id, requested: true };
+}

@@ -1,0 +1,119 @@
+/** Serves the routes of a node on the application's own HTTP server. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/internal';
+import { ClientAccess } from './http/client-access.js';
+import { BodyBudget, HttpRequest } from './http/http-request.js';
+import { RestError, restErrorOf } from './http/rest-errors.js';
+import { closeWithConnection, findRoute, type HttpRoute, sendAnswer, sendError } from './http/routes.js';
+import type { NodeObserver } from './node-observer.js';
+import { operatorRoutes } from './operator-routes.js';
+
+/** Options of a request handler. */
+export interface HandlerOptions {
+  /**
+   * Path below which the routes are served, such as `/ops`. Not needed if a router mounts the handler and removes the
+   * path, as Express does. Default: the path of the node's published URL, or none.
+   */
+  readonly path?: string | undefined;
+  /**
+   * Secret of at least 16 characters that requests send as `Authorization: Bearer TOKEN`. It allows reading all data and
+   * changing the members. With a list, each is accepted. Without it, only `/v1/health` and `/metrics` are served.
+   */
+  readonly token?: string | readonly string[] | undefined;
+}
+
+/**
+ * A listener for the event `request` of `node:http`, and a middleware for Express and similar routers. It passes requests
+ * for other paths to `next`, or without `next` answers them with status 404. It never throws.
+ */
+export type RequestHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
+
+/** Paths that reveal no data and change nothing. */
+const openPaths: readonly string[] = ['/v1/health', '/metrics'];
+const tokenLengthMin = 16;
+/** The only bodies are descriptions of one member. */
+const bodyBytesMax = 16 * 1024;
+const bodiesBytesMax = 64 * bodyBytesMax;
+
+/**
+ * Returns a handler for the routes of a node: status, health, metrics, explain, events, log, recording, backup,
+ * members, transfer-leadership and resync. The commands of the program `synod` and its gateway work against it.
+ *
+ * @param observer - An observer that is attached to its node.
+ * @throws InvalidArgumentError when an option is wrong.
+ */
+export function createRequestHandler(observer: NodeObserver, options: HandlerOptions = {}): RequestHandler {
+  const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
+  const node = parseFunctions(observer, 'observer', ['attached']).attached();
+  const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
+  const tokens = parseTokens(token);
+  const access = new ClientAccess(tokens);
+  const budget = new BodyBudget(bodiesBytesMax);
+  const routes: readonly HttpRoute[] = operatorRoutes(observer);
+
+  const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
+    let request: HttpRequest | undefined;
+    try {
+      const { route, ...location } = findRoute(routes, incoming, targetBelow(base, incoming));
+      request = new HttpRequest({ incoming, outgoing, budget, bodyBytesMax, ...location });
+      if (!openPaths.includes(request.path)) {
+        if (tokens.length === 0) throw noToken(request.path);
+        access.check(request);
+      }
+      closeWithConnection(outgoing);
+      const reply = await route.handler(request, outgoing);
+      if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
+      else endWith(node.ended, outgoing);
+    } catch (error) {
+      const refused = restErrorOf(error);
+      // Deferred, so that an error of the application is not turned into a rejected promise.
+      if (refused.code === 'ROUTE_NOT_FOUND' && next !== undefined) return queueMicrotask(next);
+      observer.traffic.refusal(refused.code);
+      sendError(outgoing, refused, true);
+    } finally {
+      request?.release();
+    }
+  };
+  return (incoming, outgoing, next) => void handle(incoming, outgoing, next);
+}
+
+/** Returns the path without a final slash. */
+function parsePath(path: unknown): string {
+  if (typeof path === 'string' && /^(\/[\w.~-]+)*\/?$/.test(path)) return path.replace(/\/$/, '');
+  throw new InvalidArgumentError(`path is ${describeValue(path)}: it must be a path such as /ops`);
+}
+
+function parseTokens(token: unknown): readonly string[] {
+  const tokens: readonly unknown[] = Array.isArray(token) ? token : [token];
+  const isValid = (each: unknown): each is string =>
+    typeof each === 'string' && each.length >= tokenLengthMin && /^[!-~]+$/.test(each);
+  if (tokens.every(isValid)) return tokens;
+  // The value is left out, because it is a secret.
+  throw new InvalidArgumentError(
+    `token must be a string of at least ${tokenLengthMin} ASCII characters without spaces, or a list of them: create one with "openssl rand -hex 16"`,
+  );
+}
+
+function targetBelow(base: string, incoming: IncomingMessage): string {
+  const { url = '/' } = incoming;
+  if (url.startsWith(`${base}/`)) return url.slice(base.length);
+  // Express and Connect remove the path at which a handler is mounted, and keep the whole target in `originalUrl`.
+  if ('originalUrl' in incoming && incoming.originalUrl !== url) return url;
+  throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown path: the routes are below ${base}/` });
+}
+
+function noToken(path: string): RestError {
+  const message = `${path.slice(0, 80)} needs a token, but this node has none: set the option token of its request handler, and use synod with --token-file`;
+  return new RestError({ code: 'UNAUTHORIZED', message });
+}
+
+/** Ends a stream with the node. Otherwise it would keep the application's server from closing. */
+function endWith(ended: AbortSignal, stream: ServerResponse): void {
+  if (ended.aborted) stream.end();
+  else if (!stream.writableEnded && !stream.destroyed)
+    stream.once(
+      'close',
+      onAbort(ended, () => stream.end()),
+    );
+}

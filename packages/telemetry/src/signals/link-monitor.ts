@@ -1,0 +1,199 @@
+/** Pings one peer to measure round trip, loss and clock offset, and records why the link fails. */
+
+import { readFile } from 'node:fs/promises';
+import * as net from 'node:net';
+import * as tls from 'node:tls';
+import { isSynodError, type NodeId, type PeerAddress } from '@synod/core';
+import type { ClusterNode, NodeEvent, PeerCalls } from '@synod/node';
+import type { PeerSignals, PortProbe } from '../documents/explain-documents.js';
+import { limits, median } from './quantities.js';
+
+const pingsKept = 10;
+const pingLateMs = 1_000;
+const pingTimeoutMs = 3_000;
+/** Time without an answer after which the peer's port is probed, in milliseconds. */
+const probeAfterMs = 1_500;
+const probeTimeoutMs = 1_500;
+/** Number of probe source ports to keep. Several are kept, because the peer may not see every half-open connection. */
+const sourcePortsKept = 4;
+
+/** Answers the pings of peers with this node's wall-clock time and client URL. `linkTo` returns the monitor of a peer. */
+export function answerPings(
+  node: ClusterNode<unknown>,
+  linkTo: (peer: NodeId) => LinkMonitor | undefined,
+): void {
+  node.peers.handle('ping', (_, from) => {
+    linkTo(from)?.pinged();
+    return Buffer.from(`${Date.now()} ${node.urlsOf(node.id).client ?? ''}`);
+  });
+}
+
+/** The measurements of one link. */
+export class LinkMonitor {
+  /** The peer's URL for clients and operators, as it has reported it. */
+  clientUrl: string | undefined;
+  readonly #peer: PeerAddress;
+  #isConnected: boolean;
+  #answeredAtMs = performance.now();
+  #pingedAtMs: number | undefined;
+  /** Recent round-trip times. An unanswered ping is recorded as `Infinity`. */
+  #roundTripsMs: number[] = [];
+  #clockOffsetMs: number | undefined;
+  #failure: string | undefined;
+  #refusal: { by: 'us' | 'peer'; code: string; reason: string } | undefined;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
+  #probe: PortProbe | undefined;
+  #isProbing = false;
+
+  constructor(peer: PeerAddress, isConnected: boolean) {
+    this.#peer = peer;
+    this.#isConnected = isConnected;
+  }
+
+  /** Records an event about this peer. A transport in memory has no events of its own, so those of the host count too. */
+  observe(event: NodeEvent['event']): void {
+    if (event.type === 'up' || event.type === 'peerUp') {
+      this.#isConnected = true;
+      this.#failure = this.#refusal = undefined;
+      this.#answered();
+    } else if (event.type === 'down' || event.type === 'peerDown' || event.type === 'retrying') {
+      this.#isConnected = false;
+      this.#failure = event.reason;
+      this.#roundTripsMs = [];
+      this.#clockOffsetMs = undefined;
+    } else if (event.type === 'refused' && !this.#isConnected) {
+      this.#refusal = { by: event.by, ...event.refusal };
+      this.#refusedAtMs = performance.now();
+      this.#probe = undefined;
+    }
+  }
+
+  /** Records a ping from the peer. */
+  pinged(): void {
+    this.#pingedAtMs = performance.now();
+  }
+
+  /** Records that this process was paused, so that this time does not count as silence of the peer. */
+  resumed(): void {
+    if (this.#isConnected) this.#answered();
+  }
+
+  /** Pings the peer, and returns the round trip in milliseconds; `undefined` if the peer does not answer. */
+  async ping(peers: PeerCalls): Promise<number | undefined> {
+    if (!this.#isConnected) return undefined;
+    const startMs = performance.now();
+    const roundTripsMs = this.#roundTripsMs;
+    const answer = await peers.call(this.#peer.id, 'ping', new Uint8Array(), pingTimeoutMs).then(
+      (bytes) => Buffer.from(bytes).toString().split(' '),
+      // A peer without an observer has no method `ping`. Its error still counts as an answer, but has no clock reading.
+      (error: unknown) => (isSynodError(error) && error.code === 'NO_SUCH_METHOD' ? [] : undefined),
+    );
+    const roundTripMs = answer === undefined ? Number.POSITIVE_INFINITY : performance.now() - startMs;
+    if (roundTripsMs.push(roundTripMs) > pingsKept) roundTripsMs.shift();
+    if (answer === undefined) return undefined;
+    const [peerTimeMs, clientUrl] = answer;
+    this.clientUrl = clientUrl || undefined;
+    this.#answered();
+    // The peer read its clock during the round trip, so only a reading outside that interval proves an offset.
+    const aheadMs = Number(peerTimeMs) - Date.now();
+    if (Number.isFinite(aheadMs))
+      this.#clockOffsetMs = Math.round(Math.max(aheadMs, Math.min(0, aheadMs + roundTripMs)));
+    return roundTripMs;
+  }
+
+  /** Probes the peer's port if the peer is silent, unless a refused handshake already explains the silence. */
+  async probe(): Promise<void> {
+    const lastSignMs = (): number => Math.max(this.#answeredAtMs, this.#refusedAtMs + limits.silentMs);
+    const startMs = performance.now();
+    if (this.#isProbing || this.#peer.address === '' || startMs - lastSignMs() < probeAfterMs) return;
+    this.#isProbing = true;
+    const probe = await probePort(this.#peer.address, probeTimeoutMs);
+    this.#isProbing = false;
+    const sourcePorts = probe.sourcePorts?.concat(this.#probe?.sourcePorts ?? []).slice(0, sourcePortsKept);
+    if (lastSignMs() < startMs) this.#probe = { ...probe, sourcePorts };
+  }
+
+  /** Returns the measurements. */
+  document(): PeerSignals {
+    const ageOf = (atMs: number): number => Math.round(performance.now() - atMs);
+    return {
+      peer: this.#peer.id,
+      address: this.#peer.address,
+      connected: this.#isConnected,
+      silentMs: ageOf(this.#answeredAtMs),
+      pingAgeMs: this.#pingedAtMs && ageOf(this.#pingedAtMs),
+      roundTripMs: median(this.#roundTripsMs.filter(Number.isFinite)),
+      loss: this.#roundTripsMs.filter((ms) => ms > pingLateMs).length / pingsKept,
+      clockOffsetMs: this.#clockOffsetMs,
+      failure: this.#failure,
+      refusal: this.#refusal && { ageMs: ageOf(this.#refusedAtMs), ...this.#refusal },
+      probe: this.#probe,
+    };
+  }
+
+  #answered(): void {
+    this.#answeredAtMs = performance.now();
+    this.#probe = undefined;
+  }
+}
+
+/**
+ * Tests the port of a silent peer, to distinguish a stopped process, a paused process and lost packets. Connects to a
+ * port and waits for any response. Sends no credentials, and never rejects.
+ *
+ * @param address - A `ws://` or `wss://` URL.
+ * @param timeoutMs - Time for connection and response together.
+ */
+function probePort(address: string, timeoutMs: number): Promise<PortProbe> {
+  const { protocol, hostname, port } = new URL(address);
+  const isTls = protocol === 'wss:';
+  const target = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (isTls ? 443 : 80)) };
+  // The certificate is not verified, because the probe must also be able to read an invalid certificate.
+  const secure = isTls ? tls.connect({ ...target, rejectUnauthorized: false }) : undefined;
+  const socket = (secure ?? net.connect(target)).unref();
+  return new Promise((resolve) => {
+    let isConnected = false;
+    const end = (probe: PortProbe): void => {
+      clearTimeout(timer);
+      resolve(probe);
+      socket.destroy();
+    };
+    const timer = setTimeout(
+      () =>
+        end(
+          isConnected
+            ? { result: 'silent' }
+            : { result: 'unreachable', sourcePorts: [socket.localPort ?? 0] },
+        ),
+      timeoutMs,
+    ).unref();
+    socket.on('connect', () => {
+      isConnected = true;
+      if (!isTls) socket.write(`HEAD / HTTP/1.1\r\nhost: ${hostname}\r\n\r\n`);
+    });
+    secure?.on('secureConnect', () =>
+      end({
+        result: 'responds',
+        certificateExpiresAtMs: Date.parse(secure.getPeerCertificate().valid_to) || undefined,
+      }),
+    );
+    for (const event of ['data', 'end']) socket.on(event, () => end({ result: 'responds' }));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (isConnected) end({ result: 'responds', error: code });
+      else end({ result: code === 'ECONNREFUSED' ? 'closed' : 'unreachable', error: code });
+    });
+  });
+}
+
+/**
+ * Returns the source ports of the connections to a local port that are in the state `SYN_RECV`: the SYN arrived and the
+ * SYN-ACK was sent, but the final ACK has not arrived (RFC 9293 §3.3.2). Empty on systems without `/proc/net/tcp`.
+ */
+export async function readHalfOpenPorts(localPort: number): Promise<readonly number[]> {
+  const tables = await Promise.all(
+    ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')),
+  );
+  return [...tables.join('').matchAll(/:(\w{4}) \w+:(\w{4}) 03 /g)]
+    .filter(([, local = '']) => Number.parseInt(local, 16) === localPort)
+    .map(([, , remote = '']) => Number.parseInt(remote, 16));
+}
