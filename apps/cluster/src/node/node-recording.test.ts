@@ -7,7 +7,7 @@ import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import { timingDefaults } from '@synod/node';
-import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
+import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { ReplicaStatus } from '@synod/replica';
 import {
   type HttpRequest,

@@ -57,7 +57,7 @@ export function readNodeStatus(text: string): NodeStatusDocument | undefined {
 }
 
 /** Returns whether a parsed document is a node status. */
-export function isNodeStatus(document: unknown): document is NodeStatusDocument {
+function isNodeStatus(document: unknown): document is NodeStatusDocument {
   if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
     return false;
   const engine = fieldOf(document, 'engine');

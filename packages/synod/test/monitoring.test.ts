@@ -1,0 +1,71 @@
+/** Status, metrics, diagnosis and the request handler of nodes in memory. */
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { expect, it, onTestFinished } from 'vitest';
+import { machine } from '../src/index.js';
+import { openCluster } from '../src/testing.js';
+
+const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
+const token = 'token-of-the-operators';
+const headers = { authorization: `Bearer ${token}` };
+
+async function start() {
+  const cluster = await openCluster(counter);
+  onTestFinished(() => cluster.close());
+  return { cluster, node: cluster.node('n1') };
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+it('reports status and metrics, and diagnoses nodes on which nothing was switched on', async () => {
+  const { cluster, node } = await start();
+  expect(await node.status()).toMatchObject({ id: 'n1', state: 'running', engine: { kind: 'raft' } });
+  expect(await node.metrics()).toMatch(/^synod_server_voters 3$/m);
+  expect((await node.explain()).nodes.map(({ role }) => role)).not.toContain(undefined);
+  await expect(node.recording()).rejects.toThrow('monitoring.record');
+  await expect.poll(() => node.isReady).toBe(true);
+  await cluster.stop('n1');
+  expect(node.isReady).toBe(false);
+  expect(await node.status()).toMatchObject({ state: 'closed', ready: false });
+});
+
+it('serves only health and metrics without a token', async () => {
+  const { node } = await start();
+  await expect(node.requestHandler({ token: '' })).rejects.toThrow('at least 16');
+  const open = await serve(await node.requestHandler({ path: '/ops' }));
+  const guarded = await serve(await node.requestHandler({ path: '/ops', token }));
+  await expect.poll(async () => (await fetch(`${open}/ops/v1/health`)).status).toBe(200);
+  expect((await fetch(`${open}/ops/metrics`)).status).toBe(200);
+  expect((await fetch(`${open}/metrics`)).status).toBe(404);
+  const reads = ['status', 'explain', 'events', 'log', 'members', 'recording', 'backup'];
+  const changes = ['PUT members/n4', 'DELETE members/n2', 'POST transfer-leadership', 'POST resync'];
+  for (const route of [...reads.map((path) => `GET ${path}`), ...changes]) {
+    const [method = '', path] = route.split(' ');
+    const refusal = await fetch(`${open}/ops/v1/${path}`, { method, headers });
+    expect(await refusal.text(), route).toContain('set the option token');
+    expect((await fetch(`${guarded}/ops/v1/${path}`, { method })).status, route).toBe(401);
+  }
+});
+
+it('works behind a router that removes its path and parses the body', async () => {
+  const handler = await (await start()).node.requestHandler({ token, path: '/public' });
+  const url = await serve(async (request, response) => {
+    const body = request.method === 'PUT' ? await json(request) : undefined;
+    Object.assign(request, { body, originalUrl: request.url, url: request.url?.slice('/ops'.length) });
+    handler(request, response, () => response.end('application'));
+  });
+  expect(await (await fetch(`${url}/ops/v1/orders`)).text()).toBe('application');
+  const response = await fetch(`${url}/ops/v1/members/n4`, {
+    method: 'PUT',
+    headers,
+    body: '{"role":"king"}',
+  });
+  expect(await response.text()).toContain('king');
+});
