@@ -9,17 +9,13 @@ export type {
   CertificateDocument,
   ErrorDocument,
   EventDocument,
-  ExplainDocument,
-  Finding,
   LogDocument,
   LogEntryDocument,
   MemberDocument,
   MembersDocument,
-  NodeState,
   NodeStatusDocument,
   ProblemDocument,
   ProcessDocument,
-  Question,
   ResyncDocument,
 } from '@synod/telemetry';
 

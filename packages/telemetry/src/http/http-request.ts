@@ -165,11 +165,7 @@ export class BodyBudget {
  * @throws {@link RestError} `OVERLOADED` when the budget is exhausted.
  * @throws {@link RestError} `MALFORMED_REQUEST` when the client disconnects before the end.
  */
-export async function readBody(
-  incoming: IncomingMessage,
-  bytesMax: number,
-  budget: BodyBudget,
-): Promise<Buffer> {
+async function readBody(incoming: IncomingMessage, bytesMax: number, budget: BodyBudget): Promise<Buffer> {
   const contentLength = contentLengthOf(incoming);
   if (contentLength > bytesMax) throw bodyTooLarge(bytesMax);
   if (contentLength === 0 && incoming.headers['transfer-encoding'] === undefined) return Buffer.alloc(0);
