@@ -42,6 +42,10 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
       method: 'PUT',
       body: 'value',
     });
+  // A new cluster writes metadata first. All nodes must have applied that, so that the next command is the put.
+  await put('first');
+  for (const { clientUrl } of nodes)
+    await expect.poll(async () => (await fetch(`${clientUrl}/v1/kv/first`)).status).toBe(200);
   // The first node that applies the command loses it.
   const { apply } = KvStateMachine.prototype;
   vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(apply.bind(new KvStateMachine()));
