@@ -42,18 +42,26 @@ it.each<[RegExp, Handler]>([
   expect(() => play(running(handler)).commands.run(undefined)).toThrow(message);
 });
 
-const startedMs = Date.now();
+const started = { ms: Date.now() };
+const limit = Number(process.env.LIMIT ?? 10);
+const isFull = (list: unknown[]) => list.length > limit;
+const firstCalls: Record<string, number> = {};
+const squares: number[] = [];
+let firstMs: number | undefined;
 const numbers = new Intl.NumberFormat();
 const cache = new Map<string, number>();
 
 it.each<[RegExp, Handler]>([
   [/a promise/, (state) => void Promise.resolve().then(() => state.hours.pop())],
-  [/NumberFormat.format/, () => numbers.format(1000)],
+  [/variable numbers, which is new Intl.NumberFormat/, () => numbers.format(1000)],
   [
     /other parts of the state/,
     ({ hours }) => cache.get('size') ?? cache.set('size', hours.length).get('size'),
   ],
-  [/the real time/, () => `since ${startedMs}`],
+  [/the real time/, () => `since ${started.ms}`],
+  [/variable limit, which is Number\(process.env/, ({ hours }) => isFull(hours)],
+  [/variable firstMs, which it changes/, (_, { now }) => (firstMs ??= now)],
+  [/different effects/, (_, { index }) => (firstCalls.run ??= index)],
 ])('a simulation also reports %s', async (message, handler) => {
   await expect(simulate(running(handler), options)).rejects.toThrow(message);
 });
@@ -80,10 +88,12 @@ it('a simulation accepts deterministic uses of the platform, and leaves the plat
   const before = originals();
   const correct = running((state, { now, random, log }) => {
     log(state.last);
+    const limit = now % 5;
+    squares[limit] ??= limit * limit;
     console.log(new Error('only printed'));
     if (random() < 0.2) throw new RangeError('expected');
     return [
-      new Date(now).getUTCHours(),
+      new Date(now).getUTCHours() + squares[limit],
       new Date('2020-01-01T10:00+02:00').toISOString() + Date.parse('2020-01-01'),
       new Intl.NumberFormat('en-US').format('a'.localeCompare('b', 'en')),
       createHash('sha256').update(`${now}`).digest('hex'),

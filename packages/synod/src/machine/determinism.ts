@@ -7,6 +7,7 @@ import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import { copyPlain, isSameData } from '../state/plain-data.js';
 import { Transaction } from '../state/transaction.js';
+import type { OuterCaches } from './outer-variables.js';
 import { type Watch, watchPlatform } from './platform-watch.js';
 import { type HandlerChecks, type HandlerEffects, type HandlerRun, runHandler } from './run-handler.js';
 
@@ -27,16 +28,20 @@ const checkEveryMs = 100;
  * Runs a handler twice under a watch, and compares the effects.
  *
  * @param options - `isQuiet` also silences the first run. See {@link Watch}.
+ * @param caches - If they have grown, the handler runs a third time without their entries.
  * @throws {@link NotDeterministicError}, and whatever the handler throws.
  */
 export function runChecked(
   state: Container,
   run: HandlerRun,
   { isQuiet, isStrict }: Pick<Watch, 'isQuiet' | 'isStrict'>,
+  caches?: OuterCaches,
 ): HandlerEffects {
   const first = runTrial(state, run, { refuses: true, isQuiet, isStrict });
-  const second = runTrial(state, run, { refuses: true, isQuiet: true, isStrict });
-  const difference = differenceOf(first, second, isStrict);
+  const again = () => runTrial(state, run, { refuses: true, isQuiet: true, isStrict });
+  const difference =
+    differenceOf(first, again(), isStrict) ??
+    differenceOf(first, caches?.asAfterRestart(again) ?? first, false);
   if (difference !== undefined)
     throw new NotDeterministicError(
       `${run.name} ${difference} when it was run again on the same state: do not use variables or caches ` +

@@ -15,8 +15,6 @@ export interface Source {
   readonly problem: string;
   /** Returns whether a call is a mistake. */
   readonly when: (args: readonly unknown[], self: unknown) => boolean;
-  /** Whether only `simulate` reports it, because a correct handler may do it too. */
-  readonly isStrict?: boolean;
 }
 
 /** The mistakes by type, each with its remedy. */
@@ -25,8 +23,6 @@ export const problems = {
   random: 'differs between the nodes: use random() or index from the context, or pass the value as input',
   zone: 'depends on the time zone of the node: use the UTC methods of Date, Date.UTC(), or a time that ends with Z',
   locale: 'depends on the locale or time zone of the node: pass a locale, and for a date the option timeZone',
-  formatter:
-    'has the default locale or time zone of this machine, perhaps by accident: create the object in the handler, with a locale and a timeZone',
   machine: 'differs between the nodes: pass the value as input, or keep it in the state',
   later: 'runs code after the handler has returned: use after() from the context',
   effect: 'would run on every node and again after a restart: do it before the call, or after node.watch',
@@ -90,14 +86,6 @@ function isLocalTime(text: unknown): boolean {
   return !/^\d{4}(-\d\d){0,2}$|\dZ$|GMT|UTC|:\d\d(\.\d+)? ?[+-]\d\d:?\d\d$/i.test(text);
 }
 
-/** The formatters that were used with an explicit locale. */
-const explicit = new WeakSet<object>();
-
-/** Records an object that a handler has created with `new`, and whose arguments were checked. */
-export function created(object: object): void {
-  explicit.add(object);
-}
-
 function localeSources(): readonly Source[] {
   const { locale } = problems;
   const lacksLocale = ([locales]: readonly unknown[]) => String(locales ?? '') === '';
@@ -109,25 +97,10 @@ function localeSources(): readonly Source[] {
     source(BigInt.prototype, 'BigInt.', locale, ['toLocaleString'], lacksLocale),
     source(String.prototype, 'String.', locale, ['toLocaleLowerCase', 'toLocaleUpperCase'], lacksLocale),
     source(String.prototype, 'String.', locale, ['localeCompare'], (args) => lacksLocale(args.slice(1))),
-    ...types.flatMap((type) => {
-      const { prototype }: { prototype: object } = Reflect.get(Intl, type);
-      const methods = namesOf(prototype, /^(format|compare|select|segment|of$)/);
-      return [
-        source(Intl, 'Intl.', locale, [type], type === 'DateTimeFormat' ? lacksZone : lacksLocale),
-        { isStrict: true, ...source(prototype, `Intl.${type}.`, problems.formatter, methods, hasDefaults) },
-      ];
-    }),
+    ...types.map((type) =>
+      source(Intl, 'Intl.', locale, [type], type === 'DateTimeFormat' ? lacksZone : lacksLocale),
+    ),
   ];
-}
-
-/** Returns whether a formatter from outside of the handler may have taken its settings from this machine. */
-function hasDefaults(_args: readonly unknown[], self: unknown): boolean {
-  const formatter = self as Intl.DateTimeFormat;
-  if (explicit.has(formatter)) return false;
-  const [own, defaults] = [formatter.resolvedOptions(), new Intl.DateTimeFormat().resolvedOptions()];
-  if (own.locale === defaults.locale || own.timeZone === defaults.timeZone) return true;
-  explicit.add(formatter);
-  return false;
 }
 
 function source(

@@ -5,7 +5,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import { promiseHooks } from 'node:v8';
 import { NotDeterministicError } from '../errors.js';
-import { created, platformSources, problems, type Source } from './platform-sources.js';
+import { platformSources, problems, type Source } from './platform-sources.js';
 
 /** How a handler is watched. */
 export interface Watch {
@@ -13,7 +13,7 @@ export interface Watch {
   readonly refuses: boolean;
   /** Whether the console prints nothing. */
   readonly isQuiet: boolean;
-  /** Whether promises and the sources that only `simulate` reports are mistakes too. */
+  /** Whether creating a promise and reading NODE_ENV are mistakes too. A correct handler may do both through a library. */
   readonly isStrict: boolean;
   /** The first mistake. It is recorded because the handler may catch the error. */
   mistake?: NotDeterministicError;
@@ -92,11 +92,10 @@ function install(): void {
 }
 
 function wrap(source: Source, name: string): void {
-  const { owner, prefix, problem, when, isStrict = false } = source;
+  const { owner, prefix, problem, when } = source;
   if (!(name in owner)) return;
   const check = (label: string, args: readonly unknown[], self: unknown) => {
-    if (current === undefined || (isStrict && !current.isStrict)) return;
-    if (during(undefined, () => when(args, self))) use(label, problem);
+    if (current !== undefined && during(undefined, () => when(args, self))) use(label, problem);
   };
   const getter = Object.getOwnPropertyDescriptor(owner, name)?.get;
   // The getters of globalThis load a function when it is first used.
@@ -120,9 +119,7 @@ function wrap(source: Source, name: string): void {
     },
     construct(target, args, newTarget): object {
       check(`${prefix}${name}()`, args, undefined);
-      const object = Reflect.construct(target, args, newTarget === value ? target : newTarget);
-      if (current !== undefined && owner === Intl) created(object);
-      return object;
+      return Reflect.construct(target, args, newTarget === value ? target : newTarget);
     },
   });
   define(owner, name, { value, writable: true });

@@ -10,7 +10,7 @@ import { runChecked } from './determinism.js';
 import { encodeRequest, stampRequest } from './log-format.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
 import type { Outcome } from './machine-state.js';
-import { findProcessValue } from './module-values.js';
+import { checkVariables, findProcessValue, OuterCaches, outerVariables } from './outer-variables.js';
 import { holdWrappers } from './platform-watch.js';
 import { ReplicatedMachine } from './replicated-machine.js';
 import { validateInputNow } from './validate-input.js';
@@ -109,10 +109,12 @@ export async function simulate<State, Commands>(
   if (first === undefined)
     throw new InvalidArgumentError('commands is empty: list at least one command for clients to call');
   checkMigrations(machine);
+  const variables = await outerVariables(machine);
+  const caches = new OuterCaches(variables);
   let newest: SimulatedMachine | undefined;
   let isInputReal = false;
   const workload: Workload<SimulatedMachine, Request, Outcome | undefined> = {
-    createMachine: () => new SimulatedMachine(machine),
+    createMachine: () => new SimulatedMachine(machine, caches),
     next: ({ client, sequence, random }): Request => {
       const { name, draw } = inputs[random.integer(0, inputs.length)] ?? first;
       const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
@@ -145,6 +147,7 @@ export async function simulate<State, Commands>(
   ).finally(release);
   if (report.failure !== undefined) throw new Error(report.explanation);
   newest?.fireTimers();
+  checkVariables(variables, await outerVariables(machine));
   checkValues([machine.initial, isInputReal ? undefined : newest?.state.read((state) => state)]);
   return { runs: report.seeds, answered: report.answered };
 }
@@ -183,7 +186,7 @@ async function importSimulator(): Promise<typeof import('@synod/simulator')> {
 class SimulatedMachine extends ReplicatedMachine {
   mistake: SynodError | undefined;
 
-  constructor(machine: Machine<unknown, unknown>) {
+  constructor(machine: Machine<unknown, unknown>, caches: OuterCaches) {
     super(machine, {
       opened: () => undefined,
       answered: () => undefined,
@@ -193,7 +196,9 @@ class SimulatedMachine extends ReplicatedMachine {
         this.mistake ??= error;
       },
     });
-    this.state.checks = { run: (data, run) => runChecked(data, run, { isQuiet: true, isStrict: true }) };
+    this.state.checks = {
+      run: (data, run) => runChecked(data, run, { isQuiet: true, isStrict: true }, caches),
+    };
   }
 
   /** Fires the timers whose delay is longer than a simulation, and throws the first mistake. */
