@@ -43,6 +43,7 @@ export default defineConfig({
         text: 'Build',
         items: [
           page('Build a lock service', '/guide/lock-service'),
+          page('Rules for handlers', '/guide/handler-rules'),
           page('An event stream with consumer offsets', '/guide/event-stream'),
           page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),

@@ -44,8 +44,9 @@ export async function outerVariables({
     for (const each of functions) {
       for (const variable of inspector.variablesOf(each)) {
         variables.push(variable);
-        if (typeof variable.value === 'function' && functions.size < functionsMax)
-          functions.add(variable.value);
+        const { value } = variable;
+        for (const part of isContainer(value) ? Object.values(value) : [value])
+          if (typeof part === 'function' && functions.size < functionsMax) functions.add(part);
       }
     }
   } finally {
@@ -188,9 +189,8 @@ class Inspector {
         );
         const [, initializer = ''] =
           [...above.matchAll(declaration)].at(-1) ?? declaration.exec(scriptSource) ?? [];
-        const isAssigned = new RegExp(`(?<![.\\w])${word} ?(\\+\\+|--|([-+*]|\\?\\?|\\|\\|)?=(?![=>]))`).test(
-          text,
-        );
+        const assignment = `(\\+\\+|--)${word}\\b|(?<![.\\w])${word} ?(\\+\\+|--|([-+*]|\\?\\?|\\|\\|)?=(?![=>]))`;
+        const isAssigned = new RegExp(assignment).test(text);
         variables.push({ name, value: this.#box.value, initializer, isAssigned });
       }
     }

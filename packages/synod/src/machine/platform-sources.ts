@@ -54,7 +54,7 @@ export function platformSources(): readonly Source[] {
       'execPath',
     ]),
     source(process, 'process.', machine, ['cwd', 'getuid', 'memoryUsage', 'cpuUsage', 'resourceUsage']),
-    source(os, 'os.', machine, namesOf(os, /^(?!constants|EOL|devNull)/)),
+    source(os, 'os.', machine, namesOf(os, /^(?!constants)/)),
     source(globalThis, '', machine, ['navigator']),
     source(WeakRef.prototype, 'WeakRef.', machine, ['deref']),
     source(globalThis, '', later, [...timerNames, 'queueMicrotask']),

@@ -137,6 +137,10 @@ function wrapEnvironment(): void {
       use(`process.env.${String(name)}`, problems.machine);
       return name in variables;
     },
+    ownKeys(variables) {
+      use('process.env', problems.machine);
+      return Reflect.ownKeys(variables);
+    },
     // Without this trap the assignment would reach Node.js as an incomplete definition, which it refuses.
     set: (variables, name, text) => Reflect.set(variables, name, text),
   });
