@@ -26,6 +26,12 @@ it('the example over WebSocket survives three broken connections', async () => {
   expect(output).toMatch(/^300 messages over [4-9] connections, each once and in order: true\n$/);
 });
 
+it('in the guide to handlers, a use of the time zone is refused, and its correction logs once', async () => {
+  const output = await runExample('handler-rules.js');
+  expect(output).toMatch(/^a handler used Date.getHours\(\), which depends on the time zone.*\n/);
+  expect(output).toMatch(/\n2000-01-01T00:00:00.000Z count: hour 0 has 1 calls\n$/);
+});
+
 it('a correct bank violates no rule in twenty runs', async () => {
   const output = await runExample('test-bank.js');
   expect(output).toContain('20 runs: every rule held');

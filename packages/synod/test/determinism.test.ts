@@ -2,6 +2,7 @@
 import { createHash, randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { posix } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { type HandlerContext, type LogLine, machine } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
@@ -40,6 +41,11 @@ it.each<[RegExp, Handler]>([
   [/only one run threw/, () => JSON.parse(turn++ % 2 === 0 ? '1' : '')],
 ])('development reports %s', (message, handler) => {
   expect(() => play(running(handler)).commands.run(undefined)).toThrow(message);
+});
+
+it('what Node.js reads for its own purposes is no mistake', () => {
+  // Node.js calls process.cwd() here, as it reads process.versions when it first loads a part of `util`.
+  expect(() => play(running(() => posix.relative('a', 'a/b'))).commands.run(undefined)).not.toThrow();
 });
 
 const started = { ms: Date.now() };

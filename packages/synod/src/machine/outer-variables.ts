@@ -63,7 +63,8 @@ export async function outerVariables({
 export function checkVariables(before: readonly OuterVariable[], after: readonly OuterVariable[]): void {
   for (const { name, value, initializer, isAssigned } of after) {
     // A function reads the platform only when it is called, and of an object the handler may use only a constant part.
-    const isConstant = !/=>|\bfunction\b|^[[{]/.test(initializer) && platformReads.test(initializer);
+    const code = initializer.replace(/'[^']*'|"[^"]*"/g, "''");
+    const isConstant = !/=>|\bfunction\b|^[[{]/.test(code) && platformReads.test(code);
     const isChanged =
       isAssigned &&
       Object(value) !== value &&

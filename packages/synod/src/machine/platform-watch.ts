@@ -161,8 +161,21 @@ function define(owner: object, name: string, wrapper: PropertyDescriptor): void 
 
 function use(label: string, problem: string): void {
   const watch = current;
+  if (watch === undefined || (problem === problems.machine && isCalledByNode())) return;
   record(label, problem);
-  if (watch?.refuses === true) throw watch.mistake;
+  if (watch.refuses) throw watch.mistake;
+}
+
+/** Returns whether Node.js itself called the wrapper, as it does when it loads a part of `util` at its first use. */
+function isCalledByNode(): boolean {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const trace: { stack?: unknown } = {};
+  Error.prepareStackTrace = (_, frames) => frames.map((frame) => frame.getFileName());
+  Error.stackTraceLimit = 6;
+  Error.captureStackTrace(trace);
+  const files: unknown[] = Array.isArray(trace.stack) ? trace.stack : [];
+  Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  return String(files.find((file) => typeof file === 'string' && file !== files[0])).startsWith('node:');
 }
 
 function record(label: string, problem: string): void {
