@@ -151,9 +151,14 @@ class Inspector {
   /** Passes values to and from the inspector. */
   readonly #box: { value?: unknown } = {};
   readonly #boxId: string | undefined;
+  /** The scripts of Node.js and of libraries, whose variables are not the user's mistake. */
+  readonly #foreign = new Set<string>();
 
   constructor(session: Session) {
     this.#session = session;
+    session.on('Debugger.scriptParsed', ({ params: { scriptId, url } }) => {
+      if (/^node:|node_modules/.test(url)) this.#foreign.add(scriptId);
+    });
     // The source of a script is available only to a debugger.
     this.#post('Debugger.enable', {});
     Reflect.set(globalThis, 'synodInspected', this.#box);
@@ -169,7 +174,7 @@ class Inspector {
     const { internalProperties = [] } = this.#properties(this.#call('function () { return this.value; }'));
     const internal = (name: string) => internalProperties.find((each) => each.name === name)?.value;
     const location = internal('[[FunctionLocation]]')?.value;
-    if (location === undefined) return [];
+    if (location === undefined || this.#foreign.has(location.scriptId)) return [];
     const { scriptSource = '' } = this.#post<{ scriptSource: string }>('Debugger.getScriptSource', {
       scriptId: location.scriptId,
     });
