@@ -76,11 +76,13 @@ export class DiskSpaceWatch {
     if (ticks % this.#retryTicks !== 0) return;
     this.#checks++;
     // A node with a full disk avoids saves, so this may be the only call that reveals a failure of the storage.
-    space.retry().catch(this.#failed);
-    for (const user of this.#users.values()) {
-      user.shortenLog();
-      if (user.isLeader) this.#transferIfDue(user);
-    }
+    space.retry().then(() => this.#shortenLogs(), this.#failed);
+    for (const user of this.#users.values()) if (user.isLeader) this.#transferIfDue(user);
+  }
+
+  /** Runs after the storage has compacted its log, because a snapshot may need the space that this has freed. */
+  #shortenLogs(): void {
+    if (this.#storage.space?.isFull === true) for (const user of this.#users.values()) user.shortenLog();
   }
 
   #transferIfDue(user: DiskSpaceUser): void {

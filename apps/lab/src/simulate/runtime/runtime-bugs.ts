@@ -126,7 +126,7 @@ export const runtimeBugs: readonly PlantedBug[] = [
   }),
   inRuntime('free-space-not-checked', 'does not notice that a full disk has space again', {
     file: 'replica/host/disk-space-watch.ts',
-    from: 'space.retry().catch(this.#failed);',
+    from: 'space.retry().then(() => this.#shortenLogs(), this.#failed);',
     to: '',
   }),
   inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {
