@@ -56,6 +56,22 @@ const impureGlobals = new Set([
   'crypto',
   'globalThis',
 ]);
+/** Functions that open a part of a node. Products call `openNode`, so that a node is assembled in one place. */
+const partOpeners = /^(openReplicaHost|create(Web)?SocketTransport|create(Raft|(Multi)?Paxos)Engine)$/;
+const mayOpenParts = [
+  'packages/node/',
+  // Builds one kind of transport on the other.
+  'packages/transport-ws/',
+  // Test tools.
+  'apps/lab/',
+  'packages/simulator/',
+  'packages/synod/src/machine/simulate.ts',
+  // Runs engines in the browser.
+  'apps/dashboard/src/viewer/protocols.ts',
+];
+/** Clocks, timers and random sources that the node must take from its platform, so that a run can be repeated. */
+const platformSources =
+  /^(Date|performance|process|crypto|globalThis|set(Timeout|Interval|Immediate)|system(Clock|Defer)|Math\.random|AbortSignal\.timeout|node:(timers|crypto|perf_hooks|process).*)$/;
 const vagueNames = /(^|[-.])(utils?|helpers?|managers?|common|misc)([-.]|$)/;
 const functionLinesMax = 80;
 
@@ -94,6 +110,8 @@ function checkFile(file) {
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
   checkFunctionSizes(file, source);
   checkParameterComments(file, text);
+  if (!mayOpenParts.some((place) => file.startsWith(place))) checkOpensNoParts(file, source);
+  if (/^packages\/node\/src\/(?!system\/)/.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
     if (pure.includes(match[2])) checkPurity(file, source);
@@ -194,6 +212,27 @@ function checkPurity(file, source) {
     if (ts.isIdentifier(node) && node.text === 'Math' && isReference(node) && !isHarmlessMath(node.parent)) {
       impure(node, 'Math.random', 'Math.random, or passing on Math,');
     }
+    return true;
+  });
+}
+
+function checkOpensNoParts(file, source) {
+  visit(source, (node) => {
+    if (ts.isTypeNode(node) || ts.isExportDeclaration(node)) return false;
+    if (ts.isIdentifier(node) && partOpeners.test(node.text) && !ts.isFunctionDeclaration(node.parent))
+      report(file, lineOf(source, node.getStart()), `uses ${node.text}: call openNode of @synod/node`);
+    return true;
+  });
+}
+
+function checkUsesPlatform(file, source) {
+  visit(source, (node) => {
+    if (ts.isTypeNode(node)) return false;
+    if (ts.isFunctionDeclaration(node) && node.name?.text === 'memoryPlatform') return false;
+    const isName = isModuleName(node) || (ts.isIdentifier(node) && isReference(node));
+    const name = isName ? node.text : ts.isPropertyAccessExpression(node) ? node.getText() : '';
+    if (platformSources.test(name))
+      report(file, lineOf(source, node.getStart()), `uses ${name}: take it from the node's platform`);
     return true;
   });
 }
