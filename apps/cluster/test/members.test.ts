@@ -135,12 +135,12 @@ class Load {
 }
 
 /** Wipes the disk of a node, starts it again, and runs the two commands of its error as they are printed. */
-async function wipeAndFollowError(id: string, code: number): Promise<void> {
+async function wipeAndFollowError(id: string): Promise<void> {
   const args = running.get(id)?.command.slice(2) ?? [];
   await stop(id, 'SIGKILL');
   await fs.rm(path.join(data, id), { recursive: true });
   const exited = await run(id, args).ended;
-  expect(exited.code, exited.stderr).toBe(code);
+  expect(exited.code, exited.stderr).toBe(11);
   const [node = [], replace = []] =
     exited.stderr.match(/(?<="synod )[^"]+/g)?.map((line) => line.split(' ')) ?? [];
   await run(`${id}-r1`, node).printed(/clients at/);
@@ -164,11 +164,11 @@ describe.each(['raft', 'paxos'])('members of a cluster of %s', (engine) => {
     await start('n4', engine);
     expect(await member('add', 'n4')).toEqual(['n1', 'n2', 'n3', 'n4']);
 
-    await wipeAndFollowError('n3', 11);
+    await wipeAndFollowError('n3');
     expect(await member('list')).toEqual(['n1', 'n2', 'n4', 'n3-r1']);
     expect(await member('remove', 'n1')).toEqual(['n2', 'n4', 'n3-r1']);
     await stop('n1', 'SIGTERM');
-    await wipeAndFollowError('n4', 2);
+    await wipeAndFollowError('n4');
     await load.continues();
     await load.stop();
 

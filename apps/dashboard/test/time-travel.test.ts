@@ -189,7 +189,11 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await open('recordings');
     await page.route(
       '**/v1/recording',
-      (route) => route.fulfill({ status: 409, json: { error: { message: 'recording is off' } } }),
+      (route) =>
+        route.fulfill({
+          status: 409,
+          json: { error: { code: 'NOT_RECORDING', message: 'recording is off' } },
+        }),
       { times: 1 },
     );
     await click('Fetch from the cluster');

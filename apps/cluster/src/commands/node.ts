@@ -149,12 +149,12 @@ function openLog({ logFormat = process.stdout.isTTY ? 'text' : 'json' }: Flags, 
   };
 }
 
-/** Returns the options that an initial member would need to join the cluster through the running node `peer`. */
+/** Returns the options that an initial member would need to join the cluster through `peer`, or else another node. */
 function joinFlagsOf({ id, peers, clientUrls, ...listeners }: NodeOptions, peer: string) {
   const { hostname } = new URL(peers.find((each) => each.id === id)?.url ?? '');
   const isAdvertised = isWildcard(listeners.peer.host) || isWildcard(listeners.client.host);
   return {
-    join: clientUrls.get(peer),
+    join: clientUrls.get(peer) ?? [...clientUrls].find(([other]) => other !== id)?.[1],
     listen: `${hostname}:${listeners.peer.port}`,
     advertise: isAdvertised ? hostname.replace(/^\[|\]$/g, '') : undefined,
   };
