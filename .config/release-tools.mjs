@@ -39,6 +39,7 @@ export async function runWithJest(folder, examples) {
       let printed = '';
       const console = { log: (...values) => { printed += require('node:util').format(...values) + '\\n'; } };
       process.chdir(__dirname);
+      process.argv.length = 2;
       await (async () => { ${commonJs} })();
       expect(printed).toBe(${JSON.stringify(expected)});
     }, 60_000);`;
