@@ -179,7 +179,7 @@ describe('after a clean close', () => {
     for (let index = 1; index <= 3; index++) await storage.group(0).save(writeOf([entryOf(index)]));
     await storeSnapshot(storage.group(0), 2, Uint8Array.of(1, 2, 3));
     await storage.close();
-    expect(disk.files()).toEqual(['identity', 'snapshots/0/2-1.snap', segment, 'wal/closed']);
+    expect(disk.files()).toEqual(['identity', 'snapshots/0/2-1.snapshot', segment, 'wal/closed']);
     for (const file of disk.files()) {
       const whole = disk.bytesOf(file);
       for (let position = 0; position < whole.length; position++) {

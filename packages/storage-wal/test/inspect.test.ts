@@ -85,7 +85,7 @@ describe('inspectWal', () => {
     ]);
     expect(inspection.snapshots).toMatchObject([
       {
-        file: 'snapshots/0/3-1.snap',
+        file: 'snapshots/0/3-1.snapshot',
         group: 0,
         position: { index: 3, term: 1 },
         checksumGood: true,
@@ -266,7 +266,7 @@ describe('repairWal', () => {
 
   it('removes a damaged snapshot only if the log still contains all entries', async () => {
     const drive = await filledDrive(true);
-    const file = 'snapshots/0/3-1.snap';
+    const file = 'snapshots/0/3-1.snapshot';
     const damaged = drive.copy();
     damaged.damage(file, flipped(drive.bytesOf(file), 60));
     const { plan, after } = await repairWal(damaged.boot());

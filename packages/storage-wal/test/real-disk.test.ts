@@ -39,7 +39,7 @@ describe('a storage on the real disk', () => {
     await storeSnapshot(storage.group(0), 2, Uint8Array.of(4, 5));
     await storage.incarnations.record('n2', 'ab'.repeat(16));
     await storage.close();
-    expect(await readdir(join(directory, 'snapshots', '0'))).toEqual(['2-1.snap']);
+    expect(await readdir(join(directory, 'snapshots', '0'))).toEqual(['2-1.snapshot']);
     const again = await openWalDirectory(directory);
     expect(again.recovery.closedCleanly).toBe(true);
     expect(again.incarnations.own).toBe(storage.incarnations.own);

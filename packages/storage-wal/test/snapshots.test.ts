@@ -71,17 +71,17 @@ describe('a snapshot', () => {
     const reader = await group.openSnapshot();
     const second = await group.openSnapshot();
     await storeSnapshot(group, 9, content(10));
-    expect(disk.files()).toContain('snapshots/0/5-1.snap');
+    expect(disk.files()).toContain('snapshots/0/5-1.snapshot');
     expect(await reader?.read(0, 1000)).toEqual(content(1000));
     await reader?.close();
     await reader?.close();
-    expect(disk.files()).toContain('snapshots/0/5-1.snap');
+    expect(disk.files()).toContain('snapshots/0/5-1.snapshot');
     await second?.close();
-    expect(disk.files()).not.toContain('snapshots/0/5-1.snap');
+    expect(disk.files()).not.toContain('snapshots/0/5-1.snapshot');
     expect((await group.openSnapshot())?.meta.index).toBe(9);
     expect(events.filter((event) => event.type === 'snapshotSaved').map((event) => event.file)).toEqual([
-      'snapshots/0/5-1.snap',
-      'snapshots/0/9-1.snap',
+      'snapshots/0/5-1.snapshot',
+      'snapshots/0/9-1.snapshot',
     ]);
     await storage.close();
   });
@@ -95,7 +95,7 @@ describe('a snapshot', () => {
     await late.commit();
     expect((await storage.group(0).openSnapshot())?.meta.index).toBe(9);
     await storage.close();
-    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snap']);
+    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snapshot']);
   });
 
   it.each([
@@ -110,7 +110,7 @@ describe('a snapshot', () => {
     await Promise.all(writers.map((writer) => writer.commit()));
     expect((await storage.group(0).openSnapshot())?.meta.index).toBe(9);
     await storage.close();
-    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snap']);
+    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snapshot']);
     expect((await openOn(disk)).group(0).recover().snapshot?.index).toBe(9);
   });
 
@@ -137,7 +137,7 @@ describe('a snapshot', () => {
     disk.crash(new Random(2));
     expect(disk.files().some((file) => file.endsWith('.tmp'))).toBe(true);
     const again = await openOn(disk, small);
-    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snap']);
+    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snapshot']);
     expect(again.group(0).recover().snapshot?.index).toBe(5);
   });
 
@@ -156,7 +156,7 @@ describe('a snapshot', () => {
     expect((await storage.group(0).openSnapshot())?.meta.index).toBe(5);
     await storage.group(0).save(writeOf([entryOf(6)]));
     await storage.close();
-    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snap']);
+    expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snapshot']);
   });
 
   it('rejects overlapping calls and arguments out of range', async () => {
@@ -187,7 +187,7 @@ describe('a damaged snapshot', () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
     await storeSnapshot(storage.group(0), 5, content(2000));
-    const file = 'snapshots/0/5-1.snap';
+    const file = 'snapshots/0/5-1.snapshot';
     const bytes = disk.bytesOf(file).slice();
     const middle = Math.floor(bytes.length / 2);
     bytes[middle] = (bytes[middle] ?? 0) ^ 4;
@@ -210,7 +210,7 @@ describe('a damaged snapshot', () => {
       await storeSnapshot(storage.group(0), 2, content(100));
       await storage.group(0).save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
       await storage.close();
-      const file = 'snapshots/0/2-1.snap';
+      const file = 'snapshots/0/2-1.snapshot';
       const bytes = disk.bytesOf(file).slice();
       const position = from === 'begin' ? 20 : bytes.length - 2;
       bytes[position] = (bytes[position] ?? 0) ^ 1;
@@ -225,7 +225,7 @@ describe('a damaged snapshot', () => {
     await storeSnapshot(storage.group(0), 2, content(100));
     await storage.group(0).save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
     await storage.close();
-    disk.lose('snapshots/0/2-1.snap');
+    disk.lose('snapshots/0/2-1.snapshot');
     expect(await rejectionOf(openOn(disk))).toMatchObject({
       code: 'STORAGE_CORRUPT',
       expected: 'a snapshot through index 2 or later, because the log before it was discarded',
@@ -237,11 +237,11 @@ describe('a damaged snapshot', () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
     await storeSnapshot(storage.group(0), 2, content(1000));
-    const other = disk.bytesOf('snapshots/0/2-1.snap').slice();
+    const other = disk.bytesOf('snapshots/0/2-1.snapshot').slice();
     await storeSnapshot(storage.group(0), 3, content(1000));
-    const bytes = disk.bytesOf('snapshots/0/3-1.snap').slice();
+    const bytes = disk.bytesOf('snapshots/0/3-1.snapshot').slice();
     bytes.set(other.subarray(100, 700), 100);
-    disk.damage('snapshots/0/3-1.snap', bytes);
+    disk.damage('snapshots/0/3-1.snapshot', bytes);
     const reader = await storage.group(0).openSnapshot();
     expect(reader && (await rejectionOf(reader.read(0, 1000)))).toMatchObject({ code: 'STORAGE_CORRUPT' });
     await storage.close();

@@ -16,7 +16,7 @@ import { nodeFileSystem } from './node-file-system.js';
 const checkEveryMs = 1000;
 
 /** Paths of the files that a restart needs. */
-const neededPaths = /^identity$|\.log$|\.snap$/;
+const neededPaths = /^identity$|\.log$|\.snapshot$/;
 
 /** Number of bytes at the start of a write that are remembered. They include the checksum of a batch's header. */
 const sampleBytes = 32;

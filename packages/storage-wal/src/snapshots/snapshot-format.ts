@@ -1,5 +1,5 @@
 /**
- * File format of snapshots, `snapshots/GROUP/INDEX-TERM.snap`. A file gets this name only when it is complete and
+ * File format of snapshots, `snapshots/GROUP/INDEX-TERM.snapshot`. A file gets this name only when it is complete and
  * durable.
  *
  * ```text
@@ -73,13 +73,13 @@ export function snapshotPath(group: GroupId, meta: LogPosition): string {
 export function snapshotPosition(
   name: string,
 ): { readonly index: number; readonly term: number } | undefined {
-  const match = /^(\d{1,16})-(\d{1,16})\.snap$/.exec(name);
+  const match = /^(\d{1,16})-(\d{1,16})\.snapshot$/.exec(name);
   const position = { index: Number(match?.[1]), term: Number(match?.[2]) };
   return name === fileName(position) ? position : undefined;
 }
 
 function fileName({ index, term }: LogPosition): string {
-  return `${index}-${term}.snap`;
+  return `${index}-${term}.snapshot`;
 }
 
 /**
