@@ -259,6 +259,11 @@ test('commands and the gateway use the names of members, and pass a login on', a
     expect(stdout, stderr).toMatch(/m46/);
     expect(stdout).not.toContain(memberId);
   }
+  for (const command of ['put a b', `backup ${root}/named.backup`]) {
+    const { stdout } = await runSynod([...command.split(' '), '--endpoint', clientUrl(45)]);
+    expect(stdout).toMatch(/(by|from) m45/);
+    expect(stdout).not.toContain(memberId);
+  }
 
   await enableAuthentication(47);
   const { token } = await post<{ token: string }>(47, 'auth/authenticate', {

@@ -208,9 +208,9 @@ async function send(node: KnownNode, request: ProxiedRequest, timeoutMs: number)
 function replyWith(response: ProxiedResponse, outgoing: ServerResponse): HttpReply {
   const { status, body, stream, node, attempts } = response;
   const headers = {
-    'synod-node': node,
     'synod-attempts': String(attempts),
     ...withoutLocal(response.headers),
+    'synod-node': node,
   };
   if (stream === undefined) return { status, headers, body };
   outgoing.writeHead(status, headers).flushHeaders();

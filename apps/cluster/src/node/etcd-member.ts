@@ -28,6 +28,7 @@ export interface OpenMember {
   readonly replica: Replica<KvResult>;
   readonly machine: KvStateMachine;
   readonly server: EtcdServer;
+  names(): MemberNames;
 }
 
 /**
@@ -45,6 +46,7 @@ export class EtcdMember {
   readonly #options: NodeOptions;
   readonly #machine: KvStateMachine;
   #open: OpenMember | undefined;
+  #names: { readonly version: number; readonly names: MemberNames } | undefined;
   #hasReadSinceLeaderChange = false;
   /** Highest index at which the recovered snapshot or log may enable authentication. */
   #authIndex = 0;
@@ -86,7 +88,7 @@ export class EtcdMember {
     const { settings = plainSettings, initialMembers = [], isStrict = true } = this.#options.etcd ?? {};
     const machine = this.#machine;
     const server = new EtcdServer({ node, machine, settings, initialMembers, isStrict });
-    this.#open = { node, replica: node.replica, machine, server };
+    this.#open = { node, replica: node.replica, machine, server, names: () => this.names() };
   }
 
   /**
@@ -194,9 +196,13 @@ export class EtcdMember {
     const { etcd, id: own } = this.#options;
     if (etcd === undefined) return noNames;
     if (this.#open === undefined) return new MemberNames(etcd.initialMembers);
+    // A member publishes its name in the metadata, so the names change only with its version.
+    const version = this.#machine.metadataVersion;
+    if (this.#names?.version === version) return this.#names.names;
     const { replica, server } = this.#open;
     const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
-    return new MemberNames([...ids].map((id) => server.members.describe(id)));
+    this.#names = { version, names: new MemberNames([...ids].map((id) => server.members.describe(id))) };
+    return this.#names.names;
   }
 
   /** Returns the name of a member; `undefined` until the replica is open. */

@@ -30,7 +30,7 @@ import type {
   PutDocument,
   ReadDocument,
 } from '../rest/rest-documents.js';
-import { credentialsOf, throwAsRestError } from './etcd-member.js';
+import { credentialsOf, type OpenMember, throwAsRestError } from './etcd-member.js';
 import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 
 type KeyHandler = (store: GuardedStore, request: HttpRequest) => Promise<HttpAnswer>;
@@ -55,16 +55,20 @@ const octetStream = 'application/octet-stream';
 /**
  * Returns the routes.
  *
- * @param id - The node.
- * @param store - Returns its store, or throws while the node is starting.
+ * @param open - Returns the node's store, or throws while the node is starting.
  */
-export function keyRoutes(id: string, store: () => GuardedStore): readonly HttpRoute[] {
+export function keyRoutes(open: () => OpenMember): readonly HttpRoute[] {
   return handlers.map(([method, path, handle]) => ({
     method,
     path,
     handler: async (request) => {
-      const { status, headers, body } = await handle(store(), request).catch(throwAsRestError);
-      return { status, headers: { 'synod-node': id, 'cache-control': 'no-store', ...headers }, body };
+      const { server, replica, names } = open();
+      const { status, headers, body } = await handle(server.store, request).catch(throwAsRestError);
+      return {
+        status,
+        headers: { 'synod-node': names().inText(replica.id), 'cache-control': 'no-store', ...headers },
+        body,
+      };
     },
   }));
 }

@@ -106,7 +106,7 @@ class Node implements RunningNode {
     this.#ports = new ClientPorts(
       options,
       [
-        ...keyRoutes(options.id, () => this.etcd.opened().server.store),
+        ...keyRoutes(() => this.etcd.opened()),
         ...operatorRoutes(this.#observer),
         ...logLevelRoutes(logThreshold),
       ],

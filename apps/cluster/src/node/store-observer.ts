@@ -41,7 +41,8 @@ export class StoreObserver extends NodeObserver {
       traces: tracing() !== undefined,
       stateHash: () => machine.digest(),
       describeCommand,
-      backup: (timeoutMs) => liveBackup({ node: id, cluster, engine }, etcd.opened(), timeoutMs),
+      backup: (timeoutMs) =>
+        liveBackup({ node: etcd.names().inText(id), cluster, engine }, etcd.opened(), timeoutMs),
     });
     this.#machine = machine;
     this.#etcd = etcd;
