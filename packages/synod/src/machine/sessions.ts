@@ -23,18 +23,26 @@ export type Answer = { readonly result: unknown } | { readonly code: string };
 export type Skipped = { readonly type: 'early' } | { readonly type: 'replaced' };
 
 interface Session extends Record<string, unknown> {
-  /** Answers by call number, ascending. */
-  readonly answers: Map<Key, Answer>;
   /** Calls up to this number have been executed or given up, and are never executed again. */
   last: number;
 }
 
+/**
+ * The answers to one request, in one array: for each call its number and its result, or its negated number and its error
+ * code. An entry for each call would cost more than most handlers, because every stored object enters the digest.
+ */
+type Answers = unknown[];
+
 interface NodeSession extends Session {
   /** Random string that identifies the process that opened the session. */
   readonly token: string;
+  /** Answers by the number of their last call, ascending. */
+  readonly requests: Map<Key, Answers>;
 }
 
 interface ClientSession extends Session {
+  /** Answers by call number, ascending. */
+  readonly answers: Map<Key, Answer>;
   /** Cluster uptime (see `Stamp.uptimeMs`) of the last call. */
   atMs: number;
 }
@@ -84,8 +92,8 @@ export class Sessions {
     this.#nodes = runtime.nodes as Map<Key, number>;
     this.#sessions = runtime.sessions as Map<Key, NodeSession>;
     this.#versions = runtime.versions as Map<Key, number>;
-    for (const [id, { answers }] of this.#sessions)
-      for (const answer of answers.values()) this.#count(id, sizeOf(answer));
+    for (const [id, { requests }] of this.#sessions)
+      for (const answers of requests.values()) this.#count(id, sizeOfAll(answers));
   }
 
   /** Opens the session of a node unless the same process has opened it already. Returns the session id. */
@@ -94,7 +102,7 @@ export class Sessions {
     if (this.#sessions.get(current)?.token === token) return current;
     this.#tree.delete(this.#sessions, current);
     this.#bytes.delete(current);
-    this.#tree.set(this.#sessions, index, { token, answers: new Map(), last: 0 });
+    this.#tree.set(this.#sessions, index, { token, requests: new Map(), last: 0 });
     this.#tree.set(this.#nodes, node, index);
     this.#tree.set(this.#versions, node, version);
     return index;
@@ -117,26 +125,32 @@ export class Sessions {
   ): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return answered(lowest, { type: 'replaced' });
-    this.#count(id, -release(this.#tree, session, lowest));
+    let bytes = (this.#bytes.get(id) ?? 0) - release(this.#tree, session.requests, lowest, sizeOfAll);
+    this.#bytes.set(id, bytes);
     if (after > session.last) return answered(lowest, { type: 'early' });
     let last = Math.max(session.last, lowest - 1);
+    const answers: Answers = [];
     for (const command of calls) {
       if (command.number <= last) continue;
       last = command.number;
       const isOwn = command.client === undefined;
-      const isFull = isOwn && (this.#bytes.get(id) ?? 0) >= answerBytesMax;
+      const isFull = isOwn && bytes >= answerBytesMax;
       const outcome = isFull ? overloaded('the open calls of this node') : execute(command);
       const answer = isOwn ? answerOf(outcome) : { code: askAgainCode };
-      this.#tree.set(session.answers, last, answer);
-      this.#count(id, sizeOf(answer));
+      if ('result' in answer) answers.push(last, answer.result);
+      else answers.push(-last, answer.code);
+      bytes += sizeOf(answer);
       answered(last, outcome);
     }
+    this.#bytes.set(id, bytes);
+    if (answers.length > 0) this.#tree.set(session.requests, last, answers);
     this.#tree.set(session, 'last', last);
   }
 
   /** Returns the answers of a session; `undefined` if it was replaced by another one. */
   answersOf(id: number): ReadonlyMap<Key, Answer> | undefined {
-    return this.#sessions.get(id)?.answers;
+    const requests = this.#sessions.get(id)?.requests;
+    return requests && new Map([...requests.values()].flatMap(entriesOf));
   }
 
   #count(id: Key, bytes: number): void {
@@ -190,7 +204,7 @@ export class ClientSessions {
       const message = `${clientsMax} clients have made calls in the last ten minutes, which is the maximum`;
       return { type: 'failed', error: new OverloadedError(message) };
     }
-    this.#shares.add(token, -release(this.#tree, session, lowest));
+    this.#shares.add(token, -release(this.#tree, session.answers, lowest, sizeOf));
     this.#tree.set(session, 'atMs', atMs);
     if (number <= session.last) return outcomeOf(name, session.answers.get(number));
     this.#tree.set(session, 'last', number);
@@ -313,13 +327,32 @@ function answerOf(outcome: Outcome): Answer {
 }
 
 /** Deletes the answers of the calls below `lowest`, which the caller has received. Returns their size in bytes. */
-function release(tree: StateTree, { answers }: Session, lowest: number): number {
+function release<Stored>(
+  tree: StateTree,
+  answers: Map<Key, Stored>,
+  lowest: number,
+  size: (stored: Stored) => number,
+): number {
   let bytes = 0;
   for (const [number, answer] of answers) {
     if (Number(number) >= lowest) break;
-    bytes += sizeOf(answer);
+    bytes += size(answer);
     tree.delete(answers, number);
   }
+  return bytes;
+}
+
+function entriesOf(answers: Answers): [number, Answer][] {
+  return Array.from({ length: answers.length / 2 }, (_, at) => {
+    const [number, value] = [Number(answers[2 * at]), answers[2 * at + 1]];
+    return number > 0 ? [number, { result: value }] : [-number, { code: String(value) }];
+  });
+}
+
+function sizeOfAll(answers: Answers): number {
+  let bytes = 0;
+  for (let at = 0; at < answers.length; at += 2)
+    bytes += answerBytes + (Number(answers[at]) > 0 ? plainSize(answers[at + 1]) : 0);
   return bytes;
 }
 
