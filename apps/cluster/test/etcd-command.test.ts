@@ -385,6 +385,19 @@ test('the token of synod node also protects gRPC and JSON', async () => {
   expect((await fetch(`${clientUrl(20)}/v1/kv/a`, { headers: { authorization } })).status).toBe(200);
 });
 
+test('a member that restarts lets calls wait, and answers diagnostics meanwhile', async () => {
+  const numbers = [47, 48];
+  const flags = `--peer-auto-tls --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
+  const members = await Promise.all(numbers.map((n) => logged(startMember(n, flags))));
+  await Promise.all(members.map(stop));
+  // Alone, the member cannot serve. The calls are made before the other member starts.
+  startMember(47, flags);
+  await waitFor('the status', () => fetch(`${clientUrl(47)}/v1/status`).catch(() => undefined));
+  const calls = [grpcStatus(clientUrl(47), { hasleader: 'true' }), post(47, 'kv/put', { key: 'YQ==' })];
+  startMember(48, flags);
+  expect(await Promise.all(calls)).toMatchObject(['0', { header: { revision: '2' } }]);
+});
+
 function startMember(n: number, flags: string): Program {
   return start(
     `etcd --name m${n} --data-dir ${root}/m${n} --listen-client-urls ${clientUrl(n)} --listen-peer-urls ${peerUrl(n)} --election-timeout 1000 ${flags}`,

@@ -25,6 +25,34 @@ describe('startEtcd', () => {
     await expect(startEtcd({ settings: { quota: 1 } as object })).rejects.toThrow('quotaBytes');
   });
 
+  test('keeps the port of a stopped node', async () => {
+    const etcd = await started();
+    await etcd.nodes[0]?.stop();
+    await expect(fetch(`${etcd.endpoint}/health`)).rejects.toThrow();
+    await expect(startEtcd({ port: Number(new URL(etcd.endpoint).port) })).rejects.toThrow('EADDRINUSE');
+    await etcd.nodes[0]?.start();
+    expect(await jsonClient(etcd)('kv/put', { key })).toHaveProperty('header.revision', '2');
+  });
+
+  test.each(['raft', 'paxos'] as const)('adds, promotes and removes members with %s', async (engine) => {
+    const etcd = await started({ engine });
+    const call = jsonClient(etcd);
+    await call('kv/put', { key, value: name });
+    await etcd.addNode();
+    const added = await call('cluster/member/add', { peerURLs: ['http://new:2380'], isLearner: true });
+    const { ID } = added.member as { ID: string };
+    const third = jsonClient(await etcd.addNode());
+    expect(await third('kv/range', { key })).toMatchObject({
+      header: { member_id: ID },
+      kvs: [{ value: name }],
+    });
+    expect(await call('cluster/member/promote', { ID })).not.toHaveProperty('message');
+    const { members } = await third('cluster/member/remove', { ID: '1' });
+    expect((members as { name: string }[]).map((member) => member.name).sort()).toEqual(['n2', 'n3']);
+    await etcd.nodes[0]?.stop();
+    expect(await third('kv/put', { key })).toHaveProperty('header.revision', '3');
+  });
+
   test('a follower accepts a request as large as the settings allow', async () => {
     const call = jsonClient(
       await followerOf(await started({ nodes: 3, settings: { requestBytesMax: 5_000_000 } })),

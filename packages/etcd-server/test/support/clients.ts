@@ -3,15 +3,13 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { reservePorts } from '@synod/testing/processes';
 import { onTestFinished } from 'vitest';
 import { type Etcd, type StartEtcdOptions, startEtcd } from '../../src/index.js';
 
 export type Json = Record<string, unknown>;
 
-/** The ports are reserved, because tests restart nodes and expect stopped ones to refuse connections. */
 export async function started(options?: StartEtcdOptions): Promise<Etcd> {
-  const etcd = await startEtcd({ port: await reservePorts(options?.nodes), ...options });
+  const etcd = await startEtcd(options);
   onTestFinished(() => etcd.close());
   return etcd;
 }
