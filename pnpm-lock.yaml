@@ -355,12 +355,6 @@ importers:
       '@synod/node':
         specifier: workspace:^
         version: link:../node
-      '@synod/paxos':
-        specifier: workspace:^
-        version: link:../paxos
-      '@synod/raft':
-        specifier: workspace:^
-        version: link:../raft
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica

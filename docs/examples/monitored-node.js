@@ -16,12 +16,12 @@ const operate = await node.requestHandler({ token: OPS_TOKEN });
 
 const server = createServer((request, response) =>
   // The function is called for all requests that are not for the node.
-  operate(request, response, () =>
+  operate(request, response, () => {
     node.commands.add().then(
       (total) => response.end(String(total)),
       (error) => response.writeHead(503).end(error.message),
-    ),
-  ),
+    );
+  }),
 ).listen(Number(PORT), '127.0.0.1');
 
-process.once('SIGTERM', () => node.close().finally(() => server.close()));
+process.once('SIGTERM', () => void node.close().finally(() => server.close()));

@@ -56,10 +56,11 @@ it('serves only health and metrics without a token', async () => {
 
 it('works behind a router that removes its path and parses the body', async () => {
   const handler = await (await start()).node.requestHandler({ token, path: '/public' });
-  const url = await serve(async (request, response) => {
-    const body = request.method === 'PUT' ? await json(request) : undefined;
-    Object.assign(request, { body, originalUrl: request.url, url: request.url?.slice('/ops'.length) });
-    handler(request, response, () => response.end('application'));
+  const url = await serve((request, response) => {
+    void (request.method === 'PUT' ? json(request) : Promise.resolve()).then((body) => {
+      Object.assign(request, { body, originalUrl: request.url, url: request.url?.slice('/ops'.length) });
+      handler(request, response, () => response.end('application'));
+    });
   });
   expect(await (await fetch(`${url}/ops/v1/orders`)).text()).toBe('application');
   const response = await fetch(`${url}/ops/v1/members/n4`, {

@@ -87,7 +87,7 @@ export async function writeClusterIdentity(directory: string, identity: ClusterI
 }
 
 /** Replaces a file durably and atomically: after a crash it has either the old or the new content. */
-export async function writeJsonFile(file: string, document: object): Promise<void> {
+async function writeJsonFile(file: string, document: object): Promise<void> {
   await fs.writeFile(`${file}.tmp`, `${JSON.stringify(document, null, 2)}\n`, { flush: true });
   await fs.rename(`${file}.tmp`, file);
   await syncDirectory(path.dirname(file));
@@ -111,7 +111,7 @@ function readIdentity(text: string, file: string): ClusterIdentity {
  *
  * @param file - Path of the file.
  */
-export async function readIfExists(file: string): Promise<string | undefined> {
+async function readIfExists(file: string): Promise<string | undefined> {
   try {
     return await fs.readFile(file, 'utf8');
   } catch (error) {
