@@ -100,9 +100,6 @@ importers:
       '@synod/etcd-server':
         specifier: workspace:^
         version: link:../../packages/etcd-server
-      '@synod/integrity':
-        specifier: workspace:^
-        version: link:../../packages/integrity
       '@synod/kv':
         specifier: workspace:^
         version: link:../../packages/kv
@@ -133,6 +130,9 @@ importers:
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
+      synod:
+        specifier: workspace:^
+        version: link:../../packages/synod
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -140,6 +140,9 @@ importers:
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../dashboard
+      '@synod/integrity':
+        specifier: workspace:^
+        version: link:../../packages/integrity
       '@synod/testing':
         specifier: workspace:^
         version: link:../../packages/testing
@@ -412,6 +415,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/integrity':
+        specifier: workspace:^
+        version: link:../integrity
       '@synod/paxos':
         specifier: workspace:^
         version: link:../paxos

@@ -31,6 +31,13 @@ export type {
   RecordOptions,
   RequestHandler,
 } from '@synod/telemetry';
+export {
+  type BackupInfo,
+  type RestoredCluster,
+  type RestoreOptions,
+  restore,
+  verifyBackup,
+} from './backup.js';
 export type { ServeOptions } from './clients/client-server.js';
 export {
   CallTimeoutError,

@@ -162,6 +162,7 @@ export async function open<State, Commands, Views>(
   const platform = await openSystemPlatform({
     id,
     directory,
+    machineKind: 'synod',
     address,
     cluster: options.cluster ?? 'synod',
     listen,

@@ -5,20 +5,22 @@ import * as path from 'node:path';
 import { createMembership } from '@synod/core';
 import { crc32c, sealFrame } from '@synod/integrity';
 import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
+import {
+  BackupDamagedError,
+  type BackupHeader,
+  BackupReader,
+  backupBytes,
+  partialSuffix,
+  readBackupFile,
+  writeBackupFile,
+} from '@synod/node/internal';
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RestClient } from '../client/rest-client.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
-import {
-  loadBackup,
-  partialSuffix,
-  readBackupFile,
-  verifyBackupFile,
-  writeBackupFile,
-} from './backup-file.js';
-import { BackupDamagedError, type BackupHeader, BackupReader, backupBytes } from './backup-format.js';
+import { loadBackup, verifyBackupFile } from './store-backup.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {

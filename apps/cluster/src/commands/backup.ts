@@ -5,15 +5,22 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger, parseNodeId } from '@synod/core/internal';
 import { formatTerm } from '@synod/node';
+import {
+  applicationKind,
+  type BackupSummary,
+  describeKind,
+  type NewCluster,
+  readBackupHeader,
+  writeBackupFile,
+} from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
-import { verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
-import type { BackupSummary } from '../backup/backup-format.js';
+import { verifyBackupFile } from '../backup/store-backup.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
 import { parseEngineKind } from '../node/node-options.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
-import { type NewCluster, restoreCluster } from '../offline/restore-cluster.js';
+import { restoreCluster } from '../offline/restore-cluster.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 
@@ -84,6 +91,8 @@ of a single node, it contains the entries that are known to be committed, and th
 A backup contains all keys with their revisions, the revision of the store, and open sessions. It does not contain the log,
 votes, or the ids, incarnations and addresses of nodes.
 
+For a node of the package synod, --endpoint is the URL of its request handler, and --data needs a node that was closed.
+
 Exit codes: 5 endpoint unreachable, 6 no leader, 10 no disk can be read, 13 a node is running on --data, 18 received data
 was damaged.
 
@@ -133,20 +142,33 @@ async function backupDisks(file: string, data: string): Promise<void> {
 }
 
 async function verifyBackup(file: string): Promise<void> {
-  const verified = await verifyBackupFile(file);
-  printSummary(file, verified);
-  printLine(`  sessions  ${verified.sessions}`);
-  printLine(`  digest    ${verified.hash}`);
+  if (await isOfApplication(file)) {
+    const { cluster, node, createdMs, version, bytes } = await (await import('synod')).verifyBackup(file);
+    printLine(`${paintFor(process.stdout).bold(file)}: ${bytes} bytes`);
+    printLine(`  state     ${describeKind(applicationKind)}, version ${version}`);
+    printLine(`  cluster   ${cluster}, backed up from ${node}, ${new Date(createdMs).toISOString()}`);
+  } else {
+    const verified = await verifyBackupFile(file);
+    printSummary(file, verified);
+    printLine(`  sessions  ${verified.sessions}`);
+    printLine(`  digest    ${verified.hash}`);
+  }
   printLine('valid: all checksums match, and the state can be restored');
+}
+
+async function isOfApplication(file: string): Promise<boolean> {
+  return (await readBackupHeader(file)).machineKind === applicationKind;
 }
 
 function printSummary(file: string, { header, trailer, fileBytes }: BackupSummary): void {
   const paint = paintFor(process.stdout);
   const { cluster, node, engine, index, term, revision, keys, createdMs, membership } = header;
   printLine(`${paint.bold(file)}: ${fileBytes} bytes`);
-  printLine(
-    `  state     revision ${revision}, ${formatAmount(keys, 'key')}, index ${index}, ${formatTerm(engine, term)}`,
-  );
+  const state =
+    header.machineKind === undefined
+      ? `revision ${revision}, ${formatAmount(keys, 'key')}`
+      : describeKind(header.machineKind);
+  printLine(`  state     ${state}, index ${index}, ${formatTerm(engine, term)}`);
   printLine(
     `  cluster   ${cluster} (${engine}), backed up from ${node}, ${new Date(createdMs).toISOString()}`,
   );
@@ -155,6 +177,16 @@ function printSummary(file: string, { header, trailer, fileBytes }: BackupSummar
 }
 
 async function restore(file: string, flags: NewClusterFlags): Promise<void> {
+  if (await isOfApplication(file)) {
+    const options = { file, ...parseNewCluster(flags) };
+    const { cluster, engine } = await (await import('synod')).restore(options);
+    printLine(
+      `${paintFor(process.stdout).green('restored')}: ${cluster} (${engine}), ${options.ids.join(', ')}`,
+    );
+    return printLine(
+      `  start     open each node with directory: '${flags.data}/ID', cluster: '${cluster}', engine: '${engine}'`,
+    );
+  }
   const { identity, machine } = await restoreCluster({ file, ...parseNewCluster(flags) });
   const { cluster, engine, nodes } = identity;
   const { revision, keys } = machine.stats();

@@ -8,10 +8,11 @@ import {
   readEtcdSnapshot,
 } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
+import { checkAbsent, writeNewFile } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import { checkAbsent, loadBackup, writeNewFile } from '../backup/backup-file.js';
+import { loadBackup } from '../backup/store-backup.js';
 import { createCluster } from '../offline/restore-cluster.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
 import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';

@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
+import { writeNewFile } from '@synod/node/internal';
 import { isNoteworthy, recordingExtension } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
-import { writeNewFile } from '../backup/backup-file.js';
 import {
   describeDivergence,
   describeRun,

@@ -14,12 +14,12 @@ import {
   transportAddressOf,
 } from '@synod/etcd-server';
 import type { SavedMembers } from '@synod/node';
+import { seedNode } from '@synod/node/internal';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { describePeer } from '../node/join-cluster.js';
 import { parseEngineKind } from '../node/node-options.js';
-import { seedNode } from '../offline/restore-cluster.js';
 import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 

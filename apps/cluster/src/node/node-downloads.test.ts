@@ -1,11 +1,11 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { BackupReader } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
 import type { DownloadLimits } from '@synod/telemetry/internal';
 import { backupRoute } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
-import { BackupReader } from '../backup/backup-format.js';
 import { RestClient } from '../client/rest-client.js';
 import { HttpServer } from '../http/http-server.js';
 import { type LiveStore, liveBackup } from './node-downloads.js';

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EngineKind } from '@synod/core';
 import type { KvStateMachine } from '@synod/kv';
+import { takeBackup } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
 import type { Download } from '@synod/telemetry';
 import { type NodeRecording, type RecordingFile, RestError } from '@synod/telemetry/internal';
-import { backupBytes } from '../backup/backup-format.js';
 
 /** Identity of the node that makes the backups. */
 export interface LiveBackupSource {
@@ -29,24 +29,15 @@ export interface LiveStore {
  */
 export async function liveBackup(
   source: LiveBackupSource,
-  store: LiveStore,
+  { replica, machine }: LiveStore,
   timeoutMs: number,
 ): Promise<Download> {
-  const { content, state } = await store.replica.read(() => snapshotOf(store), { timeoutMs });
-  return {
-    headers: { 'synod-node': source.node, 'synod-revision': String(state.revision) },
-    body: backupBytes({ ...source, ...state, createdMs: Date.now() }, content),
+  const capture = () => {
+    const { revision, keys } = machine.stats();
+    return { revision, keys, content: machine.snapshot() };
   };
-}
-
-function snapshotOf({ replica, machine }: LiveStore) {
-  const { applied } = replica.status();
-  if (applied === undefined) {
-    const message = 'the state of this node is being replaced by a snapshot from the leader: try again';
-    throw new RestError({ code: 'STARTING', message, retryable: true });
-  }
-  const { revision, keys } = machine.stats();
-  return { state: { ...applied, revision, keys }, content: machine.snapshot() };
+  const { header, body } = await takeBackup(source, replica, capture, timeoutMs);
+  return { headers: { 'synod-node': source.node, 'synod-revision': String(header.revision) }, body };
 }
 
 /**

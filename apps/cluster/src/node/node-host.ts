@@ -4,6 +4,7 @@ import type { NodeId } from '@synod/core';
 import { sizeLimits } from '@synod/etcd-server';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
 import { type ClusterNode, type NodeUrls, openNode } from '@synod/node';
+import { storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';
 import { type EventFeed, type LogThreshold, logLevelRoutes, operatorRoutes } from '@synod/telemetry/internal';
 import type { TransportTls } from '@synod/transport-ws';
@@ -171,6 +172,7 @@ class Node implements RunningNode {
   async #openPlatform(): Promise<SystemPlatform> {
     const { id, cluster, data, peer, peers, additional, peerSecurity, etcd } = this.#options;
     const platform = await openSystemPlatform({
+      machineKind: storeKind,
       id,
       cluster,
       directory: data,

@@ -11,10 +11,16 @@ import {
 } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { withEngine } from '@synod/node';
+import {
+  type BackupSummary,
+  backupBytes,
+  describeKind,
+  readMachineKind,
+  storeKind,
+  writeBackupFile,
+} from '@synod/node/internal';
 import { decodeHardState } from '@synod/raft';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
-import { writeBackupFile } from '../backup/backup-file.js';
-import { type BackupSummary, backupBytes } from '../backup/backup-format.js';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../node/cluster-directory.js';
 import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
@@ -170,25 +176,23 @@ async function backupOf(disks: readonly Disk[], parts: BackupParts): Promise<Off
     const message = `the state of ${disk.id} differs from that of the other nodes: back up the directory of another node`;
     throw new SynodError({ code: 'STATE_DIVERGED', message });
   }
-  const machine = await stateOf(disk, log);
+  const { content, ...state } = await stateOf(disk, log);
   const last = log.entries.at(-1) ?? log.snapshot;
   if (last === undefined)
     throw new InvalidArgumentError(
       `${disk.directory}: nothing is committed yet, so there is nothing to back up`,
     );
-  const { revision, keys } = machine.stats();
   const header = {
     cluster,
     node: disk.id,
     engine: kind,
     index: last.index,
     term: last.term,
-    revision,
-    keys,
+    ...state,
     createdMs: options.nowMs,
     membership: log.membership,
   };
-  const summary = await writeBackupFile(options.file, backupBytes(header, machine.snapshot()));
+  const summary = await writeBackupFile(options.file, backupBytes(header, content));
   const stored = recoveredOf(disk).entries.filter(({ index }) => index > last.index).length;
   return { ...summary, confirmed: log.confirmed, entriesAfter: log.confirmed ? 0 : stored, unreadable };
 }
@@ -235,16 +239,34 @@ function recoveredOf({ contents }: Disk): RecoveredState {
   return contents.groups.get(group) ?? { discarded: logStart, entries: [] };
 }
 
-async function stateOf({ contents }: Disk, { snapshot, entries }: CommittedLog): Promise<KvStateMachine> {
+/** Returns the state after the committed log. Only the commands of the key-value store can be applied here. */
+async function stateOf(disk: Disk, log: CommittedLog) {
+  const commands = log.entries.filter(({ kind }) => kind === 'command');
+  const machineKind = (await readMachineKind(disk.directory)) ?? storeKind;
+  if (machineKind !== storeKind) {
+    if (log.snapshot === undefined || commands.length > 0)
+      throw new InvalidArgumentError(
+        `--data: ${disk.directory} contains ${describeKind(machineKind)}, and its log has commands that only its application can ` +
+          'execute: start the application and use node.backup() or --endpoint, or let it call node.close() and try again',
+      );
+    const content: Uint8Array[] = [];
+    await readSnapshot(disk, (bytes) => content.push(new Uint8Array(bytes)));
+    return { machineKind, revision: 0, keys: 0, content };
+  }
   const machine = new KvStateMachine(widestKvLimits);
-  if (snapshot !== undefined) {
-    const reader = await contents.openSnapshot(group);
+  if (log.snapshot !== undefined) {
     const restore = machine.restore();
-    for (let offset = 0; reader !== undefined && offset < reader.bytesTotal; offset += restoreBytes)
-      restore.write(await reader.read(offset, restoreBytes));
-    await reader?.close();
+    await readSnapshot(disk, (bytes) => restore.write(bytes));
     restore.finish();
   }
-  for (const { kind, index, data } of entries) if (kind === 'command') machine.apply(index, data);
-  return machine;
+  for (const { index, data } of commands) machine.apply(index, data);
+  const { revision, keys } = machine.stats();
+  return { revision, keys, content: machine.snapshot() };
+}
+
+async function readSnapshot({ contents }: Disk, write: (bytes: Uint8Array) => void): Promise<void> {
+  const reader = await contents.openSnapshot(group);
+  for (let offset = 0; reader !== undefined && offset < reader.bytesTotal; offset += restoreBytes)
+    write(await reader.read(offset, restoreBytes));
+  await reader?.close();
 }

@@ -15,6 +15,7 @@ import {
 import { parseAddress } from '../members/addresses.js';
 import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
+import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
 
 /** Options of {@link openSystemPlatform}. */
@@ -25,6 +26,8 @@ export interface SystemPlatformOptions extends PeerCredentials {
   readonly cluster: string;
   /** Directory for the data of this node. It is created if it does not exist. */
   readonly directory: string;
+  /** Kind of the state machine, such as `orders`. A directory with the log of another kind is refused. Default: no check. */
+  readonly machineKind?: string | undefined;
   /** Address to listen on for peers, or a path on the application's HTTP server. */
   readonly listen: ListenOptions | SharedServerOptions;
   /** Address under which the other nodes reach this one, if it differs from `listen`, as behind a proxy. */
@@ -82,6 +85,7 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
   'id',
   'cluster',
   'directory',
+  'machineKind',
   'listen',
   'address',
   'token',
@@ -129,6 +133,13 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
   const exposed = exposedHost(options);
   if (exposed !== undefined && options.insecureAllowAnyPeer !== true) throw new UnprotectedNodeError(exposed);
   const storage = await openWalDirectory(directory, { onEvent: (event) => listener(event) });
+  if (options.machineKind !== undefined)
+    await claimDirectory(directory, options.machineKind, storage.incarnations.admitted).catch(
+      async (error: unknown) => {
+        await storage.close();
+        throw error;
+      },
+    );
   let peers: readonly PeerAddress[] = [];
   const network: PeerNetwork = {
     get address() {

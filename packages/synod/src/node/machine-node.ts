@@ -16,6 +16,7 @@ import type {
   RecordingRange,
   RequestHandler,
 } from '@synod/telemetry';
+import { saveBackup, streamBackup } from '../backup.js';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { NodeChecks } from '../machine/determinism.js';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
@@ -86,7 +87,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       send: (attempt, request, freesSpace) => this.#send(attempt, request, freesSpace),
       explain: () => this.#explain(),
     });
-    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version);
+    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version, (timeoutMs) =>
+      streamBackup(this.#running(), this.#machine, timeoutMs),
+    );
     this.commands = this.#callsOf(parts.machine);
     this.failed = new Promise((_, reject) => {
       this.#reject = reject;
@@ -153,6 +156,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
     return this.#opened().members.transferLeadership(to, options);
+  }
+
+  async backup(file: string): Promise<void> {
+    await saveBackup(this.#running(), this.#machine, file);
   }
 
   async status(): Promise<NodeStatusDocument> {

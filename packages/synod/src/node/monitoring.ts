@@ -42,6 +42,7 @@ export class Monitoring {
     { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
     machine: ReplicatedMachine,
     version: number,
+    backup: ObserverOptions['backup'],
   ) {
     this.#options = {
       id,
@@ -49,6 +50,7 @@ export class Monitoring {
       version: String(version),
       stateHash: () => machine.digest().toString(16),
       describeCommand: describeEntry,
+      backup,
     };
   }
 

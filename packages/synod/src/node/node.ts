@@ -126,6 +126,14 @@ export interface Node<State, Commands> {
    */
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId>;
 
+  /**
+   * Writes a backup for `restore`, with every command that was answered before this call. Works on every node, and
+   * commands continue meanwhile. The file appears when it is complete and durable, and only its owner can read it.
+   *
+   * @param file - Path of the file, which must not exist.
+   */
+  backup(file: string): Promise<void>;
+
   /** Returns the state of this node: role, log positions, problems, links and disk. It contacts no other node. */
   status(): Promise<NodeStatusDocument>;
 

@@ -4,12 +4,12 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
-import { formatAmount } from '@synod/telemetry/internal';
-import { BackupDamagedError, BackupReader, type BackupSummary } from './backup-format.js';
+import { InvalidArgumentError, isSynodError, type StateMachineRestore } from '@synod/core';
+import { describeKind, storeKind } from '../system/machine-kind.js';
+import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
 
-type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+/** Bytes in pieces of any size. */
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Suffix of the file name while a backup is being written. */
 export const partialSuffix = '.partial';
@@ -40,8 +40,8 @@ export async function writeBackupFile(file: string, bytes: Chunks): Promise<Back
 }
 
 /**
- * Creates a file and writes the bytes to it. Only the owner can read the file, because the store's data includes
- * password hashes. If writing fails, the file is removed.
+ * Creates a file and writes the bytes to it. Only the owner can read the file, because the data can include
+ * secrets. If writing fails, the file is removed.
  *
  * @param file - Path of the file.
  * @param bytes - The content.
@@ -70,57 +70,52 @@ export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> 
   yield* (await openExisting(file)).createReadStream({ highWaterMark: readBytes });
 }
 
-/** Contents of a backup that was verified. */
-export interface VerifiedBackup extends BackupSummary {
-  /** Number of open sessions. */
-  readonly sessions: number;
-  /** Digest of the whole state. A node with the same state reports the same digest in its status. */
-  readonly hash: string;
-}
-
 /**
- * Verifies a backup by restoring the store in memory, in the same way as a node that starts from the backup.
+ * Validates every byte of a backup, and passes its state to a state machine.
  *
- * @throws {@link BackupDamagedError} when it is damaged.
- * @throws LimitsDifferError when the backup comes from a store with different limits.
+ * @param kind - Kind of that state machine.
+ * @throws {@link BackupDamagedError} when the backup is damaged.
+ * @throws InvalidArgumentError when it comes from another kind of state machine.
  */
-export async function verifyBackupFile(file: string): Promise<VerifiedBackup> {
-  const { machine, ...summary } = await loadBackup(readBackupFile(file));
-  return { ...summary, sessions: machine.stats().sessions, hash: machine.hash() };
-}
-
-/**
- * Validates every byte of a backup and restores a store from it. Throws like {@link verifyBackupFile}.
- *
- * @param bytes - The backup.
- */
-export async function loadBackup(
+export async function readBackup(
   bytes: Chunks,
-): Promise<BackupSummary & { readonly machine: KvStateMachine }> {
-  const machine = new KvStateMachine(widestKvLimits);
-  const restore = machine.restore();
-  let firstChunkAt = 0;
+  kind: string,
+  restore: StateMachineRestore,
+): Promise<BackupSummary> {
+  let offset = 0;
+  const reader = new BackupReader({
+    header: ({ machineKind = storeKind }) => {
+      if (machineKind === kind) return;
+      throw new InvalidArgumentError(
+        `the backup contains ${describeKind(machineKind)}, but this operation needs ${describeKind(kind)}`,
+      );
+    },
+    chunk: (state) => restore.write(state),
+  });
   try {
-    const reader = new BackupReader({ chunk: (state) => restore.write(state) });
     for await (const chunk of bytes) reader.write(chunk);
     const summary = reader.finish();
-    firstChunkAt = summary.fileBytes;
+    offset = summary.fileBytes;
     restore.finish();
-    const { revision, keys } = machine.stats();
-    const { header } = summary;
-    if (revision !== header.revision || keys !== header.keys)
-      throw new BackupDamagedError(
-        0,
-        `its header has revision ${header.revision} and ${formatAmount(header.keys, 'key')}, but the state has ${revision} and ${keys}`,
-      );
-    return { ...summary, machine };
+    return summary;
   } catch (error) {
     if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
     throw new BackupDamagedError(
-      firstChunkAt,
+      offset,
       `its frames are valid, but the state that they contain is not: ${error.message}`,
     );
   }
+}
+
+/** Returns the header of a backup file, without reading the whole file. */
+export async function readBackupHeader(file: string): Promise<BackupHeader> {
+  const headers: BackupHeader[] = [];
+  const reader = new BackupReader({ header: (header) => headers.push(header) });
+  for await (const chunk of readBackupFile(file)) {
+    reader.write(chunk);
+    if (headers.length > 0) break;
+  }
+  return headers[0] ?? reader.finish().header;
 }
 
 /** Syncs a directory, so that renamed and created files in it are durable. */

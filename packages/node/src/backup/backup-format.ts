@@ -1,11 +1,12 @@
 /**
- * Format of backups: the state of the store at one log index. A backup is one file of sealed (checksummed) frames, so
+ * Format of backups: the state of a machine at one log index. A backup is one file of sealed (checksummed) frames, so
  * it can be written and validated as a stream.
  *
  * ```text
  * header    sealed frame: "synod-backup", u8 version 1, then cluster and node (strings), engine (string), varints for
- *           index, term, revision, keys and the time in milliseconds since 1970, then the membership
- * chunks    one sealed frame each: u8 1, then 1 to 65536 bytes of a snapshot of the store
+ *           index, term, revision, keys and the time in milliseconds since 1970, then the membership, then the kind of
+ *           state machine (string) unless it is the key-value store
+ * chunks    one sealed frame each: u8 1, then 1 to 65536 bytes of a snapshot of the machine
  * trailer   sealed frame: u8 2, then varints for the number of chunks and of the bytes in them, then u32 CRC-32C of
  *           all those bytes
  * ```
@@ -43,9 +44,11 @@ export interface BackupHeader {
   readonly index: LogIndex;
   /** Term or ballot of that entry. */
   readonly term: Term;
-  /** Revision of the store. */
+  /** Kind of the state machine. Absent for the key-value store. */
+  readonly machineKind?: string;
+  /** Revision of the key-value store; 0 for other machines. */
   readonly revision: number;
-  /** Number of keys. */
+  /** Number of keys in the key-value store; 0 for other machines. */
   readonly keys: number;
   /** Time of the backup in milliseconds since 1970, by the clock of the node that made it. */
   readonly createdMs: number;
@@ -54,7 +57,7 @@ export interface BackupHeader {
 }
 
 /** Trailer of a backup, which summarizes its chunks. */
-interface BackupTrailer {
+export interface BackupTrailer {
   /** Number of chunks. */
   readonly chunks: number;
   /** Total number of bytes in all chunks. */
@@ -98,7 +101,7 @@ export class BackupDamagedError extends SynodError {
 /**
  * Yields the bytes of a backup as a stream, so that it is never completely in memory.
  *
- * @param content - A snapshot of the store, in pieces of any size.
+ * @param content - A snapshot of the machine, in pieces of any size.
  * @returns The header, then a frame for each chunk, then the trailer.
  */
 export function* backupBytes(header: BackupHeader, content: Iterable<Uint8Array>): Generator<Uint8Array> {
@@ -131,6 +134,7 @@ function encodeBackupHeader(header: BackupHeader): Uint8Array {
   for (const number of [header.index, header.term, header.revision, header.keys, header.createdMs])
     writer.varint(number);
   writeMembership(writer, header.membership);
+  if (header.machineKind !== undefined) writer.string(header.machineKind);
   return sealFrame(writer.view());
 }
 
@@ -161,8 +165,9 @@ function decodeBackupHeader(payload: Uint8Array): BackupHeader {
     reader.varint(),
   ];
   const membership = readMembership(reader);
+  const machine = reader.remaining > 0 ? { machineKind: reader.string() } : {};
   reader.end();
-  return { cluster, node, engine, index, term, revision, keys, createdMs, membership };
+  return { cluster, node, engine, index, term, revision, keys, createdMs, membership, ...machine };
 }
 
 /**
@@ -214,7 +219,7 @@ export interface BackupListener {
   /** Called with the header. */
   header?(header: BackupHeader): void;
   /**
-   * Called with the next bytes of the store's snapshot.
+   * Called with the next bytes of the snapshot.
    *
    * @param bytes - A view that is valid only during the call.
    */

@@ -1,0 +1,22 @@
+/** Backups, for the other packages of Synod. Not a public interface: it can change in any release. */
+export {
+  type Chunks,
+  checkAbsent,
+  partialSuffix,
+  readBackup,
+  readBackupFile,
+  readBackupHeader,
+  syncDirectory,
+  writeBackupFile,
+  writeNewFile,
+} from './backup/backup-file.js';
+export {
+  BackupDamagedError,
+  type BackupHeader,
+  BackupReader,
+  type BackupSummary,
+  backupBytes,
+} from './backup/backup-format.js';
+export { takeBackup } from './backup/live-backup.js';
+export { createNodeDirectories, type InitialState, type NewCluster, seedNode } from './backup/new-cluster.js';
+export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';

@@ -1,0 +1,49 @@
+/** The file `machine` in a data directory. It names the kind of state machine that can interpret the log. */
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SynodError } from '@synod/core';
+
+/** Kind of the key-value store, which the program `synod` runs. */
+export const storeKind = 'kv';
+/** Kind of all machines of the package `synod`. */
+export const applicationKind = 'synod';
+
+const name = 'machine';
+
+/** Returns the kind that a directory records; `undefined` if it records none. */
+export async function readMachineKind(directory: string): Promise<string | undefined> {
+  try {
+    return (await readFile(join(directory, name), 'utf8')).trim();
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/** Records the kind atomically. */
+export async function writeMachineKind(directory: string, kind: string): Promise<void> {
+  const file = join(directory, name);
+  await writeFile(`${file}.new`, `${kind}\n`, { flush: true });
+  await rename(`${file}.new`, file);
+}
+
+/**
+ * Records the kind in a locked directory, or refuses the directory if it has the log of another kind.
+ *
+ * @param isUsed - Whether the directory belongs to a node that was admitted to a cluster.
+ */
+export async function claimDirectory(directory: string, kind: string, isUsed: boolean): Promise<void> {
+  const recorded = await readMachineKind(directory);
+  if (recorded === kind) return;
+  if (recorded === undefined || !isUsed) return await writeMachineKind(directory, kind);
+  const message =
+    `${directory} contains ${describeKind(recorded)}, but this node runs ${describeKind(kind)}: ` +
+    'use another directory, or open this one with the program that wrote it';
+  throw new SynodError({ code: 'IDENTITY_MISMATCH', message });
+}
+
+/** Names a kind in a message. */
+export function describeKind(kind: string): string {
+  if (kind === storeKind) return 'the key-value store of the program synod';
+  return kind === applicationKind ? 'a machine of the package synod' : `a state machine of the kind ${kind}`;
+}

@@ -1,0 +1,89 @@
+/** Backups of nodes on the real disk. */
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openSystemPlatform } from '@synod/node/system';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { machine, open, restore, verifyBackup } from '../src/index.js';
+
+const notes = machine({
+  initial: { notes: [] as string[] },
+  timers: { remind: (state, text: string) => void state.notes.push(text) },
+  commands: {
+    add: (state, text: string, context) => {
+      state.notes.push(text);
+      return context.index;
+    },
+    later: (_, text: string, context) => context.after(300, 'remind', text),
+  },
+});
+
+let folder = '';
+const at = (...names: string[]) => join(folder, ...names);
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'synod-backup-'));
+});
+
+afterEach(() => rm(folder, { recursive: true, force: true }));
+
+async function openRestored(name: string, engine?: 'paxos') {
+  const restored = await restore({ file: at('backup'), directory: at(name), ids: ['a'], engine });
+  return await open({ machine: notes, id: 'a', directory: at(name, 'a'), ...restored });
+}
+
+it('a restored cluster has the state, timers and keys, and never repeats a fencing token', async () => {
+  await using old = await open({ machine: notes, id: 'n1', directory: at('old') });
+  const kept = await old.commands.add('kept', { key: 'once' });
+  await old.commands.later('reminder');
+  await old.backup(at('backup'));
+  const lost = await old.commands.add('lost');
+
+  await using first = await openRestored('first');
+  expect(await first.commands.add('kept', { key: 'once' })).toBe(kept);
+  const next = await first.commands.add('new');
+  expect(next).toBeGreaterThan(lost);
+  const sorted = () => first.read((state) => [...state.notes].sort());
+  await vi.waitFor(async () => expect(await sorted()).toEqual(['kept', 'new', 'reminder']), 20_000);
+
+  await using second = await openRestored('second', 'paxos');
+  expect(await second.commands.add('newer')).toBeGreaterThan(next);
+});
+
+it('the request handler serves a backup, and a damaged one creates nothing', async () => {
+  await using node = await open({ machine: notes, id: 'n1', directory: at('old') });
+  await node.commands.add('kept');
+  const token = 'a-secret-for-operators';
+  const server = createServer(await node.requestHandler({ token }));
+  onTestFinished(() => void server.close());
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1/backup`;
+  const response = await fetch(url, { headers: { authorization: `Bearer ${token}` } });
+  await writeFile(at('backup'), new Uint8Array(await response.arrayBuffer()));
+  expect(await verifyBackup(at('backup'))).toMatchObject({ node: 'n1', version: 1 });
+
+  await writeFile(at('backup'), (await readFile(at('backup'))).subarray(0, -1));
+  await expect(openRestored('new')).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  expect((await readdir(folder)).sort()).toEqual(['backup', 'old']);
+});
+
+it('the directory and the backup of another kind of state machine are refused', async () => {
+  const node = await open({ machine: notes, id: 'n1', directory: at('old') });
+  await node.commands.add('kept');
+  await node.close();
+  const options = { id: 'n1', cluster: 'synod', directory: at('old'), listen: { port: 0 } };
+  await expect(openSystemPlatform({ ...options, machineKind: 'kv' })).rejects.toThrow(
+    'contains a machine of the package synod',
+  );
+
+  await writeFile(at('old', 'machine'), 'kv\n');
+  await expect(open({ machine: notes, id: 'n1', directory: at('old') })).rejects.toThrow(
+    'contains the key-value store',
+  );
+
+  const golden = new URL('../../../apps/cluster/test/golden/backup-v1.hex', import.meta.url);
+  await writeFile(at('backup'), (await readFile(golden, 'utf8')).replaceAll('\n', ''), 'hex');
+  await expect(openRestored('new')).rejects.toThrow('the backup contains the key-value store');
+});
