@@ -80,6 +80,8 @@ export async function restore(options: RestoreOptions): Promise<RestoredCluster>
     const { tree, root, header } = await load(file);
     const nowMs = Math.max(Date.now(), header.createdMs, root.nowMs);
     tree.set(root, 'index', Math.max(root.index, nowMs * indexesPerMs));
+    // No task of the old cluster is current any more.
+    tree.delete(root, 'leaderToken');
     return { header, machine: { snapshot: () => tree.snapshot(root) } };
   });
   return { cluster: identity.cluster, engine: identity.engine };

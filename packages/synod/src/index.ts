@@ -66,7 +66,15 @@ export {
   type TimerHandlers,
 } from './machine/machine.js';
 export type { MonitoringOptions } from './node/monitoring.js';
-export type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './node/node.js';
+export type {
+  EventOptions,
+  Leadership,
+  LeaderTask,
+  Members,
+  Node,
+  ReadOptions,
+  WatchOptions,
+} from './node/node.js';
 export { type OpenOptions, open, type Timing } from './open.js';
 export { StateAccessError } from './state/draft-owner.js';
 export { PlainDataError } from './state/plain-data.js';

@@ -6,7 +6,7 @@ import { ByteReader, ByteWriter, DecodeError, type NodeId } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 import type { Stamp } from './machine-state.js';
 
-const types = { tick: 0, open: 1, calls: 2, direct: 3, upgrade: 4 } as const;
+const types = { tick: 0, open: 1, calls: 2, direct: 3, upgrade: 4, lead: 5 } as const;
 
 /** A command with its input. */
 export interface Command {
@@ -37,6 +37,8 @@ export interface NumberedCommand extends Command {
 export type LogRequest =
   /** Only advances the time, so that due timers fire. */
   | { readonly type: 'tick' }
+  /** Gives the leader that proposes it a fencing token. */
+  | { readonly type: 'lead' }
   /** Opens a session for a node, and ends the node's previous session. */
   | {
       readonly type: 'open';
@@ -121,6 +123,7 @@ export function describeEntry(entry: Uint8Array): string {
   try {
     const { request } = decodeEntry(entry);
     if (request.type === 'tick') return 'advance the time';
+    if (request.type === 'lead') return 'issue a token to the leader';
     if (request.type === 'open') return `open a session for ${request.node}`;
     if (request.type === 'upgrade') return `upgrade to version ${request.version}`;
     return request.type === 'direct'
@@ -134,6 +137,7 @@ export function describeEntry(entry: Uint8Array): string {
 function decodeRequest(entry: Uint8Array, reader: ByteReader): LogRequest {
   const type = reader.u8();
   if (type === types.tick) return { type: 'tick' };
+  if (type === types.lead) return { type: 'lead' };
   if (type === types.open)
     return { type: 'open', node: reader.string(), token: reader.string(), version: reader.varint() };
   if (type === types.upgrade) return { type: 'upgrade', version: reader.varint(), index: reader.varint() };

@@ -66,6 +66,8 @@ interface Root extends Record<string, unknown> {
   version: number;
   /** Number of handlers that have run. */
   index: number;
+  /** The token that a leader got last. */
+  leaderToken?: number;
   nowMs: number;
   uptimeMs: number;
   timers: Map<string, TimerRecord>;
@@ -254,6 +256,13 @@ export class MachineState {
     this.#active = active;
   }
 
+  /** Returns a new token for the tasks of a leader. It comes from the same sequence as the numbers of handler calls. */
+  issueLeaderToken(): number {
+    const token = this.#nextIndex();
+    this.tree.set(this.#root, 'leaderToken', token);
+    return token;
+  }
+
   /** Writes everything to a snapshot, in pieces. */
   snapshot(): Iterable<Uint8Array> {
     return this.tree.snapshot(this.#root);
@@ -282,7 +291,7 @@ export class MachineState {
   }
 
   #callOf(name: string, handler: Handler, index: number): HandlerRun['call'] {
-    const context = new CommandRun(name, this.#root.nowMs, index, this.#active.timers, this.#log);
+    const context = new CommandRun(name, this.#root, index, this.#active.timers, this.#log);
     return (state, input, timers) => handler(state, input, context.begin(timers));
   }
 
@@ -296,7 +305,7 @@ export class MachineState {
   }
 
   #fire(id: string): void {
-    const { timers, nowMs, state } = this.#root;
+    const { timers, state } = this.#root;
     const timer = timers.get(id);
     this.tree.delete(timers, id);
     this.#queue.delete(id);
@@ -307,7 +316,7 @@ export class MachineState {
       return this.#timerFailed(
         new CommandFailedError(`the timer ${name}`, `version ${this.version} has no handler for it`),
       );
-    const context = new TimerRun(timer, nowMs, this.#nextIndex(), this.#active.timers, this.#log);
+    const context = new TimerRun(timer, this.#root, this.#nextIndex(), this.#active.timers, this.#log);
     const call = (view: unknown, given: unknown, changes: TimerChange[]) =>
       handler(view, given, context.begin(changes));
     try {
@@ -346,16 +355,18 @@ export class MachineState {
 class CommandRun {
   readonly now: number;
   readonly index: number;
+  readonly leaderToken: number;
   readonly #name: string;
   readonly #timers: ReadonlyMap<string, Handler>;
   readonly #log: Logger;
   #changes: TimerChange[] = [];
   #random: (() => number) | undefined;
 
-  constructor(name: string, now: number, index: number, timers: ReadonlyMap<string, Handler>, log: Logger) {
+  constructor(name: string, root: Root, index: number, timers: ReadonlyMap<string, Handler>, log: Logger) {
     this.#name = name;
     this.#log = log;
-    this.now = now;
+    this.now = root.nowMs;
+    this.leaderToken = root.leaderToken ?? 0;
     this.index = index;
     this.#timers = timers;
   }
@@ -410,12 +421,12 @@ class TimerRun extends CommandRun {
 
   constructor(
     timer: TimerRecord,
-    now: number,
+    root: Root,
     index: number,
     timers: ReadonlyMap<string, Handler>,
     log: Logger,
   ) {
-    super(timer.name, now, index, timers, log);
+    super(timer.name, root, index, timers, log);
     this.failures = timer.failures;
     this.again = (ms) => this.after(ms, timer.name, timer.input);
   }

@@ -31,9 +31,14 @@ export interface HandlerContext {
   readonly now: number;
   /**
    * Number of this handler call. It is greater than the numbers of all earlier calls, so it
-   * can be used as an id or a fencing token.
+   * can be used as an id or a fencing token. After a restore from a backup, it jumps to a number of 16 digits.
    */
   readonly index: number;
+  /**
+   * Token of the newest leader that has started a task with `whileLeading`; 0 if there is none. A command with another
+   * token comes from a task that has been superseded.
+   */
+  readonly leaderToken: number;
   /**
    * Returns a pseudorandom number from 0 (included) to 1 (excluded). The numbers are predictable. Generate secrets such
    * as session tokens outside the handler, and pass them as input.

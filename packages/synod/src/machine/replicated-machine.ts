@@ -49,7 +49,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
     this.#kept = new KeptResults(this.state.tree, this.state.runtime);
   }
 
-  /** Applies an entry. If the entry is a command without a session, returns its outcome. */
+  /** Applies an entry. If the entry is a command without a session or asks for a token, returns its outcome. */
   apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
     let outcome: Outcome | undefined;
     this.index = index;
@@ -63,6 +63,7 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       this.#clients.expire(uptimeMs, this.state.uptimeMs);
       this.#kept.expire(uptimeMs, this.state.uptimeMs);
       if (request.type === 'direct') outcome = this.#execute(request.command);
+      else if (request.type === 'lead') outcome = { type: 'done', result: this.state.issueLeaderToken() };
       else this.#handle(index, request);
     } catch (error) {
       // Skip an entry that cannot be decoded. This is deterministic, because decoding fails on every node.

@@ -47,6 +47,7 @@ export class LeaderTasks {
   #isMigrating = false;
   /** Why the last migration was not possible. */
   #problem: string | undefined;
+  #token: Promise<number> | undefined;
   #isStopped = false;
 
   constructor(parts: LeaderParts, replica: Replica<unknown>, machine: ReplicatedMachine) {
@@ -68,6 +69,18 @@ export class LeaderTasks {
   changed(): void {
     if (this.#time.catchUp() || this.#machine.state.nextTimerMs !== this.#timer?.atMs) this.#planTick();
     this.#planUpgrade(upgradeCheckMs);
+  }
+
+  /** Returns the fencing token of this leadership, once it is committed. After a failure, the next call tries again. */
+  token(): Promise<number> {
+    this.#token ??= this.#submit({ type: 'lead' }).then(
+      ({ result }) => (result as { readonly result: number }).result,
+      (error: unknown) => {
+        this.#token = undefined;
+        throw error;
+      },
+    );
+    return this.#token;
   }
 
   /** Ends all tasks. */
@@ -132,7 +145,7 @@ export class LeaderTasks {
     return Math.min(this.#machine.versionOf(members.map(({ id }) => id)), this.#machine.state.newestVersion);
   }
 
-  async #submit(request: LogRequest): Promise<unknown> {
+  async #submit(request: LogRequest): Promise<{ readonly result: unknown }> {
     return await this.#replica.propose(this.prepare(encodeRequest(request)));
   }
 }

@@ -1,5 +1,6 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import { isSynodError, type LogIndex, type NodeId, SynodError } from '@synod/core';
+import { parseFunction } from '@synod/core/internal';
 import {
   type ClusterNode,
   type MemberOptions,
@@ -24,9 +25,10 @@ import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
 import { type CallSettings, parseCallOptions } from '../options.js';
+import { runTask } from './application-task.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { Monitoring, type MonitoringOptions } from './monitoring.js';
-import type { EventOptions, Members, Node, ReadOptions, WatchOptions } from './node.js';
+import type { EventOptions, LeaderTask, Members, Node, ReadOptions, WatchOptions } from './node.js';
 import { warn } from './node-warnings.js';
 import { OpenCalls } from './open-calls.js';
 import { Reads } from './reads.js';
@@ -59,6 +61,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   /** Present while this node leads. */
   #tasks: LeaderTasks | undefined;
   #failure: SynodError | undefined;
+  /** The functions that stop the application's tasks. */
+  readonly #taskStops = new Set<() => void>();
+  #isClosing = false;
   #isClosed = false;
 
   constructor(parts: NodeParts<State, Commands>) {
@@ -147,6 +152,21 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#reads.events(select, options);
   }
 
+  whileLeading(task: LeaderTask): () => void {
+    parseFunction(task, 'task');
+    if (this.#isClosing) throw new ClosedError(`node ${this.id}`);
+    const node = this.#running();
+    // The node's own task was registered first, so it has already set `#tasks`.
+    const stop = node.whileLeading((signal) => {
+      if (this.#tasks !== undefined) void runTask(task, this.#tasks, signal, node.platform.clock);
+    });
+    this.#taskStops.add(stop);
+    return () => {
+      this.#taskStops.delete(stop);
+      stop();
+    };
+  }
+
   /** Offers commands and views to clients. */
   async serve(options: ServeOptions<never, never>): Promise<void> {
     const node = { machine: this.#parts.machine, calls: this.#calls, reads: this.#reads };
@@ -185,6 +205,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   async close(): Promise<void> {
     const node = this.#opened();
+    // Before the leadership is transferred, so that the tasks are told before their successors start.
+    this.#stopTasks();
     const snapshot = () => this.#parts.replay?.snapshot(node.replica);
     await node.close({ drain: () => this.#calls.idle(drainMs).then(snapshot) });
     await this.stop();
@@ -277,6 +299,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
   }
 
+  #stopTasks(): void {
+    this.#isClosing = true;
+    for (const stop of this.#taskStops) stop();
+    this.#taskStops.clear();
+  }
+
   #followEvents({ event }: NodeEvent): void {
     // Until its state is compared after a restart, a diverged node lets calls wait. The node keeps voting.
     if (event.type === 'stateDiverged' && event.differing.includes(this.id)) this.#fail(diverged(this.id));
@@ -318,6 +346,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #end(error: SynodError): void {
     this.#isClosed = true;
+    this.#stopTasks();
     this.#parts.replay?.close(error.code === 'STATE_DIVERGED');
     this.#calls.end(error);
     this.#tasks?.stop();

@@ -38,6 +38,20 @@ export interface EventOptions extends WatchOptions {
   readonly from: number;
 }
 
+/** What a task gets for one run. */
+export interface Leadership {
+  /** Aborted when the node no longer leads, begins to close or fails, and when the task is stopped or has thrown. */
+  readonly signal: AbortSignal;
+  /**
+   * Fencing token. It is greater than the tokens of all earlier leaders, also after restarts and restores. Handlers compare
+   * it with `context.leaderToken`, and other systems with the highest token that they have seen.
+   */
+  readonly token: number;
+}
+
+/** A task for {@link Node.whileLeading}. */
+export type LeaderTask = (leadership: Leadership) => unknown;
+
 /** One node of a cluster, with a copy of the state. */
 export interface Node<State, Commands> {
   /** Id of this node. */
@@ -116,6 +130,25 @@ export interface Node<State, Commands> {
     select: (state: State) => EventLog<Event>,
     options: EventOptions,
   ): AsyncGenerator<LoggedEvent<Event>, undefined>;
+
+  /**
+   * Starts a task each time this node becomes leader. Register the same task on all nodes. If it throws, the node emits a
+   * warning and starts it again after 100 ms; the delay doubles up to ten seconds. If it returns, it is not repeated until
+   * the next leadership.
+   *
+   * A leader that is cut off or paused may learn only after its successor has started that it no longer leads. So pass the
+   * token with everything that must not happen twice.
+   *
+   * @returns A function that aborts the task and prevents further runs.
+   *
+   * @example
+   * ```ts
+   * node.whileLeading(async ({ signal, token }) => {
+   *   for await (const _ of setInterval(1000, undefined, { signal })) await node.commands.sweep({ token });
+   * });
+   * ```
+   */
+  whileLeading(task: LeaderTask): () => void;
 
   /**
    * Transfers the leadership, for example before maintenance of the leader. Works on every node.
