@@ -44,6 +44,8 @@ export default defineConfig({
         items: [
           page('Build a lock service', '/guide/lock-service'),
           page('Rules for handlers', '/guide/handler-rules'),
+          page('Run a task on one node', '/guide/leader-task'),
+          page('Back up and restore', '/guide/back-up-a-machine'),
           page('An event stream with consumer offsets', '/guide/event-stream'),
           page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),

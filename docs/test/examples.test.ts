@@ -32,6 +32,18 @@ it('in the guide to handlers, a use of the time zone is refused, and its correct
   expect(output).toMatch(/\n2000-01-01T00:00:00.000Z count: hour 0 has 1 calls\n$/);
 });
 
+it('a task moves with the leadership, and its old token is refused', async () => {
+  expect(await runExample('leader-task.js')).toBe(
+    'the new token is greater: true\na late command of the old task is accepted: false\n',
+  );
+});
+
+it('a restored node has the state of the backup, and its tokens still grow', async () => {
+  expect(await runExample('backup-and-restore.js')).toBe(
+    "taken by n1\n[ 'before the backup' ]\ntokens still grow: true\n",
+  );
+});
+
 it('a correct bank violates no rule in twenty runs', async () => {
   const output = await runExample('test-bank.js');
   expect(output).toContain('20 runs: every rule held');
