@@ -1,7 +1,7 @@
 /** Offers commands and views of a node to web pages and other clients, over WebSocket. */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { InvalidArgumentError } from '@synod/core';
+import { InvalidArgumentError, SynodError } from '@synod/core';
 import {
   describeValue,
   parseArray,
@@ -10,6 +10,7 @@ import {
   parseInteger,
   parseKnown,
 } from '@synod/core/internal';
+import { isLoopback } from '@synod/node/system';
 import { mountAt } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
@@ -50,6 +51,11 @@ export interface ServeOptions<Commands, Views> {
    * @param request - The HTTP request that opens the connection.
    */
   readonly authorize?: (request: IncomingMessage) => boolean | Promise<boolean>;
+  /**
+   * Allows a port or server that other machines can reach to run without `authorize`. Anyone who can connect to it can then
+   * use the listed commands and views. Default `false`.
+   */
+  readonly insecureAllowAnyClient?: boolean;
 }
 
 /** Maximum size of a message in bytes. Commands have the same limit. */
@@ -116,11 +122,21 @@ export class ClientServer {
   /**
    * Starts listening.
    *
-   * @throws InvalidArgumentError when an option is wrong or the port cannot be used.
+   * @throws InvalidArgumentError when an option is wrong or the port cannot be used, and a SynodError with the code
+   * `UNPROTECTED` when other machines could connect without authorization.
    */
   static async open(node: ServedNode, options: ServeOptions<never, never>): Promise<ClientServer> {
     const place = options?.server === undefined ? ['port', 'host'] : ['server', 'path'];
-    parseKnown(options, 'serve', [...place, 'commands', 'views', 'origins', 'connectionsMax', 'authorize']);
+    parseKnown(options, 'serve', [
+      ...place,
+      'commands',
+      'views',
+      'origins',
+      'connectionsMax',
+      'authorize',
+      'insecureAllowAnyClient',
+    ]);
+    checkProtection(options);
     const served = new ClientServer(node, options);
     if (options.server === undefined) await served.#listen(options);
     else served.#mount(options.server, options.path);
@@ -160,7 +176,6 @@ export class ClientServer {
   }
 
   #mount(server: Server, path: string | undefined): void {
-    parseFunctions(server, 'serve.server', ['emit', 'address']);
     if (typeof path !== 'string' || !/^(\/[\w~-][\w.~-]*)+$/.test(path))
       throw new InvalidArgumentError(
         `serve.path is ${describeValue(path)}: it must be the path of a URL without a slash at its end, such as /state`,
@@ -230,4 +245,20 @@ function pick<Value>(from: unknown, names: readonly string[], option: string): R
       );
     }),
   );
+}
+
+/** Refuses to serve other machines unless the application has decided who may connect. */
+function checkProtection(options: ServeOptions<never, never>): void {
+  const { server, authorize, insecureAllowAnyClient } = options;
+  let { host = '127.0.0.1' } = options;
+  if (server !== undefined) {
+    // A server that does not listen yet may listen on any address later.
+    const bound = parseFunctions(server, 'serve.server', ['emit', 'address']).address();
+    host = typeof bound === 'object' && bound !== null ? bound.address : 'the address of serve.server';
+  }
+  if (authorize !== undefined || insecureAllowAnyClient === true || isLoopback(host)) return;
+  const message =
+    `other machines can reach ${host}, so anyone could use the commands and views in serve: set serve.authorize. ` +
+    'If they are meant for everyone, set serve.insecureAllowAnyClient';
+  throw new SynodError({ code: 'UNPROTECTED', message });
 }
