@@ -2,6 +2,7 @@
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
+import { readMachineKind, storeKind } from '@synod/node/internal';
 import {
   inspectWal,
   planWalRepair,
@@ -153,6 +154,7 @@ async function dump(directory: string, flags: DumpFlags): Promise<void> {
   const filter = {
     group: flags.group === undefined ? undefined : parseInteger(Number(flags.group), '--group', 0),
     from: flags.from === undefined ? undefined : parseInteger(Number(flags.from), '--from', 0),
+    isForeign: ((await readMachineKind(directory)) ?? storeKind) !== storeKind,
   };
   await useWalDirectory(directory, (fileSystem) =>
     inspectWal(fileSystem, async (section) => {

@@ -22,6 +22,8 @@ export interface DumpFilter {
   readonly group: number | undefined;
   /** Index of the first entry to show. Default: all entries. */
   readonly from: number | undefined;
+  /** Whether the log belongs to another state machine than the key-value store, so that its commands cannot be described. */
+  readonly isForeign?: boolean;
 }
 
 /** Descriptions of the verdicts. */
@@ -127,12 +129,16 @@ export function dumpDocuments(section: InspectedSection, filter: DumpFilter): re
           term,
           kind,
           bytes: data.length,
-          summary: describeEntry(kind, data, describeCommand),
+          summary: describeEntry(kind, data, filter.isForeign ? describeForeign : describeCommand),
           dataBase64: base64Of(data),
         })),
       },
     ];
   });
+}
+
+function describeForeign(): string {
+  return 'data that only its application can interpret';
 }
 
 function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFilter): readonly string[] {
@@ -149,7 +155,7 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
   if (hardState !== undefined) lines.push(`    hard state ${formatHardState(hardState)}`);
   for (const { index, term, kind, data } of shownEntries(record.change.entries, filter))
     lines.push(
-      `    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${describeEntry(kind, data, describeCommand)}`,
+      `    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${describeEntry(kind, data, filter.isForeign ? describeForeign : describeCommand)}`,
     );
   return lines;
 }

@@ -15,7 +15,8 @@ export async function readMachineKind(directory: string): Promise<string | undef
   try {
     return (await readFile(join(directory, name), 'utf8')).trim();
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    if (error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR'))
+      return undefined;
     throw error;
   }
 }
