@@ -53,7 +53,10 @@ subscribe('net.client.socket', ({ socket }) =>
   socket.once('connect', () => report({ type: 'connected', port: socket.localPort })),
 );
 
-const node = await open({ machine: version === '1' ? first : second, ...JSON.parse(options) });
+/** Why this node has campaigned. */
+const campaigns = [];
+const onEvent = ({ event }) => event.type === 'campaignStarted' && campaigns.push(event.reason);
+const node = await open({ machine: version === '1' ? first : second, onEvent, ...JSON.parse(options) });
 let isCalling = true;
 
 async function callAlways(kind, client) {
@@ -62,6 +65,8 @@ async function callAlways(kind, client) {
     // A new counter every two seconds keeps the partitions of the history short.
     const counter = `c${Math.floor(now() / 2000)}`;
     await report({ type: 'call', call, kind, counter, at: now() });
+    // The node may have begun to close while the report was written.
+    if (!isCalling) return;
     const answer =
       kind === 'increment'
         ? node.commands.increment({ call, counter })
@@ -79,6 +84,9 @@ const clients = Promise.all(['increment', 'increment', 'increment', 'read'].map(
 
 const requests = {
   leader: () => node.leader,
+  campaigns: () => campaigns.splice(0),
+  block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms)),
+  answeredAt: () => node.commands.newCommand().then(now),
   replace: (lost) => node.members.replace(lost, node.id),
   newCommand: () => node.commands.newCommand().catch(({ code }) => code),
   stopCalls() {
