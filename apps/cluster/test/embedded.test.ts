@@ -51,6 +51,12 @@ it('operates an embedded cluster through one endpoint', async () => {
   const file = join(data, 'incident.synodrec');
   expect(await synod(gateway, 'recording', file)).toMatch(/from n\d, n\d, n\d/);
   expect((await runSynod(['replay', '--quiet', file])).stdout).toContain('hashes match');
+  const [backup, restored] = [join(data, 'monday.backup'), join(data, 'restored')];
+  expect(await synod(endpoint, 'backup', backup)).toContain('a machine of the package synod');
+  expect((await runSynod(['restore', backup, '--data', restored])).stdout).toMatch(
+    /^restored: .* n1, n2, n3/,
+  );
+  expect(await synod(endpoint, 'export', join(data, 'etcd.db'))).toContain('needs the key-value store');
 
   nodes[2]?.signal('SIGKILL');
   await expect.poll(async () => (await get(`${endpoint}/v1/explain`)).text()).toContain('NODE_DOWN');

@@ -9,14 +9,19 @@ export {
   syncDirectory,
   writeBackupFile,
   writeNewFile,
-} from './backup/backup-file.js';
+} from './system/backup/backup-file.js';
 export {
   BackupDamagedError,
   type BackupHeader,
   BackupReader,
   type BackupSummary,
   backupBytes,
-} from './backup/backup-format.js';
-export { takeBackup } from './backup/live-backup.js';
-export { createNodeDirectories, type InitialState, type NewCluster, seedNode } from './backup/new-cluster.js';
+} from './system/backup/backup-format.js';
+export { takeBackup } from './system/backup/live-backup.js';
+export {
+  createNodeDirectories,
+  type InitialState,
+  type NewCluster,
+  seedNode,
+} from './system/backup/new-cluster.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';

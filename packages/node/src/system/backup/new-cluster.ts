@@ -17,7 +17,7 @@ import {
   type Term,
 } from '@synod/core';
 import { createDirectory, openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { writeMachineKind } from '../system/machine-kind.js';
+import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, syncDirectory } from './backup-file.js';
 
 /** Options of a new cluster. */

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError, type StateMachineRestore } from '@synod/core';
-import { describeKind, storeKind } from '../system/machine-kind.js';
+import { describeKind, storeKind } from '../machine-kind.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
 
 /** Bytes in pieces of any size. */
