@@ -20,7 +20,7 @@ export interface StateMachineRestore {
  * A deterministic state machine. Every node applies the same commands in the same order and must reach the same state.
  * Do not use clocks, random numbers or collections without a defined order.
  *
- * @remarks All methods are synchronous. Their results are checked: see {@link CheckedStateMachine}.
+ * @remarks All methods are synchronous. Their results are checked: see `CheckedStateMachine`.
  *
  * @example A counter.
  * ```ts

@@ -82,7 +82,7 @@ import { ReopenableStorage } from './reopenable-storage.js';
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
  *
  * @param options - Id, storage, transport and other options.
- * @throws {@link DataLostError} or {@link IncarnationLostError} when an earlier run has found that the storage lacks
+ * @throws DataLostError or IncarnationLostError when an earlier run has found that the storage lacks
  * acknowledged data.
  * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with the
  * transport's error. In all cases the caller must close storage and transport.
