@@ -63,8 +63,18 @@ describe.each([
     expect(() => create({ id: 'a', members, recovered })).toThrow('JSON does not preserve bytes');
   });
 
+  it('refuses a stored state with a misspelled field, which would lose the votes', () => {
+    const recovered = { discarded: { index: 0, term: 0 }, entries: [], hardstate: data };
+    expect(() => create({ id: 'a', members, recovered })).toThrow('did you mean hardState');
+  });
+
   it.each([
     [undefined],
+    [{ type: 'propse', commands: [] }],
+    [{ type: 'transferLeadership', target: 'c' }],
+    [{ type: 'read', context: 1, mode: 'indx' }],
+    [{ type: 'retime', timing: { electionTick: 20 } }],
+    [{ type: 'changeMembership', proposal: 1, change: { ifMembershipIdx: 1 } }],
     [{ type: 'receive', message: '{}' }],
     [{ type: 'propose' }],
     [

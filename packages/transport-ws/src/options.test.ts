@@ -70,6 +70,11 @@ describe('options', () => {
     });
   }
 
+  it('do not take an unset token for the wish to run without one', () => {
+    const options = { ...good, token: undefined } as unknown as WebSocketTransportOptions;
+    expect(() => createWebSocketTransport(options)).toThrow('token is undefined');
+  });
+
   it('may list the node itself as a peer', () => {
     const transport = createWebSocketTransport({ ...good, peers: [{ id: 'a', address: 'ws://[::1]:7001' }] });
     expect(transport.stats().peers).toEqual([]);

@@ -141,8 +141,8 @@ function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, la
 
 /**
  * Returns whether a server is left for a retry and the budget allows it. The budget protects working servers from
- * getting the same request repeatedly, so two kinds of retry are free: that of a request that was never sent, and that
- * from an ejected server to one without failures. Otherwise the end of one busy server could exhaust the budget.
+ * getting the same request repeatedly, so some retries are free: that of a request that was never sent, and that
+ * from an ejected server to one without failures or, after a broken connection, to the last resort. Otherwise the end of one busy server could exhaust the budget.
  */
 function admitRetry(
   { balancer, health, nowMs }: Balancing,
@@ -157,6 +157,8 @@ function admitRetry(
   if (servers.some(({ endpoint, share }) => share === 0 && endpoint.id === tried.at(-1))) {
     const suspects = new Set(health.suspects?.());
     if (untried.some(({ endpoint, share }) => share > 0 && !suspects.has(endpoint.id))) return true;
+    // The others may have recovered since they were ejected. Only one such retry is free, in case all are overloaded.
+    if (last.type === 'error' && tried.length === 1 && untried.every(({ share }) => share === 0)) return true;
   }
   return budget.tryRetry(nowMs());
 }

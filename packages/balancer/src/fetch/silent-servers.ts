@@ -1,7 +1,7 @@
 /**
  * Detects a server that hangs from the requests that were given up. A plain abort, or the cancellation of the slower of
  * two hedged attempts, does not show by itself that the server failed. It does if that keeps happening to one server
- * while the others answer.
+ * while the others answer, or for longer if they get no requests.
  */
 
 /** Requests to one server that were given up since its last complete response. */
@@ -13,6 +13,8 @@ interface Silence {
 
 /** Number of abandoned requests in a row that are put down to chance. */
 const abandonedMost = 2;
+/** The same, if no other server has answered meanwhile. That may be only because no other server was picked. */
+const abandonedAloneMost = 5;
 
 /** Decides whether an abandoned request counts as a failure of its server. */
 export class SilentServers {
@@ -34,7 +36,7 @@ export class SilentServers {
     const silence = this.#byId.get(id) ?? { abandoned: 0, answersBefore: this.#answers };
     this.#byId.set(id, silence);
     silence.abandoned++;
-    return silence.abandoned > abandonedMost && this.#answers > silence.answersBefore;
+    return silence.abandoned > (this.#answers > silence.answersBefore ? abandonedMost : abandonedAloneMost);
   }
 
   /** Forgets the servers that have left the set. */

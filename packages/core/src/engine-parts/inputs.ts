@@ -2,11 +2,37 @@
  * Checks of an engine's inputs, for callers that do not use TypeScript. They run before the state changes. Without
  * them, a follower that receives its messages as JSON would commit plain objects in place of the leader's bytes.
  */
-import { isBytes, parseArray, parseBytes, parseObject } from '../checks/arguments.js';
+import {
+  isBytes,
+  parseArray,
+  parseBytes,
+  parseChoice,
+  parseKnown,
+  parseObject,
+} from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
-import type { EngineInput, EngineMessage } from '../engine/engine.js';
+import type { EngineInput, EngineMessage, ReadMode } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import { parseInteger, parseNodeId } from '../ids.js';
+
+const readModes: readonly ReadMode[] = ['index', 'lease', 'quorum'];
+const inputTypes: readonly EngineInput<EngineMessage>['type'][] = [
+  'tick',
+  'receive',
+  'propose',
+  'read',
+  'saved',
+  'applied',
+  'snapshotSaved',
+  'snapshotSent',
+  'changeMembership',
+  'transferLeadership',
+  'campaign',
+  'forgetLeader',
+  'requestSnapshot',
+  'peerUnreachable',
+  'retime',
+];
 
 /**
  * Checks that an input has the fields of its type. The engine checks the content of a message itself.
@@ -23,9 +49,13 @@ export function checkInput(input: EngineInput<EngineMessage>): void {
   else if (input.type === 'applied') parseInteger(input.through, 'through', 0);
   else if (input.type === 'tick') parseInteger(input.missed ?? 0, 'missed', 0);
   else if (input.type === 'snapshotSaved') parseObject(input.meta, 'meta');
-  else if (input.type === 'changeMembership') parseObject(input.change, 'change');
-  else if (input.type === 'retime') parseObject(input.timing, 'timing');
+  else if (input.type === 'changeMembership')
+    parseKnown(input.change, 'change', ['target', 'admitLagging', 'ifMembershipIndex']);
+  else if (input.type === 'retime') parseKnown(input.timing, 'timing', ['electionTicks', 'heartbeatTicks']);
   else if (input.type === 'snapshotSent') parseNodeId(input.peer, 'peer');
+  else if (input.type === 'read') parseChoice(input.mode, 'mode', readModes);
+  else if (input.type === 'transferLeadership') parseKnown(input, 'input', ['type', 'to']);
+  else parseChoice(input.type, 'the type of the input', inputTypes);
 }
 
 /**

@@ -71,7 +71,9 @@ export function resolveFounders({ members, membership }: Founders): Membership {
 }
 
 function checkRecovered(recovered: RecoveredState): RecoveredState {
-  const { discarded, entries, hardState } = parseObject(recovered, 'recovered');
+  // A misspelled `hardState` would start the engine without its votes.
+  const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity'];
+  const { discarded, entries, hardState } = parseKnown(recovered, 'recovered', names);
   parseObject(discarded, 'recovered.discarded');
   if (hardState !== undefined) checkStored(hardState, 'recovered.hardState');
   for (const entry of parseArray(entries, 'recovered.entries'))

@@ -128,7 +128,13 @@ export class IncomingCalls {
     try {
       answer = answerOf(id, call.method, await handler(call));
     } catch (error) {
-      answer = { type: 'failure', id, failure: failureOf(error) };
+      const failure = failureOf(error);
+      // The error of a call that the handler made says nothing about what else the handler has done.
+      answer = {
+        type: 'failure',
+        id,
+        failure: error instanceof ExchangeError ? { ...failure, effect: 'unknown' } : failure,
+      };
     }
     call.release();
     if (!call.aborted) await this.#answerInTurn(answer);
