@@ -1,8 +1,8 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isSynodError } from '@synod/core';
 import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
+import type { Platform } from '@synod/node';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import type { ClusterMembers } from '../members/cluster-members.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
@@ -19,7 +19,7 @@ export class Backend {
   readonly settings: EtcdSettings;
   readonly access: AccessControl;
   readonly feed: ChangeFeed;
-  readonly pacer = new ReadPacer();
+  readonly pacer: ReadPacer;
   /** The current term or ballot. */
   term: number;
   /** Whether the disk of this node is full. */
@@ -33,6 +33,7 @@ export class Backend {
     this.settings = settings;
     this.access = new AccessControl(kv, settings);
     this.feed = new ChangeFeed(kv.machine);
+    this.pacer = new ReadPacer(kv.node.platform);
     this.term = kv.replica.status().engine.term;
     this.#memberId = members.idOf(kv.replica.id);
   }
@@ -135,8 +136,13 @@ const bytesPerMs = 512 * 1024;
  * read barrier. Running them together would hold all their results in memory and delay heartbeats.
  */
 class ReadPacer {
+  readonly #platform: Platform;
   #spentMs = 0;
   #pause: Promise<void> | undefined;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
 
   /**
    * Runs a query once the time budget allows, unless the call has ended by then. `bytesOf` returns the size of a
@@ -151,15 +157,16 @@ class ReadPacer {
       await this.#pause;
       call.signal.throwIfAborted();
     }
-    const startMs = performance.now();
+    const { clock, defer } = this.#platform;
+    const startMs = clock.now();
     try {
       const result = query();
       this.#spentMs += (bytesOf?.(result) ?? 0) / bytesPerMs;
       return result;
     } finally {
-      this.#spentMs += performance.now() - startMs;
+      this.#spentMs += clock.now() - startMs;
       if (this.#spentMs > turnMsMax)
-        this.#pause = nextTurn().then(() => {
+        this.#pause = new Promise<void>((resolve) => defer(resolve)).then(() => {
           this.#spentMs = 0;
           this.#pause = undefined;
         });
