@@ -207,6 +207,9 @@ importers:
       '@synod/core':
         specifier: workspace:*
         version: link:../../packages/core
+      '@synod/etcd-server':
+        specifier: workspace:*
+        version: link:../../packages/etcd-server
       '@synod/integrity':
         specifier: workspace:*
         version: link:../../packages/integrity
@@ -216,6 +219,9 @@ importers:
       '@synod/linearizability':
         specifier: workspace:*
         version: link:../../packages/linearizability
+      '@synod/node':
+        specifier: workspace:*
+        version: link:../../packages/node
       '@synod/paxos':
         specifier: workspace:*
         version: link:../../packages/paxos

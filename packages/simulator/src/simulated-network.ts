@@ -207,6 +207,8 @@ export class SimulatedNetwork {
   readonly world: World;
   readonly random: Random;
   pace: NetworkPace;
+  /** Whether two nodes know each other well enough to connect. After a change, call {@link SimulatedNetwork.review}. */
+  mayConnect: (left: NodeId, right: NodeId) => boolean = () => true;
   readonly #ends = new Map<NodeId, End>();
   /** Number of active cuts of each direction. The keys are `from>to`. */
   readonly #cuts = new Map<string, number>();
@@ -254,6 +256,17 @@ export class SimulatedNetwork {
     this.#ends.get(left)?.connections.get(right)?.break('connection reset');
   }
 
+  /** Opens and closes the connections of a node whose list of peers has changed. */
+  review(id: NodeId): void {
+    const end = this.#ends.get(id);
+    if (end === undefined) return;
+    for (const other of this.#ends.values()) {
+      if (other === end) continue;
+      if (this.mayConnect(id, other.local)) this.reconnect(end, other);
+      else end.connections.get(other.local)?.break('the peer was removed');
+    }
+  }
+
   /** Breaks all connections of a transport that was closed or whose process has ended. */
   leave(end: End, reason: string): void {
     if (this.#ends.get(end.local) === end) this.#ends.delete(end.local);
@@ -278,7 +291,7 @@ export class SimulatedNetwork {
   reconnect(left: End, right: End, delayMs = 30): void {
     this.world.after(exponential(this.random, delayMs * 1000), () => {
       const areThere = [left, right].every((end) => this.#ends.get(end.local) === end);
-      if (!areThere || left.connections.has(right.local)) return;
+      if (!areThere || left.connections.has(right.local) || !this.mayConnect(left.local, right.local)) return;
       if (this.isCut(left.local, right.local) || this.isCut(right.local, left.local))
         this.reconnect(left, right);
       else new Connection(this, left, right);

@@ -50,6 +50,14 @@ export type RuntimeRule =
   | 'user check'
   /** Every call of the public interface settles. */
   | 'calls settle'
+  /** Whole nodes: a lease does not expire before its time, and expires if it is not renewed. */
+  | 'leases'
+  /** Whole nodes: a change of members completes, and the members are then the requested ones. */
+  | 'members'
+  /** Whole nodes: in a healthy cluster, a broken connection causes no change of the leader. */
+  | 'stable leader'
+  /** Whole nodes: when one node of a healthy cluster ends, another leads at once, and no call at the others fails. */
+  | 'smooth failover'
   /** Every `close()` resolves. */
   | 'closes end';
 

@@ -1,5 +1,5 @@
 /**
- * Runs a batch of seeds of either simulation on all cores, until the first failure, and prints a report. Each seed runs
+ * Runs a batch of seeds of any simulation on all cores, until the first failure, and prints a report. Each seed runs
  * in one worker from start to end, so the number of cores does not affect the results.
  */
 import { once } from 'node:events';
@@ -13,6 +13,8 @@ import { bugBank } from './bugs/bug-bank.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
 import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
 import { engineSimulation } from './engine-simulation.js';
+import { nodeBugs } from './node/node-bugs.js';
+import { nodeSimulation } from './node/node-simulation.js';
 import { runtimeBugs } from './runtime/runtime-bugs.js';
 import { runtimeSimulation } from './runtime/runtime-simulation.js';
 import type { Parts, RunOptions, RunResult, Simulation } from './simulation.js';
@@ -54,7 +56,9 @@ export async function runBatch(options: BatchOptions): Promise<number> {
     await fs.writeFile(file, JSON.stringify(script));
     console.log(failureLines(explanation, verbose).join('\n'));
     console.log('repeat the reduced script, or the complete seed:');
-    console.log(`  ${commandFor(options, {})}${options.runtime ? ' --log run.log' : ''} --script ${file}`);
+    console.log(
+      `  ${commandFor(options, {})}${options.runtime || options.node ? ' --log run.log' : ''} --script ${file}`,
+    );
     const { ticks, duration, nodes, faults, misconfigured } = options;
     console.log(
       `  ${commandFor(options, { seeds: failedSeed, ticks, duration, nodes, faults, misconfigured })}`,
@@ -70,11 +74,13 @@ export async function runBatch(options: BatchOptions): Promise<number> {
 
 /** Returns the simulation that the options select. */
 export function simulationFor(options: RunOptions): Simulation {
+  if (options.node) return nodeSimulation(options);
   return options.runtime ? runtimeSimulation(options) : engineSimulation(options);
 }
 
 /** Returns the planted bugs of the simulation that the options select. */
-export function bugsFor({ runtime, engine }: RunOptions): readonly PlantedBug[] {
+export function bugsFor({ runtime, node, engine }: RunOptions): readonly PlantedBug[] {
+  if (node) return nodeBugs;
   if (runtime) return runtimeBugs;
   return engine === 'paxos' ? paxosBugs : bugBank;
 }
@@ -118,9 +124,10 @@ async function runOnWorkers(
 }
 
 /** Returns the command for the same system under test, with further flags. */
-function commandFor({ runtime, engine, transport, bug }: BatchOptions, further: object): string {
+function commandFor({ runtime, node, engine, transport, bug }: BatchOptions, further: object): string {
   const flags = Object.entries({
     runtime,
+    node,
     engine: engine === 'raft' ? undefined : engine,
     transport,
     bug,

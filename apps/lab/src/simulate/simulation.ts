@@ -1,5 +1,7 @@
-/** What the seed runner and the search for planted bugs need from a simulation, of the engine alone or of the runtime. */
+/** What the seed runner and the search for planted bugs need from a simulation: of the engine, the runtime or nodes. */
+import type { EtcdServer } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
+import type { openNode } from '@synod/node';
 import type { createMultiPaxosEngine } from '@synod/paxos';
 import type { createRaftEngine } from '@synod/raft';
 import type { openReplicaHost } from '@synod/replica';
@@ -17,6 +19,7 @@ export type EngineName = (typeof engineNames)[number];
 /** Options of runs, named like the flags of `npm run sim`, whose help describes them. */
 export interface RunOptions {
   readonly runtime?: boolean;
+  readonly node?: boolean;
   readonly engine: EngineName;
   readonly nodes?: number;
   readonly faults?: readonly string[];
@@ -34,6 +37,8 @@ export interface Parts {
   readonly createPaxos?: typeof createMultiPaxosEngine;
   readonly createRegisters?: () => RegisterMachine;
   readonly openHost?: typeof openReplicaHost;
+  readonly openNode?: typeof openNode;
+  readonly EtcdServer?: typeof EtcdServer;
   readonly openWal?: typeof openWal;
   readonly createStore?: () => KvStateMachine;
   readonly createTransport?: typeof createSocketTransport;

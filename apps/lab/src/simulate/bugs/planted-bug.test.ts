@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { nodeBugs } from '../node/node-bugs.js';
 import { runtimeBugs } from '../runtime/runtime-bugs.js';
 import { bugBank } from './bug-bank.js';
 import { paxosBugs } from './paxos-bugs.js';
@@ -14,6 +15,7 @@ it.each([
   ['Raft', bugBank],
   ['Multi-Paxos', paxosBugs],
   ['the runtime', runtimeBugs],
+  ['whole nodes', nodeBugs],
 ])('all planted bugs of %s apply to the current source, and have unique names', async (_, bugs) => {
   expect(new Set(bugs.map(({ name }) => name)).size).toBe(bugs.length);
   // Bugs in different files of a package share a build, because a build for each would take several times as long.

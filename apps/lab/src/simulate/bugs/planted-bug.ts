@@ -104,6 +104,8 @@ export async function loadChanged<Module>(
     platform: 'node',
     target: 'node20',
     conditions: ['@synod/source'],
+    // A native module cannot be bundled.
+    external: ['@node-rs/bcrypt'],
     logLevel: 'silent',
     plugins: [changing(changes, applied)],
   });

@@ -14,6 +14,7 @@ import {
   misconfigurationKinds,
   parseRuntimeScript,
   type RuntimeEngine,
+  type RuntimeFaultKind,
   type RuntimeReport,
   type RuntimeRunOptions,
   type RuntimeScript,
@@ -32,13 +33,31 @@ export const allRuntimeFaults = [...runtimeFaultKinds, ...misconfigurationKinds]
 
 /** Returns the simulation of the real runtime. */
 export function runtimeSimulation(options: RunOptions): Simulation {
-  const { engine, nodes, duration, misconfigured, transport, log } = options;
+  const { engine, misconfigured, transport } = options;
   const names = [...(options.faults ?? runtimeFaultKinds), ...(misconfigured ? misconfigurationKinds : [])];
   const faults = names.flatMap((name) => allRuntimeFaults.filter((kind) => kind === name));
+  // Without a transport, hosts use the simulated network directly, which is faster.
+  const own = transport ? { createTransport: createSocketTransport } : {};
+  return scriptedSimulation(options, faults, (script, logging, parts) =>
+    runRuntimeOn(script, engine, logging, { ...own, ...parts }),
+  );
+}
+
+/**
+ * Returns a simulation that draws, explains and reduces the scripts of `@synod/simulator`.
+ *
+ * @param faults - Kinds of faults to draw.
+ * @param run - Runs one script.
+ */
+export function scriptedSimulation(
+  { nodes, duration, log }: RunOptions,
+  faults: readonly RuntimeFaultKind[],
+  run: (script: RuntimeScript, logging: RuntimeRunOptions, parts: Parts) => Promise<RuntimeReport>,
+): Simulation {
   const durationMs = duration === undefined ? undefined : duration * 1000;
   const runOf = (report: RuntimeReport, parts: Parts): Run => {
     const { script, finding, virtualMs, ...counts } = report;
-    const rerun = (smaller: RuntimeScript) => runRuntimeOn(smaller, engine, {}, parts);
+    const rerun = (smaller: RuntimeScript) => run(smaller, {}, parts);
     return {
       result: { ...counts, seed: script.seed, rule: finding?.rule, virtualUs: virtualMs * 1000 },
       script,
@@ -50,12 +69,10 @@ export function runtimeSimulation(options: RunOptions): Simulation {
   };
   const runnable = (script: RuntimeScript): RunnableScript => ({
     faults: script.faults.length,
-    run: async (changed) => {
-      // Without a transport, hosts use the simulated network directly, which is faster.
-      const parts = { ...(transport && { createTransport: createSocketTransport }), ...changed };
+    run: async (parts = {}) => {
       const lines: string[] = [];
       const logging = log === undefined ? {} : { log: (line: string) => lines.push(line) };
-      const report = await runRuntimeOn(script, engine, logging, parts);
+      const report = await run(script, logging, parts);
       if (log !== undefined) await writeFile(log, `${lines.join('\n')}\n`);
       return runOf(report, parts);
     },
