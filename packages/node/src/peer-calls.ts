@@ -43,7 +43,7 @@ const checkMs = 50;
 /** Number of starts of other nodes whose highest call number is remembered. */
 const startsMax = 1024;
 /** Errors that are final for the node that answers, but not for the caller, which can ask another node. */
-const stoppedCodes: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'];
+export const stoppedCodes: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'];
 
 /** The calls of one node. */
 export class PeerCalls {

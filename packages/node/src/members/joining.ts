@@ -6,6 +6,7 @@ import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from 
 import { describeThrown, parseArray, parseNodeId } from '@synod/core/internal';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
+import { stoppedCodes } from '../peer-calls.js';
 import type { NodeUrls } from './addresses.js';
 import type { JoinRequest, MemberList } from './member-request.js';
 
@@ -46,9 +47,7 @@ export async function joinCluster(
     try {
       return await network.askToJoin(join, request);
     } catch (error) {
-      // Joining is idempotent, so it is also repeated after an unknown outcome, and when another node joined meanwhile.
-      if (isSynodError(error) && !error.retryable && error.effect === 'none' && error.code !== 'CONFLICT')
-        throw error;
+      if (isFinal(error)) throw error;
       if (clock.now() + againMs > endMs)
         throw new SynodError({
           code: 'JOIN_FAILED',
@@ -58,6 +57,15 @@ export async function joinCluster(
     }
     await new Promise<void>((resolve) => void clock.after(againMs, resolve));
   }
+}
+
+/**
+ * Returns whether the cluster has refused the node. Joining is idempotent, so it is also repeated after an unknown
+ * outcome, when another node joined meanwhile, and when the member was stopping, as it does for a restart.
+ */
+function isFinal(error: unknown): boolean {
+  if (!isSynodError(error) || error.retryable || error.effect !== 'none') return false;
+  return error.code !== 'CONFLICT' && !stoppedCodes.includes(error.code);
 }
 
 /**

@@ -1,0 +1,20 @@
+import type { Clock } from '@synod/core';
+import { ClosedError } from '@synod/replica';
+import { expect, it, vi } from 'vitest';
+import type { Platform } from '../platform.js';
+import { joinCluster } from './joining.js';
+
+it('asks again when the member was closing', async () => {
+  const members = { founders: ['n1'] };
+  const askToJoin = vi.fn().mockRejectedValueOnce(new ClosedError('node n1')).mockResolvedValue(members);
+  const clock: Clock = {
+    now: () => 0,
+    after: (_, callback) => {
+      queueMicrotask(callback);
+      return () => undefined;
+    },
+  };
+  const parts = { clock, network: { askToJoin }, storage: { incarnations: { own: 'a' } }, transport: {} };
+  const platform = parts as unknown as Platform;
+  expect(await joinCluster({ id: 'n2', join: 'ws://n1:7000', platform }, 'raft', {})).toBe(members);
+});
