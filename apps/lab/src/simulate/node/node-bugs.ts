@@ -18,21 +18,34 @@ export const nodeBugs: readonly PlantedBug[] = [
     from: 'if (number <= (this.#highest.get(start) ?? 0)) return;',
     to: '',
   }),
-  inNode('lost-answer-called-definite', 'reports a forwarded command without an answer as having no effect', {
-    file: 'node/peer-calls.ts',
-    from: "message, effect: 'unknown', retryable: true",
-    to: "message, effect: 'none', retryable: true",
-  }),
-  inNode('call-numbers-reused', 'numbers the calls after a restart like those before it', {
-    file: 'node/peer-calls.ts',
-    from: 'platform.random.uint32() * 2 ** 16 + (platform.random.uint32() >>> 16)',
-    to: 'Number(platform.transport.local.slice(1))',
-  }),
-  inNode('unknown-outcome-retried', 'repeats a request that may have taken effect', {
-    file: 'node/retries.ts',
-    from: "error.effect !== 'none' || ",
-    to: '',
-  }),
+  {
+    ...inNode(
+      'lost-answer-called-definite',
+      'reports a forwarded command without an answer as having no effect',
+      {
+        file: 'node/peer-calls.ts',
+        from: "message, effect: 'unknown', retryable: true",
+        to: "message, effect: 'none', retryable: true",
+      },
+    ),
+    options: { faults: ['slowDisk', 'reset', 'cut'], duration: 10 },
+  },
+  {
+    ...inNode('call-numbers-reused', 'numbers the calls after a restart like those before it', {
+      file: 'node/peer-calls.ts',
+      from: 'platform.random.uint32() * 2 ** 16 + (platform.random.uint32() >>> 16)',
+      to: 'Number(platform.transport.local.slice(1))',
+    }),
+    options: { faults: ['kill', 'restart'], duration: 10 },
+  },
+  {
+    ...inNode('unknown-outcome-retried', 'repeats a request that may have taken effect', {
+      file: 'node/retries.ts',
+      from: "error.effect !== 'none' || ",
+      to: '',
+    }),
+    options: { faults: ['slowDisk', 'reset', 'cut'], duration: 10 },
+  },
   inNode('barrier-skipped', 'skips the read barrier once the node has caught up', {
     file: 'node/cluster-node.ts',
     from: 'const { signal } = options;',
@@ -48,50 +61,80 @@ export const nodeBugs: readonly PlantedBug[] = [
     from: 'if (peer !== this.#replica.leader) return;',
     to: 'return;',
   }),
-  inNode('new-members-ignored', 'does not connect to members that were added', {
-    file: 'node/cluster-node.ts',
-    from: 'this.#parts.addresses.setMembership(event.membership, event.index);',
-    to: 'void 0;',
-  }),
-  inNode('members-not-saved', 'does not save the addresses of the members', {
-    file: 'node/members/address-book.ts',
-    from: 'network.saveMembers(saved)',
-    to: 'undefined',
-  }),
-  inNode('move-not-announced', 'does not tell the cluster its new address', {
-    file: 'node/members/address-book.ts',
-    from: 'return peer !== own.peer || client !== own.client;',
-    to: 'return false;',
-  }),
-  inNode('replaced-member-stays', 'adds the new node of a replacement, but keeps the old one', {
-    file: 'node/members/member-service.ts',
-    from: '{ id, role, address, replaces }',
-    to: '{ id, role, address }',
-  }),
+  {
+    ...inNode('new-members-ignored', 'does not connect to members that were added', {
+      file: 'node/cluster-node.ts',
+      from: 'this.#parts.addresses.setMembership(event.membership, event.index);',
+      to: 'void 0;',
+    }),
+    options: { faults: ['members'], duration: 5 },
+  },
+  {
+    ...inNode('members-not-saved', 'saves the members without their addresses', {
+      file: 'node/members/address-book.ts',
+      from: '({ id, ...memberFields(this.of(id)) })',
+      to: '({ id })',
+    }),
+    options: { faults: ['kill', 'restart'], duration: 5 },
+  },
+  {
+    ...inNode('move-not-announced', 'does not tell the cluster its new address', {
+      file: 'node/members/address-book.ts',
+      from: 'return peer !== own.peer || client !== own.client;',
+      to: 'return false;',
+    }),
+    options: { faults: ['members'], duration: 10 },
+  },
+  {
+    ...inNode('replaced-member-stays', 'adds the new node of a replacement, but keeps the old one', {
+      file: 'node/members/member-service.ts',
+      from: '{ id, role, address, replaces }',
+      to: '{ id, role, address }',
+    }),
+    options: { faults: ['members'], duration: 5 },
+  },
+  {
+    ...inNode(
+      'new-leader-not-searched',
+      'does not look for a leader that joined or moved while the node was away (once in Synod)',
+      {
+        file: 'node/members/member-search.ts',
+        from: 'addresses.receive(members);',
+        to: 'void 0;',
+      },
+    ),
+    options: { faults: ['members', 'kill', 'powerLoss'], duration: 4 },
+  },
   inEtcd('outdated-write-applied', 'applies a command of an earlier leader that was already proposed again', {
     file: 'etcd-server/replication/replicated-kv.ts',
     from: 'ifMetadataVersion: metadataVersion,',
     to: '',
   }),
-  inEtcd('outdated-write-waits', 'does not propose a command again that was lost with its leader', {
-    file: 'etcd-server/replication/replicated-kv.ts',
-    from: 'queueMicrotask(() => this.#rejectOutdated())',
-    to: 'undefined',
-  }),
+  {
+    ...inEtcd('outdated-write-waits', 'does not propose a command again that was lost with its leader', {
+      file: 'etcd-server/replication/replicated-kv.ts',
+      from: 'queueMicrotask(() => this.#rejectOutdated())',
+      to: 'undefined',
+    }),
+    options: { faults: ['kill'], duration: 5 },
+  },
   inEtcd('foreign-result-taken', "takes the result of another node's command for its own", {
     file: 'etcd-server/replication/replicated-kv.ts',
     from: 'if (origin !== this.#origin) return;',
     to: '',
   }),
-  inEtcd(
-    'unknown-submit-repeated',
-    'proposes a command again although the first attempt may still be applied',
-    {
-      file: 'etcd-server/replication/replicated-kv.ts',
-      from: "if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);",
-      to: 'this.#take(request)?.reject(outdated());',
-    },
-  ),
+  {
+    ...inEtcd(
+      'unknown-submit-repeated',
+      'proposes a command again although the first attempt may still be applied',
+      {
+        file: 'etcd-server/replication/replicated-kv.ts',
+        from: "if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);",
+        to: 'this.#take(request)?.reject(outdated());',
+      },
+    ),
+    options: { faults: ['slowDisk', 'reset', 'cut'], duration: 10 },
+  },
   inEtcd('renewal-not-recorded', 'confirms a renewal without moving the deadline', {
     file: 'etcd-server/replication/lease-expiry.ts',
     from: '      this.#start(id, 0);\n      return',
@@ -102,14 +145,20 @@ export const nodeBugs: readonly PlantedBug[] = [
     from: 'for (const id of machine.leaseIds()) this.#start(id, this.#graceMs);',
     to: '',
   }),
-  inEtcd('renewal-without-barrier', 'confirms a renewal on a leader that may have been replaced', {
-    file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'return this.#kv.replica.read(() => {',
-    to: 'return Promise.resolve().then(() => {',
-  }),
-  inEtcd('expired-lease-renewed', 'renews a lease whose revocation is already in flight', {
-    file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'if (remainingMs <= 0) return 0;',
-    to: '',
-  }),
+  {
+    ...inEtcd('renewal-without-barrier', 'confirms a renewal on a leader that may have been replaced', {
+      file: 'etcd-server/replication/lease-expiry.ts',
+      from: 'return this.#kv.replica.read(() => {',
+      to: 'return Promise.resolve().then(() => {',
+    }),
+    options: { faults: ['isolate', 'pause', 'cut'], duration: 15 },
+  },
+  {
+    ...inEtcd('expired-lease-renewed', 'renews a lease whose revocation is already in flight', {
+      file: 'etcd-server/replication/lease-expiry.ts',
+      from: 'if (remainingMs <= 0) return 0;',
+      to: '',
+    }),
+    options: { faults: ['slowDisk'], duration: 15 },
+  },
 ];

@@ -1,5 +1,5 @@
 /** Faults of whole nodes, and an operator who changes the members through the nodes' own API. */
-import { isSynodError, Random } from '@synod/core';
+import { isSynodError, type NodeId, Random } from '@synod/core';
 import type { ClusterMember, MemberService } from '@synod/node';
 import type { RuntimeFault, RuntimeFaultKind } from '@synod/simulator';
 import { pick } from '@synod/testing/simulation';
@@ -49,12 +49,7 @@ export class NodeFaults {
     const other = pick(random, members);
     if (kind === 'members') return await this.#changeMembers(node, random);
     if (kind === 'reset') return network.break(node.id, other.id);
-    if (kind === 'transfer') {
-      const transfer = node.call(({ node: { members } }) =>
-        members.transferLeadership(undefined, { timeoutMs: 2000 }),
-      );
-      return void (await transfer.catch(expectSynodError));
-    }
+    if (kind === 'transfer') return await transfer(node, undefined);
     const cuts = kind === 'cut' ? [[node.id, other.id] as const] : [];
     if (kind === 'isolate') for (const { id } of nodes) cuts.push([node.id, id], [id, node.id]);
     const stopped = kind === 'powerLosses' ? [...nodes] : [];
@@ -97,6 +92,9 @@ export class NodeFaults {
         node.state = 'retired';
       }
     }
+    // Nodes that have missed the change must find a leader whose address they do not know.
+    const newest = change === 'move' ? node : cluster.members.at(-1);
+    if (newest !== undefined && random.chance(0.5)) await transfer(newest, newest.id);
     cluster.world.reach(`members: ${change}`);
     this.#isChanging = false;
   }
@@ -151,6 +149,13 @@ export class NodeFaults {
       return;
     }
   }
+}
+
+/** Asks a node to have the leadership transferred. The request may fail. */
+async function transfer(asked: SimulatedNode, to: NodeId | undefined): Promise<void> {
+  await asked
+    .call(({ node }) => node.members.transferLeadership(to, { timeoutMs: 2000 }))
+    .catch(expectSynodError);
 }
 
 /** Returns the code of a SynodError, and throws any other error. */

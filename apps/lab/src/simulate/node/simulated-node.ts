@@ -178,6 +178,9 @@ export class SimulatedNode {
     const { world, engine, parts, founders, members } = this.#cluster;
     const { process } = machine;
     const others = members.filter((member) => member !== this);
+    // The operator names a member that works, if there is one.
+    const working = others.filter(({ running }) => running !== undefined);
+    const asked = working.length > 0 ? working : others;
     const store = new KvStateMachine(widestKvLimits);
     // A short history keeps the snapshots small.
     store.load({
@@ -194,7 +197,7 @@ export class SimulatedNode {
       engine,
       platform: await this.#openPlatform(random),
       addresses: { [id]: { peer: this.address } },
-      join: this.joins && others.length > 0 ? pick(random, others).address : undefined,
+      join: this.joins && asked.length > 0 ? pick(random, asked).address : undefined,
       founders: isFounder ? founders.map((founder) => founder.id) : undefined,
       // Later starts must do with what the node has saved.
       initialMembers: isFounder && this.#saved === undefined ? { index: 0, members: founders } : undefined,
