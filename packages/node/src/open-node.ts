@@ -89,8 +89,10 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     opened = { close: () => node.stop() };
     network?.onJoin((request) => answerJoin(node, request, options.joinNeedsAdd === true));
     // This node must run first, because the change of its address may need its vote.
-    if (options.join !== undefined && addresses.hasMoved)
-      addresses.receive(await joinCluster(options, settings.engine, addresses.own));
+    if (options.join !== undefined && addresses.hasMoved) {
+      const moved = options.joinNeedsAdd === true ? undefined : node;
+      addresses.receive(await joinCluster(options, settings.engine, addresses.own, moved));
+    }
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
     host.admitted.then(
       () => addresses.startSaving(founders),

@@ -20,12 +20,15 @@ const addMs = 3000;
 /**
  * Sends the request until the member named in `join` answers it.
  *
+ * @param moved - This node, if it runs at a new address. Once it knows a leader, it makes the change itself: it may be
+ * the leader, which the member in `join` cannot reach before the change.
  * @throws SynodError when there is no answer in time, or the cluster refuses the node.
  */
 export async function joinCluster(
   { id, join = '', platform }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'platform'>,
   engine: EngineKind,
   urls: NodeUrls,
+  moved?: ClusterNode<unknown>,
 ): Promise<MemberList> {
   const { network, storage, transport, clock } = platform;
   if (network === undefined)
@@ -45,6 +48,7 @@ export async function joinCluster(
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
     try {
+      if (moved?.leader !== undefined) return await answerJoin(moved, request, false);
       return await network.askToJoin(join, request);
     } catch (error) {
       if (isFinal(error)) throw error;

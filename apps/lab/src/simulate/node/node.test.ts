@@ -1,4 +1,4 @@
-/** Runs whole nodes with etcd's services in virtual time: a few short runs, and a seed that once failed. */
+/** Runs whole nodes with etcd's services in virtual time: a few short runs, and seeds that once failed. */
 import { expect, it } from 'vitest';
 import { searchBug } from '../bugs/bug-search.js';
 import { bugNamed } from '../bugs/planted-bug.js';
@@ -19,13 +19,20 @@ it.each(['raft', 'paxos'] as const)(
 );
 
 // A seed can lose its effect when the random choices change.
-it('a node finds a leader that has joined or moved while the node was away', async () => {
-  const faults = ['members', 'kill', 'powerLoss'];
-  const { result, explanation } = await nodeSimulation({ engine: 'raft', faults, duration: 4 })
-    .draw(71)
-    .run();
-  expect(result.rule, explanation).toBeUndefined();
-}, 60_000);
+it.each([
+  [71, 'a node finds a leader that has joined or moved while the node was away'],
+  [50, 'a node that has moved is elected before the cluster has its new address'],
+])(
+  'seed %i, which once failed: %s',
+  async (seed) => {
+    const faults = ['members', 'kill', 'powerLoss'];
+    const { result, explanation } = await nodeSimulation({ engine: 'raft', faults, duration: 4 })
+      .draw(seed)
+      .run();
+    expect(result.rule, explanation).toBeUndefined();
+  },
+  60_000,
+);
 
 it('a bug that is planted into lease expiry is found', async () => {
   const bug = bugNamed('renewal-not-recorded', nodeBugs);
