@@ -36,7 +36,9 @@ export class SilentServers {
     const silence = this.#byId.get(id) ?? { abandoned: 0, answersBefore: this.#answers };
     this.#byId.set(id, silence);
     silence.abandoned++;
-    return silence.abandoned > (this.#answers > silence.answersBefore ? abandonedMost : abandonedAloneMost);
+    if (this.#answers > silence.answersBefore) return silence.abandoned > abandonedMost;
+    // If other servers are silent too, they may all be equally slow.
+    return this.#byId.size === 1 && silence.abandoned > abandonedAloneMost;
   }
 
   /** Forgets the servers that have left the set. */
