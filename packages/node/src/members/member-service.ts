@@ -192,7 +192,10 @@ export class MemberService {
         // An earlier attempt has removed the member.
         if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
           next = { type: 'list' };
-        else if (!error.retryable && error.effect === 'none' && error.code !== 'CONFLICT') throw error;
+        else if (!error.retryable && error.effect === 'none' && error.code !== 'CONFLICT') {
+          const { code, message } = error;
+          throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
+        }
         reason = error.message;
         // A change has several steps, so even a refusal may follow a step that took effect.
         mayHaveEffect ||= error.effect === 'unknown' || error.code !== 'TIMED_OUT';
