@@ -129,12 +129,12 @@ describe('bugs planted into the runtime', () => {
   // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
   it.each([
     ['read-without-barrier', 'history', 2],
-    ['retry-applied-twice', 'history', 3],
+    ['retry-applied-twice', 'history', 4],
     ['close-called-definite', 'history', 6],
     ['segment-not-named', 'nodes start', 4],
-    ['tail-cut-too-far', 'nodes start', 9],
+    ['tail-cut-too-far', 'nodes start', 52],
     ['tail-cut-at-damage', 'damage detected', 5],
-    ['held-write-overtaken', 'saves in order', 21],
+    ['held-write-overtaken', 'saves in order', 30],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {
