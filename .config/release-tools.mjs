@@ -36,12 +36,17 @@ export async function runWith(runtime, file, { consumer, expected }) {
 export async function runWithJest(folder, examples) {
   for (const { consumer, commonJs, expected } of examples) {
     const test = `test('the example', async () => {
-      let printed = '';
-      const console = { log: (...values) => { printed += require('node:util').format(...values) + '\\n'; } };
+      const [fs, childProcess] = [require('node:fs'), require('node:child_process')];
       process.chdir(__dirname);
-      process.argv.length = 2;
-      await (async () => { ${commonJs} })();
-      expect(printed).toBe(${JSON.stringify(expected)});
+      // An example may start itself a second time. Both processes then print to one file.
+      process.argv = [process.execPath, __dirname + '/example.cjs'];
+      const output = fs.openSync('printed.txt', 'a');
+      const console = { log: (...values) => fs.writeSync(output, require('node:util').format(...values) + '\\n') };
+      const { fork } = childProcess;
+      const spy = jest.spyOn(childProcess, 'fork');
+      spy.mockImplementation((file, args) => fork(file, args, { stdio: ['ignore', output, 'inherit', 'ipc'] }));
+      await (async () => { ${commonJs} })().finally(() => spy.mockRestore());
+      expect(fs.readFileSync('printed.txt', 'utf8')).toBe(${JSON.stringify(expected)});
     }, 60_000);`;
     fs.writeFileSync(path.join(consumer, 'example.test.cjs'), test);
   }
