@@ -41,8 +41,16 @@ export class StoreObserver extends NodeObserver {
       traces: tracing() !== undefined,
       stateHash: () => machine.digest(),
       describeCommand,
-      backup: (timeoutMs) =>
-        liveBackup({ node: etcd.names().inText(id), cluster, engine }, etcd.opened(), timeoutMs),
+      backup: (timeoutMs) => {
+        const [{ replica }, names] = [etcd.opened(), etcd.names()];
+        // A restored cluster has new members, so the members in the header are only for people.
+        const status = () => {
+          const { applied, ...rest } = replica.status();
+          return { ...rest, applied: applied && names.inDocument(applied) };
+        };
+        const store = { machine, replica: { read: replica.read.bind(replica), status } };
+        return liveBackup({ node: names.inText(id), cluster, engine }, store, timeoutMs);
+      },
     });
     this.#machine = machine;
     this.#etcd = etcd;
