@@ -162,8 +162,12 @@ async function install(consumer, name, directory) {
   const imported = exampleOf(directory)?.match(/(?<=from ')@synod\/[a-z-]+/g) ?? [];
   // Packages of other projects come from the user's registry. npm chooses a registry only by scope, so a package of
   // ours without a scope is downloaded first.
-  const own = name.startsWith('@') ? name : `./${await npm(consumer, ['pack', name, ...registry.options])}`;
-  await npm(consumer, ['install', own, ...imported, ...installOptions()]);
+  const { dependencies = {} } = workspaces().find(({ manifest }) => manifest.name === name).manifest;
+  const ours = [name, ...Object.keys(dependencies).filter((each) => each === 'synod')];
+  const own = [];
+  for (const each of ours)
+    own.push(each.startsWith('@') ? each : `./${await npm(consumer, ['pack', each, ...registry.options])}`);
+  await npm(consumer, ['install', ...own, ...imported, ...installOptions()]);
   return true;
 }
 

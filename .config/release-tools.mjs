@@ -80,8 +80,11 @@ export async function checkTreeShaking({ consumer, manifest }) {
   const ownFiles = {
     name: 'own-files',
     setup: ({ onResolve }) =>
-      onResolve({ filter: /./ }, ({ path: name, resolveDir }) =>
-        name.startsWith('.') ? { path: path.join(resolveDir, name), sideEffects: true } : { external: true },
+      onResolve({ filter: /./ }, ({ path: name, resolveDir, kind }) =>
+        // A file that is imported on demand does not run when the package is imported.
+        name.startsWith('.') && kind !== 'dynamic-import'
+          ? { path: path.join(resolveDir, name), sideEffects: true }
+          : { external: true },
       ),
   };
   const files = Object.values(manifest.exports).flatMap((target) => target.default ?? []);
