@@ -112,10 +112,7 @@ export async function answerJoin(
       'NODE_NOT_FOUND',
       `${id} is not a member: add it with "synod member add" or "etcdctl member add" first`,
     );
-  // A member that lost its saved addresses changes nothing, so it needs no leader. The election may need its vote.
-  const isUnchanged =
-    recorded !== undefined && member?.address === urls?.peer && member?.clientUrl === urls?.client;
-  if (needsAdd || (member !== undefined && isUnchanged)) return known;
+  if (needsAdd) return known;
   const answer = await members.execute({ type: 'set', id, urls }, addMs);
   if (answer.waitsFor === undefined) return answer;
   throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
