@@ -293,7 +293,8 @@ export class NodeObserver {
     const sinceMs = Date.now() - parseInteger(minutes, 'minutes', 1) * 60_000;
     parseInteger(bytes, 'bytes', 1);
     if (this.recorder !== undefined) return await this.recorder.newest(bytes, sinceMs);
-    const message = `recording is off: start the nodes with ${adviceFor(this.#options).recording.directory}`;
+    const option = adviceFor(this.#options).recording.directory;
+    const message = `recording is off: start the nodes with ${option}${option.startsWith('--') ? ' DIR' : ''}`;
     throw new RestError({ status: 404, code: 'NO_RECORDING', message });
   }
 

@@ -25,7 +25,7 @@ const forNode: Advice = {
   },
   memberFlags: 'the same --peers and --engine as the other nodes',
   recording: {
-    directory: '--record DIR',
+    directory: '--record',
     bytesMax: '--record-bytes-max',
     largeLog:
       'raise --record-bytes-max and --election-ticks, or lower --snapshot-entries and --retained-entries',
