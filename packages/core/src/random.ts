@@ -47,6 +47,11 @@ export class Random {
     return result;
   }
 
+  /** Returns an integer with 48 random bits, for ids that must differ at each start of a process. */
+  uint48(): number {
+    return this.uint32() * 2 ** 16 + (this.uint32() >>> 16);
+  }
+
   /** Returns a number from 0 (included) to 1 (excluded), with 53 random bits. */
   float(): number {
     return ((this.uint32() >>> 5) * 0x4000000 + (this.uint32() >>> 6)) / 0x20000000000000;

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
+import { parseKnown, parseObject, sleep } from '@synod/core/internal';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
@@ -186,7 +186,7 @@ export class EtcdServer {
       } catch (error) {
         if (!isSynodError(error) || !(error.retryable || error.code === 'OUTCOME_UNKNOWN')) throw error;
       }
-      await new Promise<void>((resolve) => void this.#clock.after(retryMs, resolve));
+      await sleep(this.#clock, retryMs);
     }
   }
 

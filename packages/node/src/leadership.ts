@@ -1,5 +1,6 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
 import { majority, type NodeId, type Term, votersOf } from '@synod/core';
+import { sleep } from '@synod/core/internal';
 import type { Replica } from '@synod/replica';
 import type { NodeTiming } from './node-options.js';
 import type { Platform } from './platform.js';
@@ -99,7 +100,7 @@ export async function handOver(
       await replica.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
     } catch {
       // The target disconnected or an election intervened. The loop checks again who leads.
-      await new Promise<void>((resolve) => void clock.after(pauseMs, resolve));
+      await sleep(clock, pauseMs);
     }
   }
 }

@@ -70,7 +70,7 @@ export class PeerCalls {
   constructor(platform: Platform, cluster: Fingerprint) {
     this.#platform = platform;
     this.#cluster = Number.parseInt(cluster.slice(0, 8), 16);
-    this.#start = platform.random.uint32() * 2 ** 16 + (platform.random.uint32() >>> 16);
+    this.#start = platform.random.uint48();
     const { transport } = platform;
     const { local, payloadBytesMax, clusterId } = transport;
     this.transport = {

@@ -60,7 +60,7 @@ export class ReplicatedKv {
     this.machine = machine;
     this.#timeoutMs = timeoutMs;
     const { random } = node.platform;
-    this.#origin = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
+    this.#origin = random.uint48();
     this.#unsubscribe = machine.subscribe({
       onResult: (origin, request, result) => {
         if (origin !== this.#origin) return;

@@ -3,7 +3,7 @@
  * The platform delivers the request, and checks that its sender has the cluster's credentials.
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, parseArray, parseNodeId } from '@synod/core/internal';
+import { describeThrown, parseArray, parseNodeId, sleep } from '@synod/core/internal';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
 import { stoppedCodes } from '../peer-calls.js';
@@ -59,7 +59,7 @@ export async function joinCluster(
           retryable: true,
         });
     }
-    await new Promise<void>((resolve) => void clock.after(againMs, resolve));
+    await sleep(clock, againMs);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Runs a task of the application during one leadership, and starts it again when it fails. */
 import type { Clock } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown, sleep } from '@synod/core/internal';
 import type { LeaderTasks } from './leader-tasks.js';
 import type { LeaderTask } from './node.js';
 import { warn } from './node-warnings.js';
@@ -24,7 +24,7 @@ export async function runTask(
     if (leading.aborted) return;
     if (token !== undefined && (await runOnce(task, token, leading))) return;
     if (clock.now() - startMs > retryMsMax) delayMs = retryMs;
-    await pause(delayMs, leading, clock);
+    await sleep(clock, delayMs, leading);
     delayMs = Math.min(2 * delayMs, retryMsMax);
   }
 }
@@ -45,16 +45,4 @@ async function runOnce(task: LeaderTask, token: number, leading: AbortSignal): P
     warn(`a task of whileLeading failed, and will be started again: ${describeThrown(error)}`);
     return false;
   }
-}
-
-function pause(delayMs: number, signal: AbortSignal, clock: Clock): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      cancel();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const cancel = clock.after(signal.aborted ? 0 : delayMs, end);
-    signal.addEventListener('abort', end);
-  });
 }

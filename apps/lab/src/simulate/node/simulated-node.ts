@@ -1,5 +1,6 @@
 /** One whole node on a simulated machine: `openNode` and `EtcdServer` on a platform in virtual time. */
 import { isSynodError, type NodeId, type Random, type Transport } from '@synod/core';
+import { sleep } from '@synod/core/internal';
 import { EtcdServer } from '@synod/etcd-server';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
@@ -122,9 +123,9 @@ export class SimulatedNode {
     if (this.state !== 'up' || running === undefined) return;
     const { world } = this.#cluster;
     const { process, clock } = machine;
-    const sleep = () => new Promise<void>((resolve) => void clock.after(10, resolve));
     const awaitCalls = async () => {
-      for (const endMs = clock.now() + drainMs; this.#calls.size > 0 && clock.now() < endMs; ) await sleep();
+      for (const endMs = clock.now() + drainMs; this.#calls.size > 0 && clock.now() < endMs; )
+        await sleep(clock, 10);
     };
     const drain = async () => {
       await awaitCalls();
