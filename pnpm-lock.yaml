@@ -195,9 +195,6 @@ importers:
 
   apps/lab:
     dependencies:
-      '@node-rs/crc32':
-        specifier: 1.10.8
-        version: 1.10.8
       '@synod/balancer':
         specifier: workspace:*
         version: link:../../packages/balancer
@@ -249,9 +246,6 @@ importers:
       esbuild:
         specifier: 0.27.7
         version: 0.27.7
-      load-balancers:
-        specifier: 1.3.52
-        version: 1.3.52
       socket.io:
         specifier: 4.8.4
         version: 4.8.4(bufferutil@4.3.0)
@@ -3870,9 +3864,6 @@ packages:
   lmdb@3.5.9:
     resolution: {integrity: sha512-4vgmIHlEPN3a764suer0WhAVq/OhoetrVHXdA/Ed1iWa1NMtUcf8ITDp1D23VOlhHvKFADA4BuC+P3MHdp8QGQ==}
     hasBin: true
-
-  load-balancers@1.3.52:
-    resolution: {integrity: sha512-MjumtTnTzq0CD8i+E4BZlAnW+Sr10bZeXo9L/mG8wsCFDEbVFscWStM+4J2UlDbhiOhwaXNqnyURViOspmtc9w==}
 
   load-tsconfig@0.2.5:
     resolution: {integrity: sha512-IXO6OCs9yg8tMKzfPZ1YmheJbZCiEsnBdcB03l0OcfK9prKnJb96siuHCr5Fl37/yo9DnKU+TLpxzTUspw9shg==}
@@ -8215,8 +8206,6 @@ snapshots:
       '@lmdb/lmdb-linux-x64': 3.5.9
       '@lmdb/lmdb-win32-arm64': 3.5.9
       '@lmdb/lmdb-win32-x64': 3.5.9
-
-  load-balancers@1.3.52: {}
 
   load-tsconfig@0.2.5: {}
 

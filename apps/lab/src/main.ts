@@ -30,10 +30,6 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: 'check recorded client histories for linearizability (also: npm run histories)',
     load: () => import('./histories/command.js'),
   },
-  peers: {
-    summary: 'compare speed and bundle size of the packages with the best npm packages for their jobs',
-    load: () => import('./peers/command.js'),
-  },
   simulate: {
     summary: 'run simulated clusters under faults and check all invariants (also: npm run sim)',
     load: () => import('./simulate/command.js'),

@@ -1,16 +1,18 @@
-/** `npm run bench`: measures engines, replicas and a cluster, and compares three packages with their best peers. */
+/** `npm run bench`: measures engines, replicas and a cluster, and compares the packages with their best peers. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { Command } from 'commander';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
-import { measureBalancer } from './balancer.js';
 import { measureCluster, measureFailover } from './cluster.js';
 import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import type { BenchOptions } from './harness.js';
-import { measureIntegrity } from './integrity.js';
+import { balancer } from './packages/balancer.js';
+import { core, integrity } from './packages/bytes.js';
+import { type Comparison, compare } from './packages/comparison.js';
+import { paxos, raft } from './packages/engines.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {
@@ -22,32 +24,36 @@ interface Flags {
 
 interface Part {
   readonly title: string;
-  readonly measure: (options: BenchOptions) => Promise<readonly Row[]>;
+  /** Returns the tables of results. */
+  readonly measure: (options: BenchOptions) => Promise<readonly (readonly Row[])[]>;
 }
 
 const parts: Readonly<Record<string, Part>> = {
   engine: {
     title: 'Engine only: three nodes in one thread, no disk, all messages encoded and decoded, 64 B commands',
-    measure: measureEngines,
+    measure: async (options) => [await measureEngines(options)],
   },
   embedded: {
     title: 'Embedded: three replicas in one process, with a real disk and real WebSockets, 256 B commands',
-    measure: measureEmbedded,
+    measure: async (options) => [await measureEmbedded(options)],
   },
-  cluster: { title: 'Cluster: three processes, REST, 256 B values', measure: measureCluster },
+  cluster: {
+    title: 'Cluster: three processes, REST, 256 B values',
+    measure: async (options) => [await measureCluster(options)],
+  },
   failover: {
     title: 'Failover: from SIGKILL of the leader to the next acknowledged write',
-    measure: measureFailover,
+    measure: async (options) => [await measureFailover(options)],
   },
   transport: {
     title: 'Transport: messages in one direction between two processes, over loopback',
-    measure: measureTransport,
+    measure: async (options) => [await measureTransport(options)],
   },
-  balancer: {
-    title: 'Load balancer: pick an endpoint and complete the request, one request in flight',
-    measure: measureBalancer,
-  },
-  integrity: { title: 'CRC-32C: gigabytes per second of processor time', measure: measureIntegrity },
+  core: withPeers('core', core),
+  raft: withPeers('raft', raft),
+  paxos: withPeers('paxos', paxos),
+  integrity: withPeers('integrity', integrity),
+  balancer: withPeers('balancer', balancer),
 };
 const names = Object.keys(parts);
 
@@ -71,14 +77,21 @@ async function run({ seconds, only, data, json }: Flags): Promise<void> {
     for (const [name, { title, measure }] of Object.entries(parts)) {
       if (!only.includes(name)) continue;
       print(`## ${title}\n`);
-      const rows = await measure({ directory, durationMs: seconds * 1000 });
-      print(`${alignedTable(rows)}\n`);
-      results[name] = rows;
+      const tables = await measure({ directory, durationMs: seconds * 1000 });
+      for (const rows of tables) print(`${alignedTable(rows)}\n`);
+      results[name] = tables.flat();
     }
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
   if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`);
+}
+
+function withPeers(name: string, comparison: Comparison): Part {
+  return {
+    title: `@synod/${name} and ${comparison.peers.join(', ')}, installed temporarily`,
+    measure: (options) => compare(comparison, options),
+  };
 }
 
 function machine(): string {

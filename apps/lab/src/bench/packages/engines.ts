@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { InMemoryCluster } from '../bench/in-memory-cluster.js';
+import { InMemoryCluster } from '../in-memory-cluster.js';
 import { type Comparison, type Jobs, repeating } from './comparison.js';
 
 /** Three nodes with a leader. */

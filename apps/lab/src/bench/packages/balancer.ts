@@ -1,7 +1,20 @@
 /** Compares `@synod/balancer` with undici's `BalancedPool` for HTTP, and with `load-balancers` for a pick alone. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { Balancer, PowerOfChoices } from '@synod/balancer';
+import {
+  Balancer,
+  type Endpoint,
+  LeastRequest,
+  Maglev,
+  type Outcome,
+  PeakEwma,
+  type Pick,
+  PowerOfChoices,
+  RingHash,
+  RoundRobin,
+  SmoothWeightedRoundRobin,
+  type Strategy,
+} from '@synod/balancer';
 import { balancedFetch } from '@synod/balancer/fetch';
 import { balance } from '@synod/balancer/undici';
 import { reservePorts } from '@synod/testing/processes';
@@ -31,11 +44,18 @@ export const balancer: Comparison = {
         async () => (await dispatcher.request({ origin: 'http://service', method: 'GET', path: '/' })).body,
       );
     const get = balancedFetch(urls);
-    const ours = new Balancer({ endpoints: urls.map((id) => ({ id })), strategy: new PowerOfChoices() });
-    const theirs: { pick(): number } = new (loadPeer('load-balancers').P2cBalancer)(urls.length);
-    const pickAndEnd = () => {
-      const pick = ours.pick({ nowMs: 0 });
-      if (pick.type === 'picked') ours.done(pick, { result: 'success', nowMs: 0 });
+    const pickOneOf = (size: number) => {
+      const theirs: { pick(): number } = new (loadPeer('load-balancers').P2cBalancer)(size);
+      return {
+        'load-balancers': repeating(() => theirs.pick()),
+        'two choices': picks(new PowerOfChoices(), size),
+        'round robin': picks(new RoundRobin(), size),
+        'weighted round robin': picks(new SmoothWeightedRoundRobin(), size),
+        'least request': picks(new LeastRequest(), size),
+        'peak EWMA': picks(new PeakEwma(), size),
+        'ring hash': picks(new RingHash(), size),
+        Maglev: picks(new Maglev(), size),
+      };
     };
     return {
       "undici's request": {
@@ -46,13 +66,32 @@ export const balancer: Comparison = {
         '@synod/balancer/fetch': inTurn(() => get('/')),
         'no balancer': inTurn(() => fetch(`${urls[0]}/`)),
       },
-      'pick one of three': {
-        '@synod/balancer': repeating(pickAndEnd),
-        'load-balancers': repeating(() => theirs.pick()),
-      },
+      'pick one of 3': pickOneOf(3),
+      'pick one of 100': pickOneOf(100),
+      'pick one of 10,000': pickOneOf(10_000),
     };
   },
 };
+
+/** Picks an endpoint and reports the request as done, with one request in flight. */
+function picks(strategy: Strategy, size: number): Repeat {
+  const endpoints: readonly Endpoint[] = Array.from({ length: size }, (_, number) => ({
+    id: `n${number}`,
+    weight: 1 + (number % 3),
+  }));
+  const balancer = new Balancer({ endpoints, strategy });
+  const context = { nowMs: 0, key: 0 };
+  const outcome = { result: 'success', nowMs: 0, latencyMs: 1 } satisfies Outcome;
+  let reused: Pick | undefined;
+  return repeating(() => {
+    context.key += 1;
+    outcome.nowMs = ++context.nowMs;
+    const pick = balancer.pick(context, reused);
+    if (pick.type === 'none') return;
+    balancer.done(pick, outcome);
+    reused = pick;
+  });
+}
 
 async function serve(closed: AbortSignal): Promise<string> {
   const port = await reservePorts();

@@ -1,7 +1,7 @@
 /** Compares the binary codec of `@synod/core` and the checksum of `@synod/integrity` with their peers. */
 import { ByteReader, ByteWriter } from '@synod/core';
 import { crc32c } from '@synod/integrity';
-import { bundle, type Comparison, ownDirectory, repeating } from './comparison.js';
+import { bundle, type Comparison, repeating } from './comparison.js';
 
 type Checksum = (data: Uint8Array) => number;
 
@@ -56,7 +56,7 @@ export const integrity: Comparison = {
   ],
   async jobs(loadPeer) {
     // A module from a data URL cannot find the optional native package.
-    const { text } = await bundle('@synod/integrity', 'crc32c', ownDirectory);
+    const text = await bundle('@synod/integrity', 'crc32c');
     const alone: { readonly crc32c: Checksum } = await import(
       `data:text/javascript,${encodeURIComponent(text)}`
     );
@@ -70,6 +70,6 @@ export const integrity: Comparison = {
       const data = Uint8Array.from({ length }, (_, place) => place * 167);
       return Object.fromEntries(checksums.map(([name, checksum]) => [name, repeating(() => checksum(data))]));
     };
-    return { 'CRC-32C of 64 B': job(64), 'CRC-32C of 64 KiB': job(65_536) };
+    return { 'CRC-32C of 64 B': job(64), 'CRC-32C of 1 KiB': job(1024), 'CRC-32C of 64 KiB': job(65_536) };
   },
 };

@@ -1,0 +1,107 @@
+/**
+ * Compares one of our packages with its peers, the best npm packages for the same job: the figures for the tables in
+ * the READMEs. Speed is processor time, so that other programs on the machine hardly affect the ratios.
+ */
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
+import { Subprocess } from '@synod/testing/processes';
+import { build } from 'esbuild';
+import { type Row, times } from '../../measuring.js';
+import { type BenchOptions, nanosecondsEach, takeTurns } from '../harness.js';
+
+/** What to compare for one package. */
+export interface Comparison {
+  /** The peers, as `name@version`. They are installed into a temporary directory, without running their scripts. */
+  readonly peers: readonly string[];
+  /** What an application imports from each package: exported names by module. */
+  readonly imports: readonly (readonly [module: string, names: string])[];
+  /**
+   * Prepares the jobs.
+   *
+   * @param loadPeer - Loads the installed peers.
+   * @param closed - Aborts after the last job, for releasing sockets.
+   */
+  jobs(loadPeer: NodeJS.Require, closed: AbortSignal): Jobs | Promise<Jobs>;
+}
+
+/** For each job, the candidates that do it. Times are given relative to the first. */
+export type Jobs = Readonly<Record<string, Readonly<Record<string, Repeat>>>>;
+
+/** Does a job `count` times. */
+export type Repeat = (count: number) => void | Promise<void>;
+
+const rounds = 7;
+
+/** Installs the peers, and returns a table of speeds and a table of bundle sizes. */
+export async function compare(comparison: Comparison, options: BenchOptions): Promise<Row[][]> {
+  const cwd = await mkdtemp(path.join(options.directory, 'peers-'));
+  const manifest = path.join(cwd, 'package.json');
+  await writeFile(manifest, '{}');
+  const install = ['npm', 'install', '--ignore-scripts', '--no-audit', ...comparison.peers];
+  await new Subprocess(install, { cwd }).result();
+  const sizes: Row[] = [];
+  for (const [module, imports] of comparison.imports) {
+    const text = await bundle(module, imports, module.startsWith('@synod/') ? undefined : cwd);
+    sizes.push({ module, imports, 'kB minified and gzipped': gzipSync(text).length / 1000 });
+  }
+  const closing = new AbortController();
+  try {
+    const jobs = await comparison.jobs(createRequire(manifest), closing.signal);
+    return [await measure(jobs, options.durationMs), sizes];
+  } finally {
+    closing.abort();
+  }
+}
+
+async function measure(jobs: Jobs, durationMs: number): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const [job, byName] of Object.entries(jobs)) {
+    const candidates = Object.entries(byName);
+    const eachMs = durationMs / candidates.length;
+    for (const [, warmUp] of candidates) await nanosecondsEach(warmUp, eachMs / 2);
+    const results = await takeTurns(candidates, rounds, ([, repeat]) =>
+      nanosecondsEach(repeat, eachMs / rounds),
+    );
+    for (const { candidate, median, ofFirst } of results)
+      rows.push({
+        job,
+        package: candidate[0],
+        'ns each': median(Number),
+        'time / first': times(ofFirst(Number)),
+      });
+  }
+  return rows;
+}
+
+/** Creates a {@link Repeat} from a function that does the job once. */
+export function repeating(once: () => unknown): Repeat {
+  return (count) => {
+    for (let done = 0; done < count; done++) once();
+  };
+}
+
+/**
+ * Bundles and minifies some exports of a module with all that they need, except Node's modules and native code.
+ *
+ * @param resolveDir - Directory from which the module is resolved. Default: that of this program.
+ */
+export async function bundle(
+  module: string,
+  names: string,
+  resolveDir = fileURLToPath(new URL('.', import.meta.url)),
+): Promise<string> {
+  const { outputFiles } = await build({
+    stdin: { contents: `export { ${names} } from '${module}';`, resolveDir },
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    platform: 'node',
+    external: ['*.node'],
+    write: false,
+    logLevel: 'error',
+  });
+  return outputFiles.map((file) => file.text).join('');
+}
