@@ -22,7 +22,6 @@ import { BatchWindow } from './batch-window.js';
 import { EarlyElections, handOver } from './leadership.js';
 import type { AddressBook } from './members/address-book.js';
 import type { NodeUrls } from './members/addresses.js';
-import { searchMembers } from './members/member-search.js';
 import { MemberService } from './members/member-service.js';
 import type { NodeEvent, NodeOptions, NodeSettings, NodeTiming } from './node-options.js';
 import type { PeerCalls } from './peer-calls.js';
@@ -147,7 +146,6 @@ export class ClusterNode<Result> {
     this.members = new MemberService({ cluster, engine, platform, host, replica, peers, addresses, retries });
     const { membership, membershipIndex = 0 } = replica.status().engine;
     addresses.setMembership(membership, membershipIndex);
-    searchMembers({ platform, replica, peers, addresses, known: () => this.members.known() }, this.ended);
     peers.handle(methods.submit, (command) => this.#proposeForwarded(command, false));
     peers.handle(methods.submitFreeing, (command) => this.#proposeForwarded(command, true));
     host.onEvent((event) => this.#follow(event));

@@ -5,6 +5,7 @@ import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from '@s
 import { ClusterNode } from './cluster-node.js';
 import { withEngine } from './engines.js';
 import { AddressBook } from './members/address-book.js';
+import { startIntroductions } from './members/introductions.js';
 import { answerJoin, joinCluster } from './members/joining.js';
 import {
   type NodeEvent,
@@ -71,7 +72,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       events.emit(undefined, event);
     });
     const addresses = new AddressBook(options, settings.engine);
-    const founders = await findFounders(options, settings, addresses);
+    const { founders, hasJoined } = await findFounders(options, settings, addresses);
     const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
     const host = await openReplicaHost({
       id,
@@ -87,12 +88,11 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     const replica = openGroup(host, peers, founders, options, settings);
     const node = new ClusterNode({ options, settings, host, replica, peers, addresses, events, problems });
     opened = { close: () => node.stop() };
-    network?.onJoin((request) => answerJoin(node, request, options.joinNeedsAdd === true));
-    // This node must run first, because the change of its address may need its vote.
-    if (options.join !== undefined && addresses.hasMoved) {
-      const moved = options.joinNeedsAdd === true ? undefined : node;
-      addresses.receive(await joinCluster(options, settings.engine, addresses.own, moved));
-    }
+    network?.onJoin((request) => answerJoin(node, addresses, request, options.joinNeedsAdd === true));
+    startIntroductions(node, addresses);
+    // This node must run first, because the election of a leader, or the change of its address, may need its vote.
+    if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
+      await joinCluster(options, settings.engine, addresses, node);
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
     host.admitted.then(
       () => addresses.startSaving(founders),
@@ -105,28 +105,29 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
   }
 }
 
-/** Returns the founding members. A node that joins learns them from the cluster. */
+/** Returns the founding members, which a node that joins learns from the cluster, and whether its join is confirmed. */
 async function findFounders<Result>(
   options: NodeOptions<Result>,
   { engine }: NodeSettings,
   addresses: AddressBook,
-): Promise<readonly NodeId[]> {
+): Promise<{ readonly founders: readonly NodeId[]; readonly hasJoined: boolean }> {
   const { id, join, platform } = options;
   const { identity } = platform.storage.incarnations;
   const recorded = identity?.founders;
   const saved = platform.network?.savedMembers;
-  if (join === undefined) return recorded ?? options.founders ?? saved?.founders ?? [id];
+  if (join === undefined)
+    return { founders: recorded ?? options.founders ?? saved?.founders ?? [id], hasJoined: true };
   // The host refuses the storage of another node or cluster. Such a node must not be added first.
   const { clusterId } = platform.transport;
   if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))
-    return identity.founders;
+    return { founders: identity.founders, hasJoined: true };
   // A founder with an address that it does not know may be in the directory of another cluster. If it simply started,
   // it could acknowledge writes as the leader of that cluster.
   const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);
-  if (recorded !== undefined && saved !== undefined && isSameCluster) return recorded;
-  const joined = await joinCluster(options, engine, addresses.own);
-  addresses.receive(joined);
-  return joined.founders;
+  // The members are saved only after the join was confirmed.
+  if (recorded !== undefined && isSameCluster) return { founders: recorded, hasJoined: saved !== undefined };
+  const { founders, waitsFor } = await joinCluster(options, engine, addresses);
+  return { founders, hasJoined: waitsFor === undefined };
 }
 
 function openGroup<Result>(

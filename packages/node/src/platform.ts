@@ -50,9 +50,10 @@ export interface PeerNetwork {
   /**
    * Sends a request to the member at an address. The transport need not be started.
    *
+   * @param signal - Ends the request early.
    * @throws SynodError with the member's answer, or any other error if there was no answer.
    */
-  askToJoin(address: string, request: JoinRequest): Promise<MemberList>;
+  askToJoin(address: string, request: JoinRequest, signal?: AbortSignal): Promise<MemberList>;
   /** Sets the function that answers the authenticated requests of joining nodes. */
   onJoin(answer: (request: JoinRequest) => Promise<MemberList>): void;
 }

@@ -16,6 +16,8 @@ import {
 
 /** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
 const removalDelayMs = 5000;
+/** Maximum number of nodes that are known only from their introductions. */
+const introducedMax = 64;
 
 /** Addresses of all nodes that this one knows. Keeps the transport connected to the members. */
 export class AddressBook {
@@ -29,6 +31,8 @@ export class AddressBook {
   #index: LogIndex = 0;
   /** Members that were saved before the last restart, given for the first start, or received at the join. */
   #known: KnownMembers;
+  /** Addresses that nodes have reported for themselves; see `introductions.ts`. They are not saved. */
+  readonly #introduced = new Map<NodeId, string>();
   #connected: readonly PeerAddress[] = [];
   /** Cancels the disconnection of removed members. */
   #cancel: (() => void) | undefined;
@@ -92,6 +96,22 @@ export class AddressBook {
     this.#update();
   }
 
+  /** Connects to a node at the address that it has reported, unless another address is configured for it. */
+  introduce(id: NodeId, { peer }: NodeUrls): void {
+    const address = this.#configured.get(id)?.peer ?? peer;
+    if (id === this.#id || address?.startsWith(this.#scheme ?? '') !== true) return;
+    if (this.#introduced.size >= introducedMax) this.#introduced.clear();
+    this.#introduced.set(id, address);
+    this.#update();
+  }
+
+  /** Forgets the introductions of the nodes that are not needed. */
+  keepIntroduced(isNeeded: (id: NodeId) => boolean): void {
+    const unneeded = [...this.#introduced.keys()].filter((id) => !isNeeded(id));
+    for (const id of unneeded) this.#introduced.delete(id);
+    if (unneeded.length > 0) this.#update();
+  }
+
   /** Connects to the members in the log, and disconnects removed ones after a delay. */
   setMembership(membership: Membership, index: LogIndex): void {
     this.#membership = membership;
@@ -129,9 +149,11 @@ export class AddressBook {
   #update(): void {
     const { network, clock } = this.#platform;
     if (network === undefined || this.#isClosed) return;
-    const peers = this.others().flatMap(({ id, address }) =>
-      address === undefined ? [] : [{ id, address }],
-    );
+    const addresses = new Map([
+      ...this.others().map(({ id, address }) => [id, address] as const),
+      ...this.#introduced,
+    ]);
+    const peers = [...addresses].flatMap(([id, address]) => (address === undefined ? [] : [{ id, address }]));
     const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));
     const connect = (connected: readonly PeerAddress[]) => {
       this.#connected = connected;

@@ -2,6 +2,7 @@ import type { Clock } from '@synod/core';
 import { ClosedError } from '@synod/replica';
 import { expect, it, vi } from 'vitest';
 import type { Platform } from '../platform.js';
+import type { AddressBook } from './address-book.js';
 import { joinCluster } from './joining.js';
 
 it('asks again when the member was closing', async () => {
@@ -16,5 +17,6 @@ it('asks again when the member was closing', async () => {
   };
   const parts = { clock, network: { askToJoin }, storage: { incarnations: { own: 'a' } }, transport: {} };
   const platform = parts as unknown as Platform;
-  expect(await joinCluster({ id: 'n2', join: 'ws://n1:7000', platform }, 'raft', {})).toBe(members);
+  const addresses = { own: {}, receive: () => undefined } as unknown as AddressBook;
+  expect(await joinCluster({ id: 'n2', join: 'ws://n1:7000', platform }, 'raft', addresses)).toBe(members);
 });

@@ -3,11 +3,13 @@
  * The platform delivers the request, and checks that its sender has the cluster's credentials.
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, parseArray, parseNodeId, sleep } from '@synod/core/internal';
+import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/internal';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
 import { stoppedCodes } from '../peer-calls.js';
-import type { NodeUrls } from './addresses.js';
+import type { AddressBook } from './address-book.js';
+import { parseUrls } from './addresses.js';
+import { reachesLeader } from './introductions.js';
 import type { JoinRequest, MemberList } from './member-request.js';
 
 /** Time for which a node tries to reach the member, in milliseconds. */
@@ -18,17 +20,22 @@ const againMs = 250;
 const addMs = 3000;
 
 /**
- * Sends the request until the member named in `join` answers it.
+ * Sends the request until the member named in `join` answers it, and connects to the members in the answer.
  *
- * @param moved - This node, if it runs at a new address. Once it knows a leader, it makes the change itself: it may be
- * the leader, which the member in `join` cannot reach before the change.
+ * @param running - This node, if it runs already. Once it knows a leader, it makes the change itself: it may be the
+ * leader, which the member in `join` cannot reach before the change.
  * @throws SynodError when there is no answer in time, or the cluster refuses the node.
  */
 export async function joinCluster(
-  { id, join = '', platform }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'platform'>,
+  {
+    id,
+    join = '',
+    joinNeedsAdd,
+    platform,
+  }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>,
   engine: EngineKind,
-  urls: NodeUrls,
-  moved?: ClusterNode<unknown>,
+  addresses: AddressBook,
+  running?: ClusterNode<unknown>,
 ): Promise<MemberList> {
   const { network, storage, transport, clock } = platform;
   if (network === undefined)
@@ -38,18 +45,21 @@ export async function joinCluster(
   const { own: incarnation, identity } = storage.incarnations;
   const cluster = transport.clusterId ?? '';
   const request = {
-    type: 'join',
+    type: running === undefined ? 'start' : 'join',
     id,
     incarnation,
-    urls,
+    urls: addresses.own,
     cluster,
     engine,
     founders: identity?.founders,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
     try {
-      if (moved?.leader !== undefined) return await answerJoin(moved, request, false);
-      return await network.askToJoin(join, request);
+      const answer = await (running?.leader === undefined || joinNeedsAdd === true
+        ? network.askToJoin(join, request)
+        : answerJoin(running, addresses, request, false));
+      addresses.receive(answer);
+      return answer;
     } catch (error) {
       if (isFinal(error)) throw error;
       if (clock.now() + againMs > endMs)
@@ -79,13 +89,16 @@ function isFinal(error: unknown): boolean {
  * @param needsAdd - Whether only members are accepted.
  */
 export async function answerJoin(
-  { members, platform }: Pick<ClusterNode<unknown>, 'members' | 'platform'>,
+  node: ClusterNode<unknown>,
+  addresses: AddressBook,
   request: JoinRequest,
   needsAdd: boolean,
 ): Promise<MemberList> {
+  const { members, platform } = node;
   const known = members.known();
-  if (request.type !== 'join') return known;
+  if (request.type === 'describe') return known;
   const { id, urls, cluster, engine, incarnation, founders = known.founders } = request;
+  parseChoice(request.type, 'type', ['describe', 'start', 'join', 'introduce']);
   parseNodeId(id, 'id');
   if (cluster !== known.cluster)
     throw refused('WRONG_CLUSTER', `this is a member of the cluster ${known.cluster}, not of ${cluster}`);
@@ -106,6 +119,11 @@ export async function answerJoin(
   const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
   if (recorded !== undefined && recorded !== incarnation)
     throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
+  if (request.type === 'introduce') {
+    if (!reachesLeader(node) && !platform.transport.connected().includes(id))
+      addresses.introduce(id, parseUrls(urls, id));
+    return known;
+  }
   const member = known.members.find((each) => each.id === id);
   if (needsAdd && member === undefined)
     throw refused(
@@ -113,6 +131,9 @@ export async function answerJoin(
       `${id} is not a member: add it with "synod member add" or "etcdctl member add" first`,
     );
   if (needsAdd) return known;
+  // Only a leader can confirm the join, because this list may be out of date. But the election may need the node's vote.
+  if (request.type === 'start' && member !== undefined && !reachesLeader(node))
+    return { ...known, waitsFor: 'a leader must confirm the join' };
   const answer = await members.execute({ type: 'set', id, urls }, addMs);
   if (answer.waitsFor === undefined) return answer;
   throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });

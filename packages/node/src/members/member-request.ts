@@ -70,9 +70,13 @@ export type MemberRequest =
 export type JoinRequest =
   /** Changes nothing. For a node that does not know the cluster's name or engine, or its own id, yet. */
   | { readonly type: 'describe'; readonly id?: NodeId | undefined }
-  /** Adds the node as a learner, or changes its addresses. */
+  /**
+   * `join` adds the node as a learner, or changes its addresses. `start` does the same for a node that does not run yet,
+   * but a node that is already listed gets an answer with `waitsFor` at once, and must send `join` when it runs.
+   * `introduce` only tells a member without a leader where the node is.
+   */
   | {
-      readonly type: 'join';
+      readonly type: 'join' | 'start' | 'introduce';
       readonly id: NodeId;
       readonly incarnation: Incarnation;
       readonly urls: NodeUrls;

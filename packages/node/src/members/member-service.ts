@@ -85,7 +85,9 @@ export class MemberService {
         const refusal = await host.recordPeer({ id, incarnation });
         if (refusal !== undefined) throw new SynodError({ code: refusal.code, message: refusal.reason });
       }
-      return new Uint8Array();
+      // A node cannot vote before its admission, and as a voter it would need more peers to be admitted.
+      if (host.status().admission.admitted) return new Uint8Array();
+      throw new SynodError({ code: 'NOT_READY', message: `${host.id} is not admitted yet`, retryable: true });
     });
     peers.handle(methods.request, async (payload) => {
       const { request, timeoutMs } = decode(payload) as Fields;

@@ -7,7 +7,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { isNodeId, isSynodError, type NodeId, SynodError } from '@synod/core';
-import { describeThrown, parseKnown, parseObject } from '@synod/core/internal';
+import { describeThrown, onAbort, parseKnown, parseObject } from '@synod/core/internal';
 import type { Pem, TransportTls } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../members/member-request.js';
@@ -53,10 +53,11 @@ export async function askToJoin(
   address: string,
   request: JoinRequest,
   credentials: PeerCredentials,
+  signal?: AbortSignal,
 ): Promise<MemberList> {
-  let answer = await post(address, request, credentials);
+  let answer = await post(address, request, credentials, signal);
   if (typeof answer.nonce === 'string')
-    answer = await post(address, { ...request, nonce: answer.nonce }, credentials);
+    answer = await post(address, { ...request, nonce: answer.nonce }, credentials, signal);
   if (isMemberList(answer)) return answer;
   const { code, message, effect, retryable } = answer;
   if (typeof code !== 'string') throw new Error('the answer is not that of a member');
@@ -68,7 +69,12 @@ export async function askToJoin(
   });
 }
 
-async function post(address: string, request: object, { token, tls }: PeerCredentials): Promise<Fields> {
+async function post(
+  address: string,
+  request: object,
+  { token, tls }: PeerCredentials,
+  signal?: AbortSignal,
+): Promise<Fields> {
   const url = address.replace(/^ws/, 'http').replace(/\/?$/, path);
   const body = JSON.stringify(request);
   const [first] = [token ?? []].flat();
@@ -78,7 +84,13 @@ async function post(address: string, request: object, { token, tls }: PeerCreden
     const sent = url.startsWith('https')
       ? requestHttps(url, { ...options, ...(tls === undefined ? {} : tlsOptionsOf(tls)) }, resolve)
       : requestHttp(url, options, resolve);
-    sent.on('error', reject).end(body);
+    sent
+      .on('error', reject)
+      .on(
+        'close',
+        onAbort(signal, () => sent.destroy()),
+      )
+      .end(body);
   });
   const text = await textOf(response);
   if (response.headers['content-type'] === 'application/json')

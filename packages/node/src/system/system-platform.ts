@@ -153,7 +153,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
       transport.updatePeers(updated);
       peers = updated;
     },
-    askToJoin: (address, request) => askToJoin(address, request, options),
+    askToJoin: (address, request, signal) => askToJoin(address, request, options, signal),
     onJoin: (answer) => {
       route.answer = answer;
     },

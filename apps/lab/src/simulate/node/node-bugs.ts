@@ -95,11 +95,11 @@ export const nodeBugs: readonly PlantedBug[] = [
   },
   {
     ...inNode(
-      'new-leader-not-searched',
-      'does not look for a leader that joined or moved while the node was away (once in Synod)',
+      'introduction-ignored',
+      'does not connect to a leader that joined or moved while the node was away (once in Synod)',
       {
-        file: 'node/members/member-search.ts',
-        from: 'addresses.receive(members);',
+        file: 'node/members/joining.ts',
+        from: 'addresses.introduce(id, parseUrls(urls, id));',
         to: 'void 0;',
       },
     ),
