@@ -76,5 +76,5 @@ export type {
   WatchOptions,
 } from './node/node.js';
 export { type OpenOptions, open, type Timing } from './open.js';
-export { StateAccessError } from './state/draft-owner.js';
+export { StateAccessError } from './state/draft.js';
 export { PlainDataError } from './state/plain-data.js';

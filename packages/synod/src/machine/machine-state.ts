@@ -9,10 +9,10 @@ import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
 import { digestOf } from '../state/digest.js';
-import { type ReadListener, StateAccessError } from '../state/draft-owner.js';
+import { StateAccessError } from '../state/draft.js';
 import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
-import { Transaction } from '../state/transaction.js';
+import { type ReadListener, Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
 import { unwatched } from './platform-watch.js';
 import {

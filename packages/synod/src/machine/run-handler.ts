@@ -3,7 +3,7 @@ import { Random } from '@synod/core';
 import { describeAsyncValue } from '@synod/core/internal';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
-import type { Edit } from '../state/draft-owner.js';
+import type { Draft } from '../state/draft.js';
 import { copyPlain } from '../state/plain-data.js';
 import { Transaction } from '../state/transaction.js';
 
@@ -18,7 +18,7 @@ export interface TimerChange {
 /** Effects of a handler, which are not applied yet. */
 export interface HandlerEffects {
   readonly result: unknown;
-  readonly edits: readonly Edit[];
+  readonly edits: readonly Draft[];
   readonly timers: readonly TimerChange[];
 }
 

@@ -22,11 +22,6 @@ export function isContainer(value: unknown): value is Container {
   );
 }
 
-/** Returns whether a value of the state is a date or byte array. Handlers receive copies of such values. */
-export function isCopied(value: unknown): boolean {
-  return value instanceof Date || value instanceof Uint8Array;
-}
-
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */
 export function keysOf(container: Keyed): Iterable<Key> {
   return container instanceof Map || container instanceof Set ? container.keys() : Object.keys(container);
@@ -58,4 +53,38 @@ export function setKey(container: Keyed, key: Key, value: unknown): void {
 export function deleteKey(container: Keyed, key: Key): void {
   if (container instanceof Map || container instanceof Set) container.delete(key);
   else delete container[String(key)];
+}
+
+/**
+ * Length from which an array keeps unused slots at its front. V8 removes the front of a shorter array in constant time,
+ * but moves all elements of a longer one.
+ */
+const longListMin = 4096;
+const unusedSlots = new WeakMap<readonly unknown[], number>();
+
+/** Returns the slot of an array's first element. Code that reads an array of the state directly must begin there. */
+export function startOf(list: readonly unknown[]): number {
+  return unusedSlots.get(list) ?? 0;
+}
+
+/** Replaces `count` elements from a position on. Unused slots are freed when they make up half of the array. */
+export function spliceList(
+  list: unknown[],
+  position: number,
+  count: number,
+  added: readonly unknown[],
+): void {
+  const slot = startOf(list) + position;
+  if (count === added.length) for (const [offset, element] of added.entries()) list[slot + offset] = element;
+  else if (position > 0 || added.length > 0) {
+    const rest = list.slice(slot + count);
+    list.length = slot;
+    for (const element of added) list.push(element);
+    for (const element of rest) list.push(element);
+  } else if (list.length >= longListMin && 2 * (slot + count) < list.length)
+    unusedSlots.set(list.fill(undefined, slot, slot + count), slot + count);
+  else {
+    list.splice(0, slot + count);
+    unusedSlots.delete(list);
+  }
 }

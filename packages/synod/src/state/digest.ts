@@ -2,31 +2,38 @@
  * The digest of a state: a 32-bit hash of all its data, including the order of keys. It depends only on the content, not
  * on the changes that led there, and is updated at a cost in proportion to each change.
  *
- * The hash of a container is a sum of terms: one for each key with its value, and one for each key with the key before
- * it. A change subtracts the old terms and adds the new ones, in the container and then in each of its ancestors.
+ * The hash of an object, map or set is a sum of terms: one for each key with its value, and one for each key with the key
+ * before it. The hash of an array is a polynomial modulo a prime, with one coefficient for each element, so that moving
+ * all elements is one multiplication (Karp and Rabin, "Efficient randomized pattern-matching algorithms", 1987). A change
+ * subtracts the old terms and adds the new ones, in the container and then in each of its ancestors.
  */
 import { crc32 } from 'node:zlib';
-import { type Container, hasKey, isContainer, type Key, type Keyed, keysOf, valueAt } from './container.js';
+import {
+  type Container,
+  hasKey,
+  isContainer,
+  type Key,
+  type Keyed,
+  keysOf,
+  startOf,
+  valueAt,
+} from './container.js';
 
 /** The hash of one container, with what is needed to update it. */
 class Summary {
-  sum: number;
+  sum = 0;
   /** The summary of the container that holds this one. */
   parent: Summary | undefined = undefined;
-  /** Hash of this container's key in its parent, or its position in an array. */
+  /** Hash of this container's key in its parent. In an array, its position plus the array's `first`. */
   key = 0;
+  /** For an array, the `key` of its first element. */
+  first: number | undefined = undefined;
   /** Hash of the last key. */
   last = 0;
   /** Number of keys that were added. */
   added = 0;
   /** The order of the keys, because JavaScript cannot tell which keys are next to a deleted one. */
   order: KeyOrder | undefined = undefined;
-  /** The hash or summary of each element of an array. */
-  elements: (Summary | number)[] | undefined = undefined;
-
-  constructor(sum: number) {
-    this.sum = sum;
-  }
 }
 
 /** Arbitrary numbers that give values of different types different hashes. */
@@ -49,8 +56,6 @@ const seeds = {
  * so most never need one.
  */
 const orderedKeysMin = 1024;
-/** Maximum number of searches for moved elements in one change of an array. Each search can read the whole array. */
-const searchesMax = 8;
 
 /**
  * Returns the digest of plain data. The first call for a container reads all of it. From then on, each change of it must
@@ -64,10 +69,10 @@ export function digestOf(value: unknown): number {
 export function beforeSet(container: Keyed, key: Key, value: unknown): void {
   const summary = Summarized.of(container);
   if (summary === undefined) return;
-  const hash = hashKey(container, key);
+  const hash = hashScalar(nameOf(container, key));
   const old = valueAt(container, key);
   let change: number;
-  if (old !== undefined || hasKey(container, key)) change = -term(hash, release(old));
+  if (old !== undefined || hasKey(container, key)) change = -term(hash, adopt(undefined, 0, old));
   else {
     if (summary.added >= orderedKeysMin) summary.order ??= new KeyOrder(container);
     change = appendKey(summary, container, key, hash);
@@ -79,8 +84,8 @@ export function beforeSet(container: Keyed, key: Key, value: unknown): void {
 export function beforeDelete(container: Keyed, key: Key): void {
   const summary = Summarized.of(container);
   if (summary === undefined) return;
-  const hash = hashKey(container, key);
-  let change = -term(hash, release(valueAt(container, key)));
+  const hash = hashScalar(nameOf(container, key));
+  let change = -term(hash, adopt(undefined, 0, valueAt(container, key)));
   if (isOrdered(container, key)) {
     summary.order ??= new KeyOrder(container);
     const { previous, next } = summary.order.delete(nameOf(container, key));
@@ -91,47 +96,48 @@ export function beforeDelete(container: Keyed, key: Key): void {
   update(summary, summary.sum + change);
 }
 
-/** Updates the digest. Call it before the elements of an array are replaced. Only new elements are hashed. */
-export function beforeReplace(list: unknown[], elements: readonly unknown[]): void {
+/**
+ * Updates the digest. Call it before `count` elements of an array are replaced. If the length changes, the elements
+ * between the change and the nearer end of the array are read too.
+ */
+export function beforeSplice(
+  list: unknown[],
+  position: number,
+  count: number,
+  added: readonly unknown[],
+): void {
   const summary = Summarized.of(list);
-  if (summary === undefined) return;
-  const known = summary.elements ?? [];
-  const hashes = new Array<Summary | number>(elements.length);
-  let sum: number = seeds.list;
-  let searches = 0;
-  // Position in the old array at which the next element is expected.
-  let from = 0;
-  for (let position = 0; position < elements.length; position++) {
-    const element = elements[position];
-    let at = from < list.length && list[from] === element ? from : -1;
-    if (at < 0 && searches++ < searchesMax) at = list.indexOf(element, from);
-    if (at >= 0) from = at + 1;
-    const hash = (at < 0 ? undefined : known[at]) ?? summaryOrHash(element);
-    hashes[position] = hash;
-    sum = (sum + elementTerm(summary, position, hash)) | 0;
+  if (summary?.first === undefined) return;
+  const slot = startOf(list) + position;
+  const [weight, growth] = [power(position), added.length - count];
+  const others = modulo(
+    (summary.sum >>> 0) - times(weight, adoptAll(undefined, 0, list.slice(slot, slot + count))),
+  );
+  // The terms of the elements behind the change, which move.
+  let moved = 0;
+  if (growth !== 0 && position < list.length - slot - count) {
+    summary.first -= growth;
+    moved = modulo(others - adoptAll(summary, 0, list.slice(slot - position, slot)));
+  } else if (growth !== 0) {
+    const behind = adoptAll(summary, position + added.length, list.slice(slot + count));
+    moved = times(times(weight, power(count)), behind);
   }
-  summary.elements = hashes;
-  update(summary, sum);
-}
-
-/** Updates the digest. Call it for each element that is appended to an array. */
-export function beforePush(list: unknown[], element: unknown): void {
-  const summary = Summarized.of(list);
-  if (summary?.elements === undefined) return;
-  const hash = summaryOrHash(element);
-  update(summary, summary.sum + elementTerm(summary, summary.elements.push(hash) - 1, hash));
+  const inserted = times(weight, adoptAll(summary, position, added));
+  update(summary, modulo(others - moved + times(moved, power(growth)) + inserted));
 }
 
 function summarize(container: Container): Summary {
   const known = Summarized.of(container);
   if (known !== undefined) return known;
-  const summary = new Summary(seedOf(container));
+  const summary = new Summary();
   new Summarized(container, summary);
   if (Array.isArray(container)) {
-    summary.elements = [];
-    for (const element of container) beforePush(container, element);
+    summary.first = 0;
+    summary.sum = adoptAll(summary, 0, container.slice(startOf(container))) | 0;
     return summary;
   }
+  if (container instanceof Map) summary.sum = seeds.map;
+  else summary.sum = container instanceof Set ? seeds.set : seeds.object;
   for (const key of keysOf(container)) {
     const hash = hashScalar(key);
     const entry = term(hash, adopt(summary, hash, valueAt(container, key)));
@@ -141,37 +147,25 @@ function summarize(container: Container): Summary {
   return summary;
 }
 
-function seedOf(container: Container): number {
-  if (Array.isArray(container)) return seeds.list;
-  if (container instanceof Map) return seeds.map;
-  return container instanceof Set ? seeds.set : seeds.object;
-}
-
-/** Returns the hash of a value. If it is a container, its later changes will reach the parent. */
-function adopt(parent: Summary, key: number, value: unknown): number {
-  return isContainer(value) ? attach(parent, key, summarize(value)) : hashScalar(value);
-}
-
-/** Returns the hash of a value that is removed. The same command may still change it, which must not reach the parent. */
-function release(value: unknown): number {
+/**
+ * Returns the hash of a value. If it is a container, its later changes will reach the parent. A value that is removed
+ * gets no parent, because the same command may still change it.
+ */
+function adopt(parent: Summary | undefined, key: number, value: unknown): number {
   if (!isContainer(value)) return hashScalar(value);
   const summary = summarize(value);
-  summary.parent = undefined;
+  summary.parent = parent;
+  summary.key = key;
   return summary.sum;
 }
 
-function attach(parent: Summary, key: number, child: Summary): number {
-  if (child.parent !== parent) child.parent = parent;
-  child.key = key;
-  return child.sum;
-}
-
-function summaryOrHash(value: unknown): Summary | number {
-  return isContainer(value) ? summarize(value) : hashScalar(value);
-}
-
-function elementTerm(list: Summary, position: number, element: Summary | number): number {
-  return term(position, typeof element === 'number' ? element : attach(list, position, element));
+/** Adopts the elements from a position on, and returns the hash that they would have as an array of their own. */
+function adoptAll(list: Summary | undefined, position: number, elements: readonly unknown[]): number {
+  const key = (list?.first ?? 0) + position;
+  let sum = 0;
+  for (let at = elements.length - 1; at >= 0; at--)
+    sum = modulo(sum * radix + coefficient(adopt(list, key + at, elements[at])));
+  return sum;
 }
 
 /** Records a new last key, and returns its term. */
@@ -185,16 +179,13 @@ function appendKey(summary: Summary, container: Keyed, key: Key, hash: number): 
 }
 
 /** Sets the sum of a container, and updates its ancestors. */
-function update(changed: Summary, newSum: number): void {
-  let sum = newSum | 0;
-  for (let summary: Summary | undefined = changed; summary !== undefined; summary = summary.parent) {
-    const old = summary.sum;
-    summary.sum = sum;
-    // A command can remove an element from its array and then change it.
-    const siblings: Summary['elements'] = summary.parent?.elements;
-    if (siblings !== undefined && siblings[summary.key] !== summary) return;
-    sum = ((summary.parent?.sum ?? 0) + term(summary.key, sum) - term(summary.key, old)) | 0;
-  }
+function update(summary: Summary, sum: number): void {
+  const { parent, key, sum: old } = summary;
+  summary.sum = sum | 0;
+  if (parent === undefined) return;
+  if (parent.first === undefined) return update(parent, parent.sum + term(key, summary.sum) - term(key, old));
+  const change = modulo(coefficient(summary.sum) - coefficient(old));
+  update(parent, modulo((parent.sum >>> 0) + times(change, power(key - parent.first))));
 }
 
 /** Returns `false` for an integer key of an object: such keys are always listed in ascending order. */
@@ -207,10 +198,6 @@ function isOrdered(container: Keyed, key: Key): boolean {
 
 function nameOf(container: Keyed, key: Key): Key {
   return typeof key === 'string' || container instanceof Map || container instanceof Set ? key : String(key);
-}
-
-function hashKey(container: Keyed, key: Key): number {
-  return hashScalar(nameOf(container, key));
 }
 
 /** A key in a circular list. */
@@ -319,4 +306,34 @@ function term(key: number, value: number): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return hash ^ (hash >>> 16);
+}
+
+/** The largest prime below 2 ** 32, and the base of the polynomial with its inverse. */
+const prime = 4_294_967_291;
+const radix = 1_000_003;
+const inverseRadix = power(prime - 2);
+
+/** The hash is mixed first. Otherwise nested arrays would be one polynomial, in which elements could change places. */
+function coefficient(hash: number): number {
+  return term(seeds.list, hash) >>> 0;
+}
+
+/** Returns the weight of a position, or the factor for a move by that many positions. */
+function power(exponent: number): number {
+  let result = 1;
+  let square = exponent < 0 ? inverseRadix : radix;
+  for (let rest = Math.abs(exponent); rest > 0; rest >>>= 1) {
+    if ((rest & 1) === 1) result = times(result, square);
+    square = times(square, square);
+  }
+  return result;
+}
+
+/** Multiplies in two halves, because a number holds only 53 bits. */
+function times(one: number, other: number): number {
+  return modulo(modulo(one * (other >>> 16)) * 0x1_0000 + one * (other & 0xffff));
+}
+
+function modulo(value: number): number {
+  return value - Math.floor(value / prime) * prime;
 }

@@ -1,10 +1,11 @@
 /**
- * Draft of an array: the proxy through which a handler reads and changes it. The array is copied at the first change.
+ * Draft of an array: the proxy through which a handler reads and changes it. The handler sees a range of the original
+ * array, followed by a tail. Changes at the two ends only move the bounds of the range or change the tail. Any other
+ * change of the length or order first moves the elements behind it into the tail.
  */
 import { readOnly } from './built-ins.js';
-import { isCopied } from './container.js';
-import { type DraftOwner, type Edit, StateAccessError } from './draft-owner.js';
-import { baseKey, PlainTraps, proxyTarget } from './keyed-draft.js';
+import { startOf } from './container.js';
+import { Draft, draftKey, draftMethod, proxyTarget, StateAccessError } from './draft.js';
 import { copyPlain, isSameData } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
@@ -23,177 +24,174 @@ class Inserted {
   }
 }
 
-const target = proxyTarget<unknown[]>([]);
+const target = proxyTarget([]);
 
-/** Key under which the proxy of an array returns its draft. */
-const draftKey = Symbol('draft');
-
-/** Proxy handler of an array, with its changes. */
-export class ListDraft extends PlainTraps implements ProxyHandler<unknown[]>, Edit {
+/** An array as a handler sees it, with the changes that are not applied yet. */
+export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> {
   readonly proxy: object = new Proxy(target, this);
-  readonly #base: unknown[];
-  readonly #owner: DraftOwner;
-  /**
-   * Nesting depth of this array's elements; `undefined` for an array that the handler has stored. Such an array is
-   * changed directly, because the handler may still have a reference to it.
-   */
-  readonly #depth: number | undefined;
-  #changed: unknown[] | undefined;
-  /** Number of objects that were inserted. Some may have been removed again. */
-  #inserted = 0;
-  /** Whether a date or byte array was read. */
-  #hasCopies = false;
+  /** The first slot of the base that is kept, and the slot after the last. */
+  #from = startOf(this.base);
+  #to = this.depth === undefined ? 0 : this.base.length;
+  /** New elements within that range, by slot. */
+  #replaced: Map<number, unknown> | undefined;
+  /** An array that the handler has stored is its own tail. */
+  #tail: unknown[] = this.depth === undefined ? this.base : [];
 
-  constructor(base: unknown[], owner: DraftOwner, depth: number | undefined) {
-    super();
-    this.#base = base;
-    this.#owner = owner;
-    this.#depth = depth;
+  get length(): number {
+    return this.#to - this.#from + this.#tail.length;
   }
 
-  get(_target: unknown[], name: string | symbol): unknown {
+  get(_target: object, name: string | symbol): unknown {
     if (name === draftKey) return this;
-    if (name === baseKey) return this.#base;
-    this.#owner.checkReadable(this.#base);
-    if (name === 'length') return this.#list.length;
+    this.owner.checkReadable(this.base);
+    if (name === 'length') return this.length;
     const position = positionOf(name);
-    if (position !== undefined) return this.#view(this.#list[position]);
-    const method = fastMethods.get(name);
-    if (method !== undefined) return method;
+    if (position !== undefined) return this.#viewAt(position);
     if (name === '__proto__') return undefined;
     // The other array methods read and write through this proxy.
-    return readOnly(Reflect.get(Array.prototype, name));
+    return fastMethods.get(name) ?? readOnly(Reflect.get(Array.prototype, name));
   }
 
-  set(_target: unknown[], name: string | symbol, value: unknown): boolean {
-    const list = this.#writable();
+  set(_target: object, name: string | symbol, value: unknown): boolean {
+    this.owner.checkWritable();
     const position = positionOf(name);
     const length = name === 'length' ? Number(value) : position;
     if (length === undefined) return false;
-    if (length > list.length + growthMax)
+    if (length > this.length + growthMax)
       throw new StateAccessError(
-        `an array of ${list.length} elements was extended to ${length}: at most ${growthMax} can be added at once, so use a Map`,
+        `an array of ${this.length} elements was extended to ${length}: at most ${growthMax} can be added at once, so use a Map`,
       );
+    if (!Number.isInteger(length) || length < 0) throw new RangeError('Invalid array length');
     // Fill the gap with `undefined`, because a snapshot cannot represent the holes of a sparse array.
-    while (list.length < length) list.push(undefined);
-    if (position === undefined) list.length = length;
-    else list[position] = this.insert(value);
+    while (this.length < length) this.#tail.push(undefined);
+    const slot = this.#from + length;
+    if (position === undefined) {
+      this.#to = Math.min(this.#to, slot);
+      this.#tail.length = slot - this.#to;
+    } else if (slot >= this.#to) this.#tail[slot - this.#to] = this.#insert(value);
+    else this.#replaced = (this.#replaced ?? new Map()).set(slot, this.#insert(value));
     return true;
   }
 
-  has(_target: unknown[], name: string | symbol): boolean {
+  has(_target: object, name: string | symbol): boolean {
     const position = positionOf(name);
-    return position === undefined ? name in Array.prototype : position < this.#list.length;
+    return position === undefined ? name in Array.prototype : position < this.length;
   }
 
-  deleteProperty(_target: unknown[], name: string | symbol): boolean {
-    const position = positionOf(name);
-    const list = this.#writable();
-    if (position !== undefined && position < list.length) list[position] = undefined;
-    return true;
+  deleteProperty(target: object, name: string | symbol): boolean {
+    this.owner.checkWritable();
+    return (positionOf(name) ?? this.length) >= this.length || this.set(target, name, undefined);
   }
 
   ownKeys(): string[] {
-    return [...Object.keys([...this.#list]), 'length'];
+    return [...Array.from({ length: this.length }, (_, position) => String(position)), 'length'];
   }
 
-  getOwnPropertyDescriptor(_target: unknown[], name: string | symbol): PropertyDescriptor | undefined {
+  getOwnPropertyDescriptor(_target: object, name: string | symbol): PropertyDescriptor | undefined {
     if (name === 'length')
-      return { value: this.#list.length, writable: true, enumerable: false, configurable: false };
+      return { value: this.length, writable: true, enumerable: false, configurable: false };
     const position = positionOf(name);
-    if (position === undefined || position >= this.#list.length) return undefined;
-    return { value: this.#view(this.#list[position]), writable: true, enumerable: true, configurable: true };
-  }
-
-  /** Returns the element to store for a value of the handler. */
-  insert(value: unknown): unknown {
-    if (typeof value !== 'object' || value === null) return copyPlain(value, 'a new element');
-    const stored = this.#owner.receive(value);
-    this.#inserted++;
-    return this.#depth === undefined ? stored : new Inserted(stored);
+    if (position === undefined || position >= this.length) return undefined;
+    return { value: this.#viewAt(position), writable: true, enumerable: true, configurable: true };
   }
 
   /** Runs a search method. It also finds an object that the handler has stored, although the array shows its proxy. */
   search(name: 'includes' | 'indexOf' | 'lastIndexOf', [value, ...rest]: readonly unknown[]): unknown {
-    const isObject = typeof value === 'object' && value !== null;
-    const seen = isObject ? this.#owner.viewNew(value) : value;
-    return Reflect.apply(Array.prototype[name], this.proxy, [seen, ...rest]);
+    return Reflect.apply(Array.prototype[name], this.proxy, [this.owner.viewNew(value), ...rest]);
   }
 
-  /** Runs an array method on the copy and returns its result. */
-  run(change: (list: unknown[]) => unknown): unknown {
-    return this.#view(change(this.#writable()));
+  /** Works like the method of arrays. */
+  splice(start: number, count: number, values: readonly unknown[]): unknown[] {
+    this.owner.checkWritable();
+    const first = Math.trunc(start) || 0;
+    const position = first < 0 ? Math.max(0, this.length + first) : Math.min(first, this.length);
+    const length = Math.max(0, Math.min(Math.trunc(count) || 0, this.length - position));
+    const removed: unknown[] = [];
+    while (removed.length < length) removed.push(this.#viewAt(position + removed.length));
+    const added = values.map((value) => this.#insert(value));
+    if (position === 0 && added.length === 0 && this.#from + length <= this.#to) this.#from += length;
+    else this.#tailFrom(position).splice(this.#from + position - this.#to, length, ...added);
+    return removed;
   }
 
-  /** Removes and inserts elements, and returns the removed ones. */
-  splice(args: readonly unknown[]): unknown[] {
-    const list = this.#writable();
-    const [start, count, ...inserted] = args;
-    if (args.length === 0) return [];
-    const most = args.length === 1 ? list.length : Number(count);
-    return list
-      .splice(Number(start), most, ...inserted.map((value) => this.insert(value)))
-      .map((element) => this.#view(element));
-  }
-
-  sort(compare: (left: unknown, right: unknown) => number): void {
-    const list = this.#writable();
-    const pairs = list.map((element) => ({ element, view: this.#view(element) }));
-    pairs.sort((left, right) => {
-      if (left.view === undefined || right.view === undefined)
-        return Number(left.view === undefined) - Number(right.view === undefined);
-      return compare(left.view, right.view);
-    });
-    for (const [position, { element }] of pairs.entries()) list[position] = element;
+  /** Changes the order of the elements. `change` gets them with their views, and must reorder that list. */
+  reorder(change: (pairs: { readonly view: unknown }[]) => void): object {
+    this.owner.checkWritable();
+    const tail = this.#tailFrom(0);
+    const pairs = Array.from(tail, (element, position) => ({ element, view: this.#viewAt(position) }));
+    change(pairs);
+    for (const [position, { element }] of pairs.entries()) tail[position] = element;
+    return this.proxy;
   }
 
   settle(): boolean {
-    if (this.#hasCopies)
-      for (const [position, element] of this.#list.entries()) {
-        const copy = this.#owner.changedCopy(element);
-        if (copy !== undefined) this.#writable()[position] = this.insert(copy);
-      }
-    const list = this.#changed;
-    if (list === undefined) return false;
-    // From the end, where most elements are inserted.
-    for (let position = list.length - 1; position >= 0 && this.#inserted > 0; position--) {
-      const element = list[position];
-      if (!(element instanceof Inserted)) continue;
-      list[position] = copyPlain(element.value, 'the state', this.#depth);
-      this.#inserted--;
-    }
-    return true;
+    if (this.depth === undefined) return false;
+    const stored = (element: unknown) => {
+      const value = element instanceof Inserted ? element.value : this.changedCopy(element);
+      return value === undefined ? element : copyPlain(value, 'the state', this.depth);
+    };
+    this.copies?.forEach(({ key }, original) => {
+      if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
+        this.#replaced = (this.#replaced ?? new Map()).set(key, original);
+    });
+    this.#replaced?.forEach((element, slot, replaced) => {
+      if (slot >= this.#from && slot < this.#to) replaced.set(slot, stored(element));
+      else replaced.delete(slot);
+    });
+    this.#tail = this.#tail.map(stored);
+    const isWhole = this.#from === startOf(this.base) && this.#to === this.base.length;
+    return !isWhole || this.#tail.length > 0 || this.#replaced !== undefined;
   }
 
-  equals(other: Edit | undefined): boolean {
-    if (!(other instanceof ListDraft) || other.#base !== this.#base) return false;
-    const [own, others, old] = [this.#list, other.#list, new Set(this.#base)];
+  equals(other: Draft | undefined): boolean {
+    if (!(other instanceof ListDraft) || other.base !== this.base) return false;
+    const old = new Set(this.base.slice(this.#to));
     // An old element is compared by identity, because it may have changes of its own.
     const isSame = (element: unknown, at: number) =>
-      old.has(element) ? Object.is(element, others[at]) : isSameData(element, others[at]);
-    return own.length === others.length && own.every(isSame);
+      old.has(element) ? Object.is(element, other.#tail[at]) : isSameData(element, other.#tail[at]);
+    const shape = (draft: ListDraft) => [draft.#from, draft.#to, draft.#replaced, draft.length];
+    return isSameData(shape(this), shape(other)) && this.#tail.every(isSame);
   }
 
   applyTo(tree: StateTree): void {
-    if (this.#changed !== undefined) tree.replaceElements(this.#base, this.#changed);
+    const [base, tail, start] = [this.base, this.#tail, startOf(this.base)];
+    this.#replaced?.forEach((element, slot) => void tree.splice(base, slot - start, 1, [element]));
+    // The last elements may have been moved into the tail only because something before them has changed.
+    let [end, kept] = [base.length, tail.length];
+    while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1]))
+      [end, kept] = [end - 1, kept - 1];
+    tree.splice(base, this.#to - start, end - this.#to, tail.slice(0, kept));
+    tree.splice(base, 0, this.#from - start, []);
   }
 
-  get #list(): readonly unknown[] {
-    return this.#changed ?? this.#base;
+  /** Returns the element to store for a value of the handler. */
+  #insert(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return copyPlain(value, 'a new element');
+    const stored = this.owner.receive(value);
+    return this.depth === undefined ? stored : new Inserted(stored);
   }
 
-  #view(element: unknown): unknown {
-    if (this.#depth === undefined) return this.#owner.viewNew(element);
-    if (element instanceof Inserted) return this.#owner.viewNew(element.value);
-    this.#hasCopies ||= isCopied(element);
-    return this.#owner.view(element, this.#depth);
+  #elementAt(slot: number): unknown {
+    if (slot >= this.#to) return this.#tail[slot - this.#to];
+    return this.#replaced?.has(slot) === true ? this.#replaced.get(slot) : this.base[slot];
   }
 
-  #writable(): unknown[] {
-    this.#owner.checkWritable();
-    if (this.#depth === undefined) return this.#base;
-    this.#changed ??= [...this.#base];
-    return this.#changed;
+  #viewAt(position: number): unknown {
+    const slot = this.#from + position;
+    const element = this.#elementAt(slot);
+    return element instanceof Inserted ? this.owner.viewNew(element.value) : this.view(element, slot);
+  }
+
+  /** Extends the tail so that it contains the elements from a position on, and returns it. */
+  #tailFrom(position: number): unknown[] {
+    const first = this.#from + position;
+    if (first >= this.#to) return this.#tail;
+    this.#tail = this.base.slice(first, this.#to).concat(this.#tail);
+    this.#replaced?.forEach((element, slot) => {
+      if (slot >= first && slot < this.#to) this.#tail[slot - first] = element;
+    });
+    this.#to = first;
+    return this.#tail;
   }
 }
 
@@ -204,30 +202,28 @@ const methods: Readonly<Record<string, Method>> = {
   includes: (draft, args) => draft.search('includes', args),
   indexOf: (draft, args) => draft.search('indexOf', args),
   lastIndexOf: (draft, args) => draft.search('lastIndexOf', args),
-  push: (draft, args) => draft.run((list) => list.push(...args.map((value) => draft.insert(value)))),
-  unshift: (draft, args) => draft.run((list) => list.unshift(...args.map((value) => draft.insert(value)))),
-  pop: (draft) => draft.run((list) => list.pop()),
-  shift: (draft) => draft.run((list) => list.shift()),
-  splice: (draft, args) => draft.splice(args),
-  reverse: (draft) => {
-    draft.run((list) => void list.reverse());
-    return draft.proxy;
-  },
+  push: (draft, args) => draft.splice(draft.length, 0, args) && draft.length,
+  unshift: (draft, args) => draft.splice(0, 0, args) && draft.length,
+  pop: (draft) => draft.splice(-1, 1, [])[0],
+  shift: (draft) => draft.splice(0, 1, [])[0],
+  splice: (draft, args) =>
+    draft.splice(Number(args[0]), args.length === 1 ? draft.length : Number(args[1]), args.slice(2)),
+  reverse: (draft) => draft.reorder((pairs) => pairs.reverse()),
   sort: (draft, [compare = byText]) => {
     if (typeof compare !== 'function')
       throw new StateAccessError('the argument of sort is not a function: pass a comparison function');
-    draft.sort((left, right) => Number(Reflect.apply(compare, undefined, [left, right])));
-    return draft.proxy;
+    return draft.reorder((pairs) =>
+      pairs.sort(({ view: left }, { view: right }) =>
+        left === undefined || right === undefined
+          ? Number(left === undefined) - Number(right === undefined)
+          : Number(Reflect.apply(compare, undefined, [left, right])),
+      ),
+    );
   },
 };
 
 const fastMethods = new Map<string | symbol, unknown>(
-  Object.entries(methods).map(([name, method]) => [
-    name,
-    readOnly(function (this: { readonly [draftKey]: ListDraft }, ...args: unknown[]) {
-      return method(this[draftKey], args);
-    }),
-  ]),
+  Object.entries(methods).map(([name, method]) => [name, draftMethod(method)]),
 );
 
 /** The default order of `Array.prototype.sort`. */

@@ -3,9 +3,10 @@
  * two places becomes two objects. Values that the encoding would change are normalized here, so encoding and decoding a
  * copy does not change it: `-0` becomes `0`, and lone surrogates become U+FFFD.
  */
-import { SynodError } from '@synod/core';
+/// <reference lib="es2024.string" />
+import { compareBytes, SynodError } from '@synod/core';
 import { isBytes } from '@synod/core/internal';
-import type { Key } from './container.js';
+import { type Key, startOf } from './container.js';
 
 /** A value is not plain data. Nothing was changed. Code `NOT_PLAIN_DATA`. */
 export class PlainDataError extends SynodError {
@@ -32,7 +33,15 @@ const allowed =
  * @throws {@link PlainDataError} when it contains anything but plain data.
  */
 export function copyPlain(value: unknown, subject: string, depth = 0): unknown {
-  return isScalar(value) ? copyScalar(value) : new Copier(subject, depth).copy(value);
+  try {
+    return copy(value, depth);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const path = error.path
+      .slice(0, 8)
+      .map((key) => `[${typeof key === 'string' ? JSON.stringify(key) : key}]`);
+    throw new PlainDataError(`${subject}${path.join('')} ${error.message}`);
+  }
 }
 
 /**
@@ -57,6 +66,7 @@ export function isSameData(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false;
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+  if (one instanceof Uint8Array) return compareBytes(one, other as Uint8Array) === 0;
   const [own, others] = [partsOf(one), partsOf(other)];
   return own.length === others.length && own.every((part, position) => isSameData(part, others[position]));
 }
@@ -73,7 +83,7 @@ function partsOf(value: object): readonly unknown[] {
  * table of object shapes in msgpackr.
  */
 export function checkName(name: string): string {
-  if (name !== '__proto__' && name !== '__keys__') return copyText(name);
+  if (name !== '__proto__' && name !== '__keys__') return name.toWellFormed();
   throw new PlainDataError(`"${name}" cannot be a key of an object: use a Map for keys that users choose`);
 }
 
@@ -95,87 +105,58 @@ function isScalar(value: unknown): value is Key {
   );
 }
 
-const halfPair = /\p{Surrogate}/u;
-
 /** Returns a key or another primitive value as it is stored. */
 export function copyScalar(value: Key): Key {
   if (typeof value === 'number') return value + 0;
   if (typeof value === 'bigint' && BigInt.asIntN(8 * bigintBytesMax, value) !== value)
     throw new PlainDataError(`a bigint has more than ${bigintBytesMax} bytes: use a Uint8Array`);
-  return typeof value === 'string' ? copyText(value) : value;
+  return typeof value === 'string' ? value.toWellFormed() : value;
 }
 
-function copyText(text: string): string {
-  return halfPair.test(text) ? text.replace(/\p{Surrogate}/gu, '\uFFFD') : text;
+/** Why a part of a value cannot be copied. Its path is collected while the error is thrown, which keeps copying fast. */
+class Refusal extends Error {
+  readonly path: Key[] = [];
 }
 
-class Copier {
-  /** Path from the root to the value that is being copied. */
-  readonly #path: Key[] = [];
-  readonly #subject: string;
-  readonly #depth: number;
-
-  constructor(subject: string, depth: number) {
-    this.#depth = depth;
-    this.#subject = subject;
-  }
-
-  copy(value: unknown): unknown {
-    if (isScalar(value)) return copyScalar(value);
-    if (typeof value !== 'object' || value === null) throw this.#error(`is ${describe(value)}`);
-    if (this.#depth + this.#path.length > depthMax)
-      throw this.#error(`contains itself or is nested more than ${depthMax} levels deep`);
-    const prototype: unknown = Object.getPrototypeOf(value);
-    // No instanceof, because values can be of another realm, as in tests with Jest.
-    if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null)
-      return this.#copyObject(value);
-    // Subclasses are refused, because the copy would lack their methods.
-    const type: unknown = (prototype as object).constructor?.name;
-    if (type === 'Array' && Array.isArray(value))
-      return Array.from(value, (element, position) => this.#inside(position, element));
-    if (type === 'Uint8Array' && isBytes(value)) return new Uint8Array(value);
-    if (type === 'Buffer')
-      throw this.#error(
-        'is a Buffer, which would lose its methods',
-        'pass new Uint8Array(buffer) or a string',
-      );
-    const tag = Object.prototype.toString.call(value);
-    if (tag !== `[object ${String(type)}]`) throw this.#error(`is ${describe(value)}`);
-    if (tag === '[object Map]') return this.#copyMap(value as Map<unknown, unknown>);
-    if (tag === '[object Set]') return new Set([...(value as Set<unknown>)].map(checkKey));
-    if (tag === '[object Date]') return new Date((value as Date).getTime());
-    throw this.#error(`is ${describe(value)}`);
-  }
-
-  #copyObject(value: object): Record<string, unknown> {
-    const copy: Record<string, unknown> = {};
+function copy(value: unknown, depth: number): unknown {
+  if (isScalar(value)) return copyScalar(value);
+  if (typeof value !== 'object' || value === null) throw new Refusal(`is ${describe(value)}: ${allowed}`);
+  if (depth > depthMax)
+    throw new Refusal(`contains itself or is nested more than ${depthMax} levels deep: ${allowed}`);
+  const prototype: object | null = Object.getPrototypeOf(value);
+  // No instanceof, because values can be of another realm, as in tests with Jest.
+  if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null) {
+    const object: Record<string, unknown> = {};
     for (const name of Object.keys(value))
-      copy[checkName(name)] = this.#inside(name, (value as Readonly<Record<string, unknown>>)[name]);
-    return copy;
+      object[checkName(name)] = copyPart(name, (value as typeof object)[name], depth);
+    return object;
   }
-
-  #copyMap(value: Map<unknown, unknown>): Map<Key, unknown> {
-    const copy = new Map<Key, unknown>();
-    for (const [name, part] of value) {
-      const key = checkKey(name);
-      copy.set(key, this.#inside(key, part));
-    }
-    return copy;
+  // Subclasses are refused, because the copy would lack their methods.
+  const type = prototype.constructor?.name;
+  if (type === 'Array' && Array.isArray(value)) {
+    const list: unknown[] = [];
+    for (let slot = startOf(value), end = value.length; slot < end; slot++)
+      list.push(copyPart(list.length, value[slot], depth));
+    return list;
   }
+  if (type === 'Uint8Array' && isBytes(value)) return new Uint8Array(value);
+  if (type === 'Buffer')
+    throw new Refusal('is a Buffer, which would lose its methods: pass new Uint8Array(buffer) or a string');
+  const isBuiltIn = Object.prototype.toString.call(value) === `[object ${type}]`;
+  if (isBuiltIn && type === 'Set') return new Set([...(value as Set<unknown>)].map(checkKey));
+  if (isBuiltIn && type === 'Date') return new Date((value as Date).getTime());
+  if (!isBuiltIn || type !== 'Map') throw new Refusal(`is ${describe(value)}: ${allowed}`);
+  const map = new Map<Key, unknown>();
+  for (const [key, part] of value as Map<Key, unknown>) map.set(checkKey(key), copyPart(key, part, depth));
+  return map;
+}
 
-  #inside(key: Key, value: unknown): unknown {
-    if (isScalar(value)) return copyScalar(value);
-    this.#path.push(key);
-    const copy = this.copy(value);
-    this.#path.pop();
-    return copy;
-  }
-
-  #error(problem: string, remedy = allowed): PlainDataError {
-    const path = this.#path
-      .slice(0, 8)
-      .map((key) => `[${typeof key === 'string' ? JSON.stringify(key) : String(key)}]`);
-    return new PlainDataError(`${this.#subject}${path.join('')} ${problem}: ${remedy}`);
+function copyPart(key: Key, value: unknown, depth: number): unknown {
+  try {
+    return copy(value, depth + 1);
+  } catch (error) {
+    if (error instanceof Refusal) error.path.unshift(key);
+    throw error;
   }
 }
 

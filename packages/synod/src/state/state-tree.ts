@@ -1,7 +1,7 @@
 /** The state of a machine: a tree of plain data that can be written to a snapshot while it changes. */
-import { DecodeError, type StateMachineRestore } from '@synod/core';
-import { type Container, deleteKey, hasKey, type Key, type Keyed, setKey } from './container.js';
-import { beforeDelete, beforeReplace, beforeSet } from './digest.js';
+import type { StateMachineRestore } from '@synod/core';
+import { type Container, deleteKey, hasKey, type Key, type Keyed, setKey, spliceList } from './container.js';
+import { beforeDelete, beforeSet, beforeSplice } from './digest.js';
 import { Capture, StateReader, writeState } from './snapshot-format.js';
 
 /**
@@ -20,7 +20,10 @@ export class StateTree {
   /** Sets the value of a key. The value must not be used anywhere else. */
   set(container: Keyed, key: Key, value: unknown): void {
     beforeSet(container, key, value);
-    for (const capture of this.#captures) capture.keep(container, key, false);
+    for (const capture of this.#captures) {
+      if (!hasKey(container, key)) capture.keepMembers(container);
+      capture.keepValue(container, key);
+    }
     setKey(container, key, value);
     this.onChange?.(container, key);
   }
@@ -29,17 +32,20 @@ export class StateTree {
   delete(container: Keyed, key: Key): void {
     if (!hasKey(container, key)) return;
     beforeDelete(container, key);
-    for (const capture of this.#captures) capture.keep(container, key, true);
+    for (const capture of this.#captures) {
+      capture.keepMembers(container);
+      capture.keepValue(container, key);
+    }
     deleteKey(container, key);
     this.onChange?.(container, key);
   }
 
-  /** Replaces all elements of an array. */
-  replaceElements(list: unknown[], elements: readonly unknown[]): void {
-    beforeReplace(list, elements);
-    for (const capture of this.#captures) capture.keepList(list);
-    list.length = elements.length;
-    for (let position = 0; position < elements.length; position++) list[position] = elements[position];
+  /** Replaces `count` elements of an array, from a position on. */
+  splice(list: unknown[], position: number, count: number, added: readonly unknown[]): void {
+    if (count === 0 && added.length === 0) return;
+    beforeSplice(list, position, count, added);
+    for (const capture of this.#captures) capture.keepMembers(list);
+    spliceList(list, position, count, added);
     this.onChange?.(list, undefined);
   }
 
@@ -74,10 +80,8 @@ export class StateTree {
       write: (chunk) => reader.write(chunk),
       finish: () => {
         const root = reader.finish();
-        if (typeof root !== 'object' || root === null || Array.isArray(root))
-          throw new DecodeError('the snapshot does not contain an object');
         this.#captures = [];
-        restored(root as Keyed);
+        restored(root);
       },
     };
   }

@@ -4,28 +4,20 @@
  * leaves no trace, not even in the order of keys.
  */
 import { Prototypes } from './built-ins.js';
-import { type Container, isContainer, type Key } from './container.js';
-import { type DraftOwner, type Edit, type ReadListener, StateAccessError } from './draft-owner.js';
-import { baseKey, KeyedChanges, keyedProxy } from './keyed-draft.js';
+import type { Container, Key } from './container.js';
+import { type Draft, type DraftOwner, draftKey, StateAccessError } from './draft.js';
+import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 import { checkName, copyPlain } from './plain-data.js';
 
-/** A container with its changes. */
-interface Draft {
-  readonly base: Container;
-  readonly proxy: object;
-  readonly changes: KeyedChanges | ListDraft;
-  /** Whether the handler has stored the container, which is therefore not part of the state yet. */
-  readonly isNew: boolean;
-}
+/** Is told what a query reads. The key is `undefined` if the query depends on the whole container. */
+export type ReadListener = (container: Container, key: Key) => void;
 
 /** Changes of one handler, or the view of one query. */
 export class Transaction implements DraftOwner {
   readonly #drafts: Draft[] = [];
   /** The drafts, indexed by container. Built only when there are many. */
   #draftsByBase: Map<Container, Draft> | undefined;
-  /** The handler's copies of dates and byte arrays, which cannot be wrapped in proxies. */
-  #copies: Map<unknown, Date | Uint8Array> | undefined;
   readonly #isReadOnly: boolean;
   readonly #onRead: ReadListener | undefined;
   #isOpen = true;
@@ -58,36 +50,20 @@ export class Transaction implements DraftOwner {
     }
   }
 
-  view(value: unknown, depth = 0): unknown {
-    if (typeof value !== 'object' || value === null) return value;
-    if (isContainer(value)) return (this.#find(value) ?? this.#draft(value, depth + 1)).proxy;
-    this.#copies ??= new Map();
-    if (!this.#copies.has(value))
-      this.#copies.set(value, value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array));
-    return this.#copies.get(value);
+  view(container: Container, depth = 1): object {
+    return this.#draft(container, depth).proxy;
   }
 
   viewNew(value: unknown): unknown {
-    if (!isNewContainer(value)) return value;
-    return (this.#find(value) ?? this.#draft(value, undefined)).proxy;
+    return isNewContainer(value) ? this.#draft(value, undefined).proxy : value;
   }
 
   receive(value: unknown): unknown {
     if (typeof value !== 'object' || value === null) return value;
-    const base = baseOf(value);
-    if (base !== undefined) return this.#find(base)?.isNew === true ? base : value;
+    const draft = draftOf(value);
+    if (draft !== undefined) return draft.depth === undefined ? draft.base : value;
     this.#protect(value, protectedDepthMax);
     return value;
-  }
-
-  changedCopy(value: unknown): object | undefined {
-    const copy = this.#copies?.get(value);
-    if (copy === undefined) return undefined;
-    const isSame =
-      copy instanceof Date
-        ? Object.is(Number(copy), Number(value))
-        : Buffer.compare(copy, value as Uint8Array) === 0;
-    return isSame ? undefined : copy;
   }
 
   checkReadable(container?: Container, key?: Key): void {
@@ -110,10 +86,10 @@ export class Transaction implements DraftOwner {
    *
    * @throws PlainDataError when the handler wrote anything but plain data. Nothing has changed then.
    */
-  settle(): readonly Edit[] {
-    const edits: Edit[] = [];
+  settle(): readonly Draft[] {
+    const edits: Draft[] = [];
     // Copying can create drafts of further containers. They are visited too, and have no changes.
-    for (const { changes } of this.#drafts) if (changes.settle()) edits.push(changes);
+    for (const draft of this.#drafts) if (draft.settle()) edits.push(draft);
     return edits;
   }
 
@@ -136,7 +112,7 @@ export class Transaction implements DraftOwner {
    */
   #protect(value: unknown, depth: number): void {
     if (typeof value !== 'object' || value === null || depth === 0) return;
-    if (Object.getPrototypeOf(value) !== Object.prototype || baseOf(value) !== undefined) return;
+    if (Object.getPrototypeOf(value) !== Object.prototype || draftOf(value) !== undefined) return;
     let isEmpty = true;
     for (const name in value) {
       isEmpty = false;
@@ -148,15 +124,17 @@ export class Transaction implements DraftOwner {
     storing = this;
   }
 
-  #find(value: Container): Draft | undefined {
-    if (this.#draftsByBase !== undefined) return this.#draftsByBase.get(value);
-    for (const draft of this.#drafts) if (draft.base === value) return draft;
-    return undefined;
-  }
-
   #draft(base: Container, depth: number | undefined): Draft {
-    const draft = draftOf(base, this, depth);
-    if (Array.isArray(base)) this.checkReadable(base);
+    const known = this.#draftsByBase
+      ? this.#draftsByBase.get(base)
+      : this.#drafts.find((each) => each.base === base);
+    if (known !== undefined) return known;
+    let draft: Draft;
+    if (Array.isArray(base)) {
+      this.checkReadable(base);
+      draft = new ListDraft(base, this, depth);
+    } else if (base instanceof Map || base instanceof Set) draft = new CollectionDraft(base, this, depth);
+    else draft = new ObjectDraft(base, this, depth);
     this.#drafts.push(draft);
     if (this.#drafts.length === draftsListMax)
       this.#draftsByBase = new Map(this.#drafts.map((each) => [each.base, each]));
@@ -199,24 +177,14 @@ const cloneDrafts: typeof structuredClone = (value, options) => {
   }
 };
 
-function draftOf(base: Container, owner: DraftOwner, depth: number | undefined): Draft {
-  const isNew = depth === undefined;
-  if (Array.isArray(base)) {
-    const changes = new ListDraft(base, owner, depth);
-    return { base, proxy: changes.proxy, changes, isNew };
-  }
-  const changes = new KeyedChanges(base, owner, depth);
-  return { base, proxy: keyedProxy(changes), changes, isNew };
-}
-
-/** Returns the container that a proxy stands for; `undefined` for other objects. */
-function baseOf(value: object): Container | undefined {
-  return (value as { readonly [baseKey]?: Container })[baseKey];
+/** Returns the draft behind a proxy; `undefined` for other objects. */
+function draftOf(value: object): Draft | undefined {
+  return (value as { readonly [draftKey]?: Draft })[draftKey];
 }
 
 /** Returns whether a stored value needs a proxy. Instances of classes get none: they are refused at the end. */
 function isNewContainer(value: unknown): value is Container {
-  if (typeof value !== 'object' || value === null || baseOf(value) !== undefined) return false;
+  if (typeof value !== 'object' || value === null || draftOf(value) !== undefined) return false;
   if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;

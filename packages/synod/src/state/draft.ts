@@ -1,0 +1,124 @@
+/**
+ * What all drafts share. A draft is the handler of a proxy that stands for one container of the state. It records a
+ * handler's changes without applying them.
+ */
+import { SynodError } from '@synod/core';
+import { readOnly } from './built-ins.js';
+import { type Container, isContainer, type Key } from './container.js';
+import { isSameData } from './plain-data.js';
+import type { StateTree } from './state-tree.js';
+
+/** The transaction, as its drafts see it. */
+export interface DraftOwner {
+  /** Returns the proxy of a container of the state, whose values have the given nesting depth. */
+  view(container: Container, depth: number): object;
+  /** Returns the value that a handler sees in place of a value that it has stored itself. */
+  viewNew(value: unknown): unknown;
+  /** Prepares a value that a handler stores, and returns what to store. */
+  receive(value: unknown): unknown;
+  /** Must be called at each read. Without a key, the read depends on the whole container. Throws after the end. */
+  checkReadable(container: Container, key?: Key): void;
+  /** Throws if the state cannot be changed. */
+  checkWritable(): void;
+}
+
+/** The state was changed by a query, or used after its handler had returned. Code `STATE_ACCESS`. */
+export class StateAccessError extends SynodError {
+  /** @param message - What was attempted, and what to do instead. */
+  constructor(message: string) {
+    super({ code: 'STATE_ACCESS', message });
+  }
+}
+
+/** Key under which a proxy returns its draft. */
+export const draftKey = Symbol('draft');
+
+/** A container with the changes of one handler. */
+export abstract class Draft<Base extends Container = Container> {
+  abstract readonly proxy: object;
+  // `declare` omits the definitions of these fields, which are slow in a class that has several subclasses.
+  declare readonly base: Base;
+  /**
+   * Nesting depth of this container's values; `undefined` for a container that the handler has stored. Such a container
+   * is changed directly, because the handler may still have a reference to it.
+   */
+  declare readonly depth: number | undefined;
+  declare protected readonly owner: DraftOwner;
+  /** Dates and byte arrays cannot have proxies, so the handler gets copies. They are kept by their originals. */
+  declare protected copies: Map<unknown, { readonly key: Key; readonly copy: Date | Uint8Array }> | undefined;
+
+  constructor(base: Base, owner: DraftOwner, depth: number | undefined) {
+    this.base = base;
+    this.owner = owner;
+    this.depth = depth;
+    this.copies = undefined;
+  }
+
+  /** Copies the values that were written, so that nothing else refers to them. Returns whether there are changes. */
+  abstract settle(): boolean;
+  /** Returns whether another run on the same state made the same changes to the same container. */
+  abstract equals(other: Draft | undefined): boolean;
+  /** Applies the changes. */
+  abstract applyTo(tree: StateTree): void;
+
+  defineProperty(): never {
+    throw new StateAccessError('the state was changed by defineProperty: assign the value instead');
+  }
+
+  preventExtensions(): boolean {
+    return false;
+  }
+
+  setPrototypeOf(): boolean {
+    return false;
+  }
+
+  /** Returns what a handler sees in place of a value of the base. */
+  protected view(value: unknown, key: Key): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    if (this.depth === undefined) return this.owner.viewNew(value);
+    if (isContainer(value)) return this.owner.view(value, this.depth + 1);
+    const copy =
+      this.copies?.get(value)?.copy ??
+      (value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array));
+    this.copies = (this.copies ?? new Map()).set(value, { key, copy });
+    return copy;
+  }
+
+  /** Returns the handler's copy of a date or byte array, if the handler has changed it in place. */
+  protected changedCopy(original: unknown): object | undefined {
+    const copy = this.copies?.get(original)?.copy;
+    return copy === undefined || isSameData(copy, original) ? undefined : copy;
+  }
+}
+
+/** Turns a function of a draft into a method of its proxy. Nothing that is reached from the method can be changed. */
+export function draftMethod<Type extends Draft>(run: (draft: Type, args: never[]) => unknown): unknown {
+  // Unlike a function, a method has no `prototype`.
+  const { method } = {
+    method(this: { readonly [draftKey]: Type }, ...args: never[]) {
+      return run(this[draftKey], args);
+    },
+  };
+  return Object.freeze(Object.setPrototypeOf(method, readOnly(Function.prototype) as object));
+}
+
+/** Returns a container with the keys and values that a proxy currently shows. */
+export function shallowCopy(proxy: object): object {
+  if (proxy instanceof Map) return new Map(proxy);
+  if (proxy instanceof Set) return new Set(proxy);
+  return Array.isArray(proxy) ? [...proxy] : { ...proxy };
+}
+
+/**
+ * Prepares an empty container as the target of all proxies of its type. `console.log` bypasses the traps and asks the
+ * target, so the real container would print values that the handler has already changed.
+ */
+export function proxyTarget(empty: object): object {
+  return Object.defineProperty(empty, Symbol.for('nodejs.util.inspect.custom'), {
+    configurable: true,
+    value(this: object) {
+      return shallowCopy(this);
+    },
+  });
+}
