@@ -10,11 +10,11 @@ export async function produce(node, producer, readBatches) {
 // #region consume
 /** Passes each event to `handle`, and continues after the last committed offset when it is started again. */
 export async function consume(node, consumer, handle) {
-  const from = await node.commands.subscribe(consumer);
-  for await (const { position, event } of node.events((state) => state.log, { from })) {
+  const { from, epoch } = await node.commands.subscribe(consumer);
+  for await (const { position, event } of node.events((state) => state.log, { from, epoch })) {
     await handle(event, position);
     const offset = position + 1;
-    if (offset % 100 === 0) await node.commands.commit({ consumer, offset });
+    if (offset % 100 === 0) await node.commands.commit({ consumer, offset, epoch });
   }
 }
 // #endregion consume

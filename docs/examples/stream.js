@@ -17,11 +17,12 @@ export const stream = machine({
       sequences.set(producer, sequence + 1);
       log.events.set(log.next++, { producer, data });
     },
-    subscribe({ log, offsets }, consumer) {
+    subscribe({ log, offsets }, consumer, { epoch }) {
       if (!offsets.has(consumer)) offsets.set(consumer, log.next - log.events.size);
-      return offsets.get(consumer);
+      return { from: offsets.get(consumer), epoch };
     },
-    commit(state, { consumer, offset }) {
+    commit(state, { consumer, offset, epoch }, context) {
+      if (epoch !== context.epoch) throw new Error('the offset is from before a restore');
       if (offset > state.offsets.get(consumer)) state.offsets.set(consumer, offset);
       trim(state);
     },

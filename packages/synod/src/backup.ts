@@ -52,7 +52,8 @@ const indexesPerMs = 1000;
 /**
  * Creates the directories of a new cluster from a backup, with the state, timers, sessions, idempotency keys and version.
  * `context.index` and the tokens of leader tasks continue above all numbers of the old cluster, including those from after
- * the backup, provided that the clock of this machine is right. Counters in the state and positions of events go back.
+ * the backup, provided that the clock of this machine is right. Counters in the state go back. So do the positions of events,
+ * which therefore get a new `epoch`.
  *
  * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the directory is not empty or the backup comes from
  * the key-value store. Nothing is created then.
@@ -79,7 +80,9 @@ export async function restore(options: RestoreOptions): Promise<RestoredCluster>
   const { identity } = await createNodeDirectories(target, applicationKind, async () => {
     const { tree, root, header } = await load(file);
     const nowMs = Math.max(Date.now(), header.createdMs, root.nowMs);
-    tree.set(root, 'index', Math.max(root.index, nowMs * indexesPerMs));
+    const index = Math.max(root.index + 1, nowMs * indexesPerMs);
+    tree.set(root, 'index', index);
+    tree.set(root, 'epoch', index);
     // No task of the old cluster is current any more.
     tree.delete(root, 'leaderToken');
     return { header, machine: { snapshot: () => tree.snapshot(root) } };

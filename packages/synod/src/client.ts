@@ -23,7 +23,7 @@ import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { EventLog, LoggedEvent } from './machine/event-log.js';
 import type { CallOptions, Calls, CommandInput, Machine } from './machine/machine.js';
 import type { EventOptions, ReadOptions, WatchOptions } from './node/node.js';
-import { parsePosition, parseWatchOptions } from './options.js';
+import { parseCursor, parseWatchOptions } from './options.js';
 
 export type { ClientSocket } from './clients/connection.js';
 export type { CallOptions, Calls } from './machine/machine.js';
@@ -84,7 +84,8 @@ export interface Client<Commands, Views> {
   ): AsyncGenerator<ViewResult<Views[Name]>, undefined>;
   /**
    * Yields every event of a view that returns an `EventLog`, in order and without gaps, also across reconnects. Throws
-   * like a watch, and with the code `EVENTS_TRIMMED` when the next event has been deleted.
+   * like a watch, with the code `EVENTS_TRIMMED` when the next event has been deleted, and with `EVENTS_RESTORED` when the
+   * position is from before a restore.
    *
    * @param options - First position, input of the view, signal, and how long new events may go unnoticed.
    */
@@ -153,7 +154,7 @@ export function connect<M>(url: string | readonly string[], options: ConnectOpti
     read: (view: string, given?: ReadOptions) => read(connection, view, given),
     watch: (view: string, given: WatchOptions = {}) => watch(connection, subscription(view, given, [])),
     events: (view: string, given: EventOptions) =>
-      events(connection, subscription(view, given, ['from']), parsePosition(given.from)),
+      events(connection, subscription(view, given, ['from', 'epoch']), parseCursor(given)),
     close: () => connection.close(),
   };
   return client as ClientOf<M>;

@@ -46,7 +46,7 @@ export {
   NotDeterministicError,
   StaleError,
 } from './errors.js';
-export type { EventLog, LoggedEvent } from './machine/event-log.js';
+export type { EventCursor, EventLog, LoggedEvent } from './machine/event-log.js';
 export {
   type CallOptions,
   type Calls,

@@ -11,6 +11,7 @@ import {
   parseKnown,
   timerDelayMsMax,
 } from '@synod/core/internal';
+import type { EventCursor } from './machine/event-log.js';
 
 /** Default time limit of a call, in milliseconds. */
 export const callTimeoutMs = 10_000;
@@ -79,8 +80,11 @@ export function parseWatchOptions(
 }
 
 /** Checks the position at which a consumer of events begins. */
-export function parsePosition(from: number): number {
-  return parseInteger(from, 'from', 0);
+export function parseCursor({ from, epoch }: EventCursor): EventCursor {
+  return {
+    from: parseInteger(from, 'from', 0),
+    epoch: epoch === undefined ? epoch : parseInteger(epoch, 'epoch', 0),
+  };
 }
 
 /** Checks the name of an engine, and returns it or the default. */

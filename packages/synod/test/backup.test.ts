@@ -5,8 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openSystemPlatform } from '@synod/node/system';
+import { reserveAddress } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { machine, open, restore, verifyBackup } from '../src/index.js';
+import { type EventCursor, type EventLog, machine, open, restore, verifyBackup } from '../src/index.js';
 
 const notes = machine({
   initial: { notes: [] as string[] },
@@ -50,6 +51,37 @@ it('a restored cluster has the state, timers and keys, and never repeats a fenci
 
   await using second = await openRestored('second', 'paxos');
   expect(await second.commands.add('newer')).toBeGreaterThan(next);
+});
+
+it('a restored cluster of three replicates, and refuses the event positions of the old one', async () => {
+  const stream = machine({
+    initial: { next: 0, events: new Map() } as EventLog<string>,
+    commands: { add: (log, event: string, { epoch }) => log.events.set(log.next++, event) && epoch },
+  });
+  await using old = await open({ machine: stream, id: 'n1', directory: at('old') });
+  await old.commands.add('kept');
+  await old.backup(at('backup'));
+  const oldEpoch = await old.commands.add('lost');
+
+  const address = async () => `ws://${await reserveAddress()}`;
+  const peers = { a: await address(), b: await address(), c: await address() };
+  const restored = await restore({ file: at('backup'), directory: at('new'), ids: Object.keys(peers) });
+  const start = (id: string) => open({ machine: stream, id, peers, directory: at('new', id), ...restored });
+  await using a = await start('a');
+  await using b = await start('b');
+  await using c = await start('c');
+  const epoch = await a.commands.add('new');
+  await b.commands.add('newer');
+  for (const node of [a, b, c])
+    expect(await node.read((log) => [...log.events.values()])).toEqual(['kept', 'new', 'newer']);
+
+  const first = (cursor: EventCursor) => c.events((log) => log, cursor).next();
+  // The consumer that has seen "lost" would miss "new".
+  for (const cursor of [{ from: 2 }, { from: 2, epoch: oldEpoch }])
+    await expect(first(cursor)).rejects.toMatchObject({ code: 'EVENTS_RESTORED' });
+  expect((await first({ from: 1, epoch })).value).toEqual({ position: 1, epoch, event: 'new' });
+  const seen: string[] = [];
+  for await (const { event } of c.events((log) => log, { from: 0 })) if (seen.push(event) === 3) break;
 });
 
 it('the request handler serves a backup, and a damaged one creates nothing', async () => {

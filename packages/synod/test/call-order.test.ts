@@ -24,25 +24,22 @@ const upTo = (length: number) => Array.from({ length }, (_, number) => number);
 /** The calls of a node, whose requests reach the log only when the test delivers them. */
 function callsWithoutNetwork() {
   const clock = new ManualClock();
-  const requests: { readonly attempt: number; readonly entry: Uint8Array }[] = [];
+  const requests: { readonly refuse?: (error: SynodError) => void; readonly entry: Uint8Array }[] = [];
   const stamp = { nowMs: 1, uptimeMs: 1, isChecked: false, version: 1 };
   const calls = new OpenCalls({
     id: 'n1',
     clock,
     token: 'process',
     version: 1,
-    send(attempt, request) {
-      requests.push({ attempt, entry: stampRequest(stamp, request).slice() });
-      return 'n2';
-    },
+    leader: () => 'n2',
+    send: (request) =>
+      new Promise((_, refuse) => requests.push({ refuse, entry: stampRequest(stamp, request).slice() })),
     explain: () => '',
   });
   const replicated = new ReplicatedMachine(list, {
-    opened: (_, token, session) => calls.opened(token, session),
+    opened: (token, session) => calls.opened(token, session),
     answered: (session, call, outcome) => calls.answered(session, call, outcome),
-    restored: () => undefined,
     timerFailed: () => undefined,
-    changed: () => undefined,
   });
   return { clock, requests, calls, replicated };
 }
@@ -74,11 +71,11 @@ it.each(upTo(20))(
       clock.advance(25);
       const [request] = requests.splice(random.integer(0, Math.min(3, requests.length + 1)), 1);
       if (request === undefined || random.chance(0.1)) continue;
-      if (request.attempt > 0 && random.chance(0.1))
-        calls.refused(request.attempt, new SynodError({ code: 'NOT_LEADER', message: '' }));
+      if (request.refuse !== undefined && random.chance(0.1))
+        request.refuse(new SynodError({ code: 'NOT_LEADER', message: '' }));
       else {
         replicated.apply(++index, request.entry);
-        if (random.chance(0.2)) requests.push({ attempt: 0, entry: request.entry });
+        if (random.chance(0.2)) requests.push({ entry: request.entry });
       }
     }
     for (const { entry } of requests) replicated.apply(++index, entry);

@@ -263,6 +263,9 @@ it('views are read and watched with validated inputs', async () => {
   expect(value).toBe(7);
   // @ts-expect-error The input is required.
   await expect(client.read('at')).rejects.toMatchObject({ code: 'INVALID_INPUT', effect: 'none' });
+  await expect(client.events('log', { from: 1, epoch: 5 }).next()).rejects.toMatchObject({
+    code: 'EVENTS_RESTORED',
+  });
   await expect(client.events('at', { input: 0, from: 0 }).next()).rejects.toThrow(/must have the form/);
 });
 

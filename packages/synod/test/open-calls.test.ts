@@ -8,25 +8,24 @@ import { OpenCalls } from '../src/node/open-calls.js';
 function calls() {
   const clock = new ManualClock();
   const sent: (readonly number[])[] = [];
-  let last = 0;
+  const refusers: ((error: SynodError) => void)[] = [];
   const leader: { id: string | undefined } = { id: 'n2' };
   const open = new OpenCalls({
     id: 'n1',
     clock,
     token: 'process',
     version: 1,
-    send: (attempt, bytes) => {
-      last = attempt;
+    leader: () => leader.id,
+    send: (bytes) => {
       const stamp = { nowMs: 0, uptimeMs: 0, version: 1 };
       const { request } = decodeEntry(stampRequest(stamp, bytes));
-      if (leader.id !== undefined)
-        sent.push(request.type === 'calls' ? request.calls.map(({ number }) => number) : []);
-      return leader.id;
+      sent.push(request.type === 'calls' ? request.calls.map(({ number }) => number) : []);
+      return new Promise((_, refuse) => refusers.push(refuse));
     },
     explain: () => 'there is no leader',
   });
   const call = () => open.call({ name: 'add', input: 5, key: undefined }, 1000);
-  return { clock, sent, leader, open, call, lastAttempt: () => last };
+  return { clock, sent, leader, open, call, refusers };
 }
 
 /** Resolves when the calls of this turn have been sent. */
@@ -72,24 +71,25 @@ describe('an open call', () => {
   });
 
   it('never takes effect if all attempts were refused, even if a refusal arrives twice', async () => {
-    const { clock, leader, open, call, lastAttempt } = calls();
+    const { clock, leader, open, call, refusers } = calls();
     open.opened('process', 7);
     const result = call();
     await turn();
     leader.id = undefined;
-    open.refused(1, refusal('none'));
+    refusers[0]?.(refusal('none'));
+    await turn();
     clock.advance(1000);
     await expect(result).rejects.toMatchObject({ code: 'TIMED_OUT', effect: 'none' });
 
     leader.id = 'n2';
     const other = call();
     await turn();
-    const first = lastAttempt();
     open.leaderChanged('n3');
     await turn();
-    expect(lastAttempt()).toBeGreaterThan(first);
-    open.refused(first, refusal('none'));
-    open.refused(first, refusal('none'));
+    expect(refusers).toHaveLength(3);
+    refusers[1]?.(refusal('none'));
+    refusers[1]?.(refusal('none'));
+    await turn();
     open.end(new SynodError({ code: 'CLOSED', message: 'closed' }));
     await expect(other).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN', effect: 'unknown' });
   });

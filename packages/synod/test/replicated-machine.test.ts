@@ -64,7 +64,7 @@ describe('a session', () => {
       [2, { type: 'done', result: 10 }],
       [4, { type: 'done', result: 15 }],
     ]);
-    expect([...(replicated.answersOf(1)?.keys() ?? [])]).toEqual([4]);
+    expect([...(replicated.sessions.answersOf(1)?.keys() ?? [])]).toEqual([4]);
   });
 
   it('ends when another process of the node opens one', () => {

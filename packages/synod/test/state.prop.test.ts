@@ -60,6 +60,49 @@ describe('a transaction', () => {
   });
 });
 
+describe('a long array', () => {
+  const longList = () => Array.from({ length: 5000 }, (_, n) => (n % 2 === 0 ? { n } : n));
+
+  it('is changed like a native one while its front is trimmed, also in its digest and snapshots', () => {
+    const [tree, state] = [new StateTree(), { list: longList() }];
+    let native: State = { list: longList() };
+    digestOf(state);
+    for (let round = 0; round < 12; round++) {
+      const handler = (data: State) => {
+        if (Array.isArray(data.list)) data.list.splice(0, 300);
+        return changeRandomly(data, new Random(round), 4);
+      };
+      expect(change(tree, state, handler)).toEqual(handler(native));
+      native = copyPlain(native, 'the state') as State;
+      const copy = round % 4 === 1 ? restored([...tree.snapshot({ state })], new Random(round)) : state;
+      expect(isSameData(copyPlain(copy, 'the state'), native)).toBe(true);
+      expect([digestOf(state), digestOf(copy)]).toEqual(Array(2).fill(digestOf(copyPlain(native, 'it'))));
+    }
+  });
+
+  it('is not read or moved by changes of its ends and of single elements', () => {
+    const [tree, state] = [new StateTree(), { list: longList() }];
+    digestOf(state);
+    const touched = () => expect.unreachable('an element in the middle was touched');
+    for (const position of [100, 4900])
+      Object.defineProperty(state.list, position, { get: touched, set: touched });
+    const changes: ((list: unknown[]) => unknown)[] = [
+      (list) => list.push({ n: 1 }, 2),
+      (list) => list.pop(),
+      (list) => list.shift(),
+      (list) => list.splice(0, 20),
+      (list) => Object.assign(list, { 2001: 'new', length: 4970 }),
+      (list) => Object.assign(list[1001] as object, { n: -1 }),
+    ];
+    const native = longList();
+    for (const each of changes) {
+      each(native);
+      change(tree, state, ({ list }) => void each(list as unknown[]));
+      expect(digestOf(state)).toBe(digestOf(copyPlain({ list: native }, 'the state')));
+    }
+  });
+});
+
 describe('a snapshot', () => {
   it('contains the state of the moment when it was begun, whatever changes while it is written', () => {
     fc.assert(

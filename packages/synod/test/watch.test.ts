@@ -69,7 +69,7 @@ it('a watch and a consumer miss nothing when their node catches up from a snapsh
   expect([firstSize.value, Number((await secondSize).value) > 0]).toEqual([0, true]);
   const seen = [(await firstEvent).value];
   for await (const logged of events) if (seen.push(logged) === 300) break;
-  expect(seen).toEqual(seen.map((_, position) => ({ position, event: `${position}` })));
+  expect(seen).toEqual(seen.map((_, position) => ({ position, epoch: 0, event: `${position}` })));
 });
 
 it('a consumer begins at its position, and is told when events are gone', async () => {
@@ -78,7 +78,7 @@ it('a consumer begins at its position, and is told when events are gone', async 
   await Promise.all(['a', 'b', 'c'].map((event) => node.commands.append(event)));
   await node.commands.trim(0);
   const first = (from: number) => node.events((state) => state.log, { from }).next();
-  expect((await first(1)).value).toEqual({ position: 1, event: 'b' });
+  expect((await first(1)).value).toEqual({ position: 1, epoch: 0, event: 'b' });
   await expect(first(0)).rejects.toMatchObject({ code: 'EVENTS_TRIMMED' });
   await expect(first(4)).rejects.toThrow(/from is 4: it must be at most 3/);
 });

@@ -46,6 +46,7 @@ export type WatchMessage = readonly [
   view: string,
   input: unknown,
   from?: number,
+  epoch?: number | undefined,
 ];
 
 /** A message from a client to a node. */

@@ -2,7 +2,7 @@
 import { compareBytes, type Effect, SynodError } from '@synod/core';
 import { onAbort, parseKnown } from '@synod/core/internal';
 import { CallTimeoutError, StaleError } from '../errors.js';
-import type { LoggedEvent } from '../machine/event-log.js';
+import type { EventCursor, LoggedEvent } from '../machine/event-log.js';
 import { checkInputSize } from '../machine/input-size.js';
 import type { CallOptions } from '../machine/machine.js';
 import type { ReadOptions } from '../node/node.js';
@@ -65,18 +65,18 @@ export async function read(
 export async function* events(
   connection: ClientConnection,
   subscription: Subscription,
-  first: number,
+  first: EventCursor,
 ): AsyncGenerator<LoggedEvent<unknown>, undefined> {
-  for (let from = first; ; ) {
+  for (let cursor = first; ; ) {
     let page: readonly LoggedEvent<unknown>[] = [];
-    for await (const value of watch(connection, subscription, { from, isContinued: from > first })) {
+    for await (const value of watch(connection, subscription, { isContinued: cursor !== first, ...cursor })) {
       page = value as typeof page;
       if (page.length > 0) break;
     }
     if (page.length === 0) return;
     for (const logged of page) {
       if (subscription.signal?.aborted === true) return;
-      from++;
+      cursor = { from: logged.position + 1, epoch: logged.epoch };
       yield logged;
     }
   }
@@ -90,7 +90,7 @@ export async function* events(
 export async function* watch(
   connection: ClientConnection,
   { view, input, signal, staleMs }: Subscription,
-  page?: { readonly from: number; readonly isContinued: boolean },
+  page?: EventCursor & { readonly isContinued: boolean },
 ): AsyncGenerator<unknown, undefined> {
   const number = connection.nextNumber();
   let wake: () => void = () => undefined;
@@ -102,7 +102,9 @@ export async function* watch(
     bytes: undefined,
     isCall: false,
     message: () =>
-      page === undefined ? [number, 'watch', view, input] : [number, 'watch', view, input, page.from],
+      page === undefined
+        ? [number, 'watch', view, input]
+        : [number, 'watch', view, input, page.from, page.epoch],
     received: (value, answer) => {
       // Skip duplicates: after a reconnect, the node sends the newest value again.
       if (last !== undefined && compareBytes(answer, last) === 0) return;

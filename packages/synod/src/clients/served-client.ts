@@ -6,10 +6,9 @@ import { isSynodError, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseInteger } from '@synod/core/internal';
 import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
-import { pageOf } from '../machine/event-log.js';
 import { checkDecodedSize } from '../machine/input-size.js';
 import { validateInput } from '../machine/validate-input.js';
-import { parseKey, parsePosition, parseTimeout } from '../options.js';
+import { parseCursor, parseKey, parseTimeout } from '../options.js';
 import { encode } from '../state/codec.js';
 import { checkExtensions } from './check-extensions.js';
 import {
@@ -178,14 +177,14 @@ export class ServedClient {
     });
   }
 
-  async #watch([number, , name, given, from]: WatchMessage, signal: AbortSignal): Promise<void> {
+  async #watch([number, , name, given, from, epoch]: WatchMessage, signal: AbortSignal): Promise<void> {
     const { reads, machine } = this.#offer.node;
     const input = await validInput(machine.viewSchemas, name, given, signal);
     const view = this.#offer.views.get(name);
-    if (from !== undefined) parsePosition(from);
+    const cursor = from === undefined ? undefined : parseCursor({ from, epoch });
     const select = (state: never) =>
-      from === undefined ? view?.(state, input) : pageOf(view?.(state, input), from);
-    const id = Buffer.from(encode([name, input, from])).toString('latin1');
+      cursor === undefined ? view?.(state, input) : reads.page(view?.(state, input), cursor);
+    const id = Buffer.from(encode([name, input, cursor])).toString('latin1');
     const values = reads.watchView(id, select, this.#pace, signal);
     // All clients share one query of a view without an input. Of the others, a client can create any number.
     const isShared = input === undefined && from === undefined;

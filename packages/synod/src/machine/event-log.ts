@@ -18,8 +18,22 @@ export interface EventLog<Event> {
 export interface LoggedEvent<Event> {
   /** Position in the log. To continue after this event, begin at `position + 1`. */
   readonly position: number;
+  /** The epoch in which the position is valid. It changes when the cluster is restored from a backup. */
+  readonly epoch: number;
   /** A copy of the event. */
   readonly event: Event;
+}
+
+/** Where a consumer of an {@link EventLog} begins. */
+export interface EventCursor {
+  /** Position of the first event. */
+  readonly from: number;
+  /**
+   * The `epoch` of the event or handler from which the position comes. A restore from a backup begins a new epoch, in which
+   * the same positions can mean other events. Default 0, the epoch of a cluster that was never restored. With `from: 0`,
+   * the default is the current epoch.
+   */
+  readonly epoch?: number | undefined;
 }
 
 /** Maximum number of events in a page, and the size in bytes after which a page ends. */
@@ -30,14 +44,21 @@ const pageBytesMax = 256 * 1024;
  * Returns the next events from a position on; none if the consumer has seen them all.
  *
  * @param log - What the application has selected as the log.
- * @throws SynodError with the code `EVENTS_TRIMMED`, and InvalidArgumentError.
+ * @param epoch - The current epoch.
+ * @throws SynodError with the code `EVENTS_TRIMMED` or `EVENTS_RESTORED`, and InvalidArgumentError.
  */
-export function pageOf(log: unknown, from: number): LoggedEvent<unknown>[] {
+export function pageOf(log: unknown, cursor: EventCursor, epoch: number): LoggedEvent<unknown>[] {
+  const { from, epoch: known = from === 0 ? epoch : 0 } = cursor;
   const { next, events } = (log ?? {}) as Partial<EventLog<unknown>>;
   if (typeof next !== 'number' || !(events instanceof Map))
     throw new InvalidArgumentError(
       `the event log is ${describeValue(log)}: it must have the form { next: number, events: Map }`,
     );
+  if (known !== epoch)
+    throw new SynodError({
+      code: 'EVENTS_RESTORED',
+      message: `position ${from} is from epoch ${known}, but a restore from a backup has begun epoch ${epoch}, in which it may mean another event: rebuild the consumer's data from the state, and continue with the new epoch`,
+    });
   if (from > next)
     throw new InvalidArgumentError(
       `from is ${from}: it must be at most ${next}, the position of the next event`,
@@ -52,7 +73,7 @@ export function pageOf(log: unknown, from: number): LoggedEvent<unknown>[] {
   for (let position = from; position < next && events.has(position); position++) {
     const event = events.get(position);
     bytes += plainSize(event);
-    if (page.push({ position, event }) === pageEventsMax || bytes >= pageBytesMax) break;
+    if (page.push({ position, epoch, event }) === pageEventsMax || bytes >= pageBytesMax) break;
   }
   return page;
 }

@@ -3,7 +3,7 @@
  * effect on every node.
  */
 import { format } from 'node:util';
-import { InvalidArgumentError, type StateMachineRestore, SynodError } from '@synod/core';
+import { InvalidArgumentError, Random, type StateMachineRestore, SynodError } from '@synod/core';
 import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
@@ -15,14 +15,7 @@ import { StateTree } from '../state/state-tree.js';
 import { type ReadListener, Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
 import { unwatched } from './platform-watch.js';
-import {
-  type HandlerChecks,
-  type HandlerEffects,
-  type HandlerRun,
-  runHandler,
-  seededRandom,
-  type TimerChange,
-} from './run-handler.js';
+import { type HandlerChecks, type HandlerRun, runHandler, type TimerChange } from './run-handler.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
 
 /** Timestamp and settings that the leader attaches to a command. */
@@ -43,8 +36,6 @@ export type Outcome =
   | { readonly type: 'done'; readonly result: unknown }
   | { readonly type: 'failed'; readonly error: SynodError };
 
-type Logger = Machine<unknown, unknown>['log'];
-
 interface TimerRecord {
   readonly name: string;
   readonly input: unknown;
@@ -59,7 +50,7 @@ const retryMsMax = 10_000;
 /** The first failure of a timer is reported, and then one of this many: at most about one in ten minutes. */
 const failuresPerReport = 64;
 
-/** The replicated data. Other modules can add their own fields. */
+/** The replicated data. */
 interface Root extends Record<string, unknown> {
   state: Record<string, unknown>;
   /** Version of the machine that the state belongs to. */
@@ -68,6 +59,8 @@ interface Root extends Record<string, unknown> {
   index: number;
   /** The token that a leader got last. */
   leaderToken?: number;
+  /** Identifies the last restore from a backup. */
+  epoch?: number;
   nowMs: number;
   uptimeMs: number;
   timers: Map<string, TimerRecord>;
@@ -80,8 +73,9 @@ export class MachineState {
   readonly tree = new StateTree();
   /** How handlers are run. Default: without checks. */
   checks: HandlerChecks = { run: runHandler };
+  /** Number of handlers that have run. It enters the tree with {@link MachineState.saveIndex}. */
+  index = 0;
   readonly #versions: Versions;
-  readonly #log: Logger;
   readonly #timerFailed: (error: SynodError) => void;
   /** The version whose handlers run. */
   #active: MachineVersion;
@@ -99,7 +93,6 @@ export class MachineState {
     this.#versions = new Versions(machine);
     this.#active = this.#versions.newest;
     this.#timerFailed = timerFailed;
-    this.#log = machine.log;
     this.#root = {
       state: copyPlain(this.#active.machine.initial, 'initial') as Record<string, unknown>,
       version: this.#active.number,
@@ -131,9 +124,9 @@ export class MachineState {
     return this.#versions.newest.number;
   }
 
-  /** Number of handlers that have run. */
-  get index(): number {
-    return this.#root.index;
+  /** Identifies the last restore from a backup; 0 if there was none. */
+  get epoch(): number {
+    return this.#root.epoch ?? 0;
   }
 
   get nowMs(): number {
@@ -204,11 +197,8 @@ export class MachineState {
         : `there is no command ${JSON.stringify(name)}: the commands are ${[...this.#active.commands.keys()].join(', ')}`;
       return { type: 'failed', error: new SynodError({ code: 'UNKNOWN_COMMAND', message }) };
     }
-    const call = this.#callOf(name, handler, this.#nextIndex());
     try {
-      const effects = this.checks.run(this.#root.state, { name, call, input });
-      this.#apply(effects);
-      return { type: 'done', result: effects.result };
+      return { type: 'done', result: this.#run(this.#runOf(name, handler, input, ++this.index)) };
     } catch (cause) {
       return { type: 'failed', error: errorOf(name, cause) };
     }
@@ -225,11 +215,7 @@ export class MachineState {
     const handler = this.#active.commands.get(name);
     if (this.checks.rehearse === undefined || handler === undefined) return input;
     if (input instanceof Promise) return input.then((valid) => this.rehearse(name, valid));
-    this.checks.rehearse(this.#root.state, {
-      name,
-      call: this.#callOf(name, handler, this.index + 1),
-      input,
-    });
+    this.checks.rehearse(this.#root.state, this.#runOf(name, handler, input, this.index + 1));
     return input;
   }
 
@@ -250,17 +236,21 @@ export class MachineState {
    */
   upgrade(version: number): void {
     if (version <= this.version) return;
-    const active = this.#versions.get(version);
-    this.tree.set(this.#root, 'state', this.#versions.migrate(this.#root.state, this.version, version));
-    this.tree.set(this.#root, 'version', version);
-    this.#active = active;
+    this.#activate(
+      this.#versions.get(version),
+      this.#versions.migrate(this.#root.state, this.version, version),
+    );
   }
 
   /** Returns a new token for the tasks of a leader. It comes from the same sequence as the numbers of handler calls. */
   issueLeaderToken(): number {
-    const token = this.#nextIndex();
-    this.tree.set(this.#root, 'leaderToken', token);
-    return token;
+    this.tree.set(this.#root, 'leaderToken', ++this.index);
+    return this.index;
+  }
+
+  /** Must be called after each entry of the log. Storing the index after each handler would cost more than many handlers. */
+  saveIndex(): void {
+    if (this.index !== this.#root.index) this.tree.set(this.#root, 'index', this.index);
   }
 
   /** Writes everything to a snapshot, in pieces. */
@@ -271,9 +261,9 @@ export class MachineState {
   /** Starts to replace everything with a snapshot. */
   restore(restored: () => void): StateMachineRestore {
     return this.tree.restore((root) => {
-      const active = this.#versions.get((root as Root).version);
+      this.#active = this.#versions.get((root as Root).version);
       this.#root = root as Root;
-      this.#active = active;
+      this.index = this.#root.index;
       this.#queue = new TimerQueue();
       for (const [id, { dueMs }] of this.#root.timers) this.#queue.set(id, dueMs);
       restored();
@@ -282,17 +272,23 @@ export class MachineState {
 
   /** Sets the initial state, at the first command of the log. */
   #begin(version: number): void {
-    this.#active = this.#versions.get(version);
-    this.tree.set(this.#root, 'state', copyPlain(this.#active.machine.initial, 'initial'));
-    this.tree.set(this.#root, 'version', version);
+    const first = this.#versions.get(version);
+    this.#activate(first, copyPlain(first.machine.initial, 'initial'));
     this.tree.set(this.#root, 'nowMs', 1);
     // From now on each change updates the digest, so no comparison has to hash a large state.
     digestOf(this.#root);
   }
 
-  #callOf(name: string, handler: Handler, index: number): HandlerRun['call'] {
-    const context = new CommandRun(name, this.#root, index, this.#active.timers, this.#log);
-    return (state, input, timers) => handler(state, input, context.begin(timers));
+  #activate(version: MachineVersion, state: unknown): void {
+    this.#active = version;
+    this.tree.set(this.#root, 'state', state);
+    this.tree.set(this.#root, 'version', version.number);
+  }
+
+  #runOf(name: string, handler: Handler, input: unknown, index: number, timer?: TimerRecord): HandlerRun {
+    const call: HandlerRun['call'] = (state, given, changes) =>
+      handler(state, given, new Context(name, this.#root, index, this.#versions, changes, timer));
+    return { name, call, input };
   }
 
   #newestState(): Record<string, unknown> {
@@ -305,7 +301,7 @@ export class MachineState {
   }
 
   #fire(id: string): void {
-    const { timers, state } = this.#root;
+    const { timers } = this.#root;
     const timer = timers.get(id);
     this.tree.delete(timers, id);
     this.#queue.delete(id);
@@ -316,11 +312,8 @@ export class MachineState {
       return this.#timerFailed(
         new CommandFailedError(`the timer ${name}`, `version ${this.version} has no handler for it`),
       );
-    const context = new TimerRun(timer, this.#root, this.#nextIndex(), this.#active.timers, this.#log);
-    const call = (view: unknown, given: unknown, changes: TimerChange[]) =>
-      handler(view, given, context.begin(changes));
     try {
-      this.#apply(this.checks.run(state, { name, call, input: copyPlain(input, 'the input') }));
+      this.#run(this.#runOf(name, handler, copyPlain(input, 'the input'), ++this.index, timer));
     } catch (cause) {
       const dueMs = this.#root.uptimeMs + Math.min(retryMs * 2 ** failures, retryMsMax);
       this.#schedule(id, { name, input, dueMs, failures: failures + 1 });
@@ -333,13 +326,9 @@ export class MachineState {
     this.#queue.set(id, timer.dueMs);
   }
 
-  #nextIndex(): number {
-    const index = this.#root.index + 1;
-    this.tree.set(this.#root, 'index', index);
-    return index;
-  }
-
-  #apply({ edits, timers }: HandlerEffects): void {
+  /** Runs a handler, applies its effects, and returns its result. */
+  #run(run: HandlerRun): unknown {
+    const { result, edits, timers } = this.checks.run(this.#root.state, run);
     for (const edit of edits) edit.applyTo(this.tree);
     for (const { name, input, ms } of timers) {
       const id = timerId(name, input);
@@ -348,39 +337,55 @@ export class MachineState {
       this.#queue.delete(id);
       if (ms !== undefined) this.#schedule(id, { name, input, dueMs: this.#root.uptimeMs + ms, failures: 0 });
     }
+    return result;
   }
 }
 
-/** Context of a command. Its functions are created on first access, because most handlers use none. */
-class CommandRun {
+/** Context of one run of a handler. Its functions are created on first access, because most handlers use none. */
+class Context {
   readonly now: number;
   readonly index: number;
   readonly leaderToken: number;
+  readonly epoch: number;
   readonly #name: string;
-  readonly #timers: ReadonlyMap<string, Handler>;
-  readonly #log: Logger;
-  #changes: TimerChange[] = [];
-  #random: (() => number) | undefined;
+  readonly #version: number;
+  readonly #versions: Versions;
+  readonly #changes: TimerChange[];
+  readonly #timer: TimerRecord | undefined;
+  #random: Random | undefined;
 
-  constructor(name: string, root: Root, index: number, timers: ReadonlyMap<string, Handler>, log: Logger) {
-    this.#name = name;
-    this.#log = log;
+  /** @param changes - Collects the timers that the handler starts and cancels. */
+  constructor(
+    name: string,
+    root: Root,
+    index: number,
+    versions: Versions,
+    changes: TimerChange[],
+    timer?: TimerRecord,
+  ) {
     this.now = root.nowMs;
-    this.leaderToken = root.leaderToken ?? 0;
     this.index = index;
-    this.#timers = timers;
+    this.leaderToken = root.leaderToken ?? 0;
+    this.epoch = root.epoch ?? 0;
+    this.#name = name;
+    this.#version = root.version;
+    this.#versions = versions;
+    this.#changes = changes;
+    this.#timer = timer;
   }
 
-  /** Begins one run of the handler. The timer changes of this run are collected in a list. */
-  begin(changes: TimerChange[]): this {
-    this.#changes = changes;
-    this.#random = undefined;
-    return this;
+  get failures(): number | undefined {
+    return this.#timer?.failures;
+  }
+
+  get again(): ((ms: number) => void) | undefined {
+    return this.#timer && ((ms) => this.after(ms, this.#name, this.#timer?.input));
   }
 
   get random(): () => number {
-    this.#random ??= seededRandom(this.index);
-    return this.#random;
+    const random = this.#random ?? new Random(this.index);
+    this.#random = random;
+    return () => random.float();
   }
 
   get log(): (...values: unknown[]) => void {
@@ -388,7 +393,7 @@ class CommandRun {
     return (...values) =>
       unwatched(() => {
         try {
-          this.#log({ handler: this.#name, now, index, message: format(...values) });
+          this.#versions.newest.machine.log({ handler: this.#name, now, index, message: format(...values) });
         } catch {
           // A logger can fail on one node only, so its error must not reach the handler.
         }
@@ -404,31 +409,14 @@ class CommandRun {
   }
 
   #add(name: string, input: unknown, ms: number | undefined): void {
-    if (!this.#timers.has(name)) {
-      const names = [...this.#timers.keys()].join(', ');
+    const { timers } = this.#versions.get(this.#version);
+    if (!timers.has(name)) {
+      const names = [...timers.keys()].join(', ');
       throw new InvalidArgumentError(
         `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
       );
     }
     this.#changes.push({ name, input: copyPlain(input, `the input of the timer ${name}`), ms });
-  }
-}
-
-/** Context of a timer. */
-class TimerRun extends CommandRun {
-  readonly failures: number;
-  readonly again: (ms: number) => void;
-
-  constructor(
-    timer: TimerRecord,
-    root: Root,
-    index: number,
-    timers: ReadonlyMap<string, Handler>,
-    log: Logger,
-  ) {
-    super(timer.name, root, index, timers, log);
-    this.failures = timer.failures;
-    this.again = (ms) => this.after(ms, timer.name, timer.input);
   }
 }
 

@@ -39,6 +39,8 @@ export interface HandlerContext {
    * token comes from a task that has been superseded.
    */
   readonly leaderToken: number;
+  /** 0 until the cluster is restored from a backup, and greater after each restore. Consumers of events need it. */
+  readonly epoch: number;
   /**
    * Returns a pseudorandom number from 0 (included) to 1 (excluded). The numbers are predictable. Generate secrets such
    * as session tokens outside the handler, and pass them as input.

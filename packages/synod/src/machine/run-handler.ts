@@ -1,5 +1,4 @@
 /** Runs handlers on the state. */
-import { Random } from '@synod/core';
 import { describeAsyncValue } from '@synod/core/internal';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
@@ -64,17 +63,4 @@ export function runHandler(
   } finally {
     transaction.close();
   }
-}
-
-/**
- * Creates the function `random` of a context.
- *
- * @param seed - A number that is different for each handler call, and the same on all nodes.
- */
-export function seededRandom(seed: number): () => number {
-  let random: Random | undefined;
-  return () => {
-    random ??= new Random(seed);
-    return random.float();
-  };
 }

@@ -34,10 +34,16 @@ interface Session extends Record<string, unknown> {
 type Answers = unknown[];
 
 interface NodeSession extends Session {
+  /** The log index of the entry that opened the session. */
+  readonly id: number;
   /** Random string that identifies the process that opened the session. */
   readonly token: string;
-  /** Answers by the number of their last call, ascending. */
-  readonly requests: Map<Key, Answers>;
+  /** Newest version of the machine that the node has. */
+  readonly version: number;
+  /** Answers with their size in bytes, by the number of their last call, ascending. */
+  readonly requests: Map<Key, { readonly answers: Answers; readonly bytes: number }>;
+  /** Size of all these answers. */
+  bytes: number;
 }
 
 interface ClientSession extends Session {
@@ -60,57 +66,29 @@ const answerBytes = 64;
 const askAgainCode = 'OUTCOME_UNKNOWN';
 const lostCode = 'RESULT_LOST';
 
-type CallsRequest = Extract<LogRequest, { type: 'calls' }>;
-
-/** The session that a process opens. */
-interface OpenRequest {
-  readonly node: NodeId;
-  readonly token: string;
-  readonly version: number;
-}
-
 /** The sessions of all nodes. */
 export class Sessions {
   readonly #tree: StateTree;
-  /** Session ids by node. A session's id is the log index of the entry that opened the session. */
-  readonly #nodes: Map<Key, number>;
   readonly #sessions: Map<Key, NodeSession>;
-  /** Newest version of the machine that each node has. */
-  readonly #versions: Map<Key, number>;
-  /** Size of the answers of each session, in bytes. */
-  readonly #bytes = new Map<Key, number>();
 
-  /**
-   * @param tree - Tree of the replicated state.
-   * @param runtime - The subtree that holds the sessions.
-   */
+  /** @param runtime - The part of the tree that holds the sessions. */
   constructor(tree: StateTree, runtime: Record<string, unknown>) {
     this.#tree = tree;
     runtime.nodes ??= new Map();
-    runtime.sessions ??= new Map();
-    runtime.versions ??= new Map();
-    this.#nodes = runtime.nodes as Map<Key, number>;
-    this.#sessions = runtime.sessions as Map<Key, NodeSession>;
-    this.#versions = runtime.versions as Map<Key, number>;
-    for (const [id, { requests }] of this.#sessions)
-      for (const answers of requests.values()) this.#count(id, sizeOfAll(answers));
+    this.#sessions = runtime.nodes as Map<Key, NodeSession>;
   }
 
   /** Opens the session of a node unless the same process has opened it already. Returns the session id. */
-  open({ node, token, version }: OpenRequest, index: number): number {
-    const current = this.#nodes.get(node) ?? 0;
-    if (this.#sessions.get(current)?.token === token) return current;
-    this.#tree.delete(this.#sessions, current);
-    this.#bytes.delete(current);
-    this.#tree.set(this.#sessions, index, { token, requests: new Map(), last: 0 });
-    this.#tree.set(this.#nodes, node, index);
-    this.#tree.set(this.#versions, node, version);
-    return index;
+  open({ node, token, version }: Extract<LogRequest, { type: 'open' }>, id: number): number {
+    const current = this.#sessions.get(node);
+    if (current?.token === token) return current.id;
+    this.#tree.set(this.#sessions, node, { id, token, version, requests: new Map(), bytes: 0, last: 0 });
+    return id;
   }
 
   /** Returns the newest version that all of these nodes have; 0 if any of them has not opened a session yet. */
   versionOf(nodes: readonly NodeId[]): number {
-    return Math.min(...nodes.map((node) => this.#versions.get(node) ?? 0));
+    return Math.min(...nodes.map((node) => this.#sessions.get(node)?.version ?? 0));
   }
 
   /**
@@ -119,22 +97,23 @@ export class Sessions {
    * @param answered - Receives the outcome of each call, or the reason for which the request was skipped.
    */
   execute(
-    { session: id, lowest, after, calls }: CallsRequest,
+    { session: id, lowest, after, calls }: Extract<LogRequest, { type: 'calls' }>,
     execute: (command: Command) => Outcome,
     answered: (call: number, outcome: Outcome | Skipped) => void,
   ): void {
-    const session = this.#sessions.get(id);
+    const session = this.#find(id);
     if (session === undefined) return answered(lowest, { type: 'replaced' });
-    let bytes = (this.#bytes.get(id) ?? 0) - release(this.#tree, session.requests, lowest, sizeOfAll);
-    this.#bytes.set(id, bytes);
+    const heldBytes = session.bytes - release(this.#tree, session.requests, lowest, ({ bytes }) => bytes);
+    this.#tree.set(session, 'bytes', heldBytes);
     if (after > session.last) return answered(lowest, { type: 'early' });
+    let bytes = 0;
     let last = Math.max(session.last, lowest - 1);
     const answers: Answers = [];
     for (const command of calls) {
       if (command.number <= last) continue;
       last = command.number;
       const isOwn = command.client === undefined;
-      const isFull = isOwn && bytes >= answerBytesMax;
+      const isFull = isOwn && heldBytes + bytes >= answerBytesMax;
       const outcome = isFull ? overloaded('the open calls of this node') : execute(command);
       const answer = isOwn ? answerOf(outcome) : { code: askAgainCode };
       if ('result' in answer) answers.push(last, answer.result);
@@ -142,19 +121,19 @@ export class Sessions {
       bytes += sizeOf(answer);
       answered(last, outcome);
     }
-    this.#bytes.set(id, bytes);
-    if (answers.length > 0) this.#tree.set(session.requests, last, answers);
+    if (answers.length > 0) this.#tree.set(session.requests, last, { answers, bytes });
+    this.#tree.set(session, 'bytes', heldBytes + bytes);
     this.#tree.set(session, 'last', last);
   }
 
   /** Returns the answers of a session; `undefined` if it was replaced by another one. */
   answersOf(id: number): ReadonlyMap<Key, Answer> | undefined {
-    const requests = this.#sessions.get(id)?.requests;
-    return requests && new Map([...requests.values()].flatMap(entriesOf));
+    const requests = this.#find(id)?.requests;
+    return requests && new Map([...requests.values()].flatMap(({ answers }) => entriesOf(answers)));
   }
 
-  #count(id: Key, bytes: number): void {
-    this.#bytes.set(id, (this.#bytes.get(id) ?? 0) + bytes);
+  #find(id: number): NodeSession | undefined {
+    return [...this.#sessions.values()].find((session) => session.id === id);
   }
 }
 
@@ -178,10 +157,7 @@ export class ClientSessions {
   readonly #sessions: Map<Key, ClientSession>;
   readonly #shares = new ClientShares<Key>(clientAnswerBytesMax, clientShareBytesMin);
 
-  /**
-   * @param tree - Tree of the replicated state.
-   * @param runtime - The subtree that holds the sessions.
-   */
+  /** @param runtime - The part of the tree that holds the sessions. */
   constructor(tree: StateTree, runtime: Record<string, unknown>) {
     this.#tree = tree;
     runtime.clients ??= new Map();
@@ -256,10 +232,7 @@ export class KeptResults {
   readonly #shares = new ClientShares<string>(keptBytesMax, clientShareBytesMin);
   #nodeBytes = 0;
 
-  /**
-   * @param tree - Tree of the replicated state.
-   * @param runtime - The subtree that holds the results.
-   */
+  /** @param runtime - The part of the tree that holds the results. */
   constructor(tree: StateTree, runtime: Record<string, unknown>) {
     this.#tree = tree;
     runtime.keys ??= new Map();
@@ -347,13 +320,6 @@ function entriesOf(answers: Answers): [number, Answer][] {
     const [number, value] = [Number(answers[2 * at]), answers[2 * at + 1]];
     return number > 0 ? [number, { result: value }] : [-number, { code: String(value) }];
   });
-}
-
-function sizeOfAll(answers: Answers): number {
-  let bytes = 0;
-  for (let at = 0; at < answers.length; at += 2)
-    bytes += answerBytes + (Number(answers[at]) > 0 ? plainSize(answers[at + 1]) : 0);
-  return bytes;
 }
 
 function sizeOf(answer: Answer): number {

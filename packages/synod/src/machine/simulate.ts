@@ -188,10 +188,6 @@ class SimulatedMachine extends ReplicatedMachine {
 
   constructor(machine: Machine<unknown, unknown>, caches: OuterCaches) {
     super(machine, {
-      opened: () => undefined,
-      answered: () => undefined,
-      restored: () => undefined,
-      changed: () => undefined,
       timerFailed: (error) => {
         this.mistake ??= error;
       },

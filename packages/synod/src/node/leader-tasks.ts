@@ -1,15 +1,20 @@
 /**
- * What the leader does besides consensus: it adds a timestamp to each request, fires timers, and upgrades the machine.
+ * What the leader does besides consensus: it adds a timestamp to each request, fires timers, upgrades the machine, and
+ * runs the tasks of the application.
  */
 import { type Clock, SynodError } from '@synod/core';
+import { describeThrown, sleep } from '@synod/core/internal';
 import type { Replica } from '@synod/replica';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
+import type { Machine } from '../machine/machine.js';
 import type { MachineState, Stamp } from '../machine/machine-state.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
+import type { LeaderTask } from './node.js';
 import { warn } from './node-warnings.js';
 
 /** Dependencies that the node provides to the leader's tasks. */
 export interface LeaderParts {
+  readonly machine: Machine<unknown, unknown>;
   readonly clock: Clock;
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
@@ -27,6 +32,9 @@ const tickEveryMs = 1000;
 const upgradeCheckMs = 200;
 /** Time after which a migration that failed is tried again, in milliseconds. */
 const upgradeAgainMs = 30_000;
+/** Delay before a task that failed runs again, in milliseconds. It doubles with each failure. */
+const retryMs = 100;
+const retryMsMax = 10_000;
 
 const migrating = new SynodError({
   code: 'NOT_READY',
@@ -42,21 +50,17 @@ export class LeaderTasks {
   readonly #time: LeaderTime;
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
-  /** Cancels the next upgrade check. */
-  #stopUpgrade: (() => void) | undefined;
   #isMigrating = false;
-  /** Why the last migration was not possible. */
-  #problem: string | undefined;
   #token: Promise<number> | undefined;
-  #isStopped = false;
+  readonly #ending = new AbortController();
 
   constructor(parts: LeaderParts, replica: Replica<unknown>, machine: ReplicatedMachine) {
     this.#parts = parts;
     this.#replica = replica;
     this.#machine = machine;
-    this.#time = new LeaderTime(parts.clock, machine.state, parts.timeOfDay);
-    this.#time.begin();
+    this.#time = new LeaderTime(parts, machine.state);
     this.changed();
+    void this.#upgradeWhenPossible();
   }
 
   /** Returns a request as it is proposed. Throws a SynodError if it is refused. */
@@ -68,11 +72,29 @@ export class LeaderTasks {
   /** Must be called when a command was applied or a snapshot restored. */
   changed(): void {
     if (this.#time.catchUp() || this.#machine.state.nextTimerMs !== this.#timer?.atMs) this.#planTick();
-    this.#planUpgrade(upgradeCheckMs);
+  }
+
+  /** Runs a task of the application until it has succeeded or the signal is aborted. Never rejects. */
+  async run(task: LeaderTask, leading: AbortSignal): Promise<void> {
+    const { clock } = this.#parts;
+    for (let delayMs = retryMs; !leading.aborted; delayMs = Math.min(2 * delayMs, retryMsMax)) {
+      const startMs = clock.now();
+      // A full disk or a migration can delay the token.
+      const token = await this.#issueToken().catch(() => undefined);
+      if (leading.aborted || (token !== undefined && (await runOnce(task, token, leading)))) return;
+      if (clock.now() - startMs > retryMsMax) delayMs = retryMs;
+      await sleep(clock, delayMs, leading);
+    }
+  }
+
+  /** Ends all tasks. */
+  stop(): void {
+    this.#timer?.stop();
+    this.#ending.abort();
   }
 
   /** Returns the fencing token of this leadership, once it is committed. After a failure, the next call tries again. */
-  token(): Promise<number> {
+  #issueToken(): Promise<number> {
     this.#token ??= this.#submit({ type: 'lead' }).then(
       ({ result }) => (result as { readonly result: number }).result,
       (error: unknown) => {
@@ -81,13 +103,6 @@ export class LeaderTasks {
       },
     );
     return this.#token;
-  }
-
-  /** Ends all tasks. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.stop();
-    this.#stopUpgrade?.();
   }
 
   #planTick(isRepeated = false): void {
@@ -104,49 +119,72 @@ export class LeaderTasks {
     this.#timer = { atMs, stop };
   }
 
-  #planUpgrade(delayMs: number): void {
+  async #upgradeWhenPossible(): Promise<void> {
     const { state } = this.#machine;
-    if (this.#isStopped || this.#stopUpgrade !== undefined || state.version === state.newestVersion) return;
-    this.#stopUpgrade = this.#parts.clock.after(delayMs, () => {
-      const planNext = () => {
-        this.#isMigrating = false;
-        this.#stopUpgrade = undefined;
-        this.#planUpgrade(this.#problem === undefined ? upgradeCheckMs : upgradeAgainMs);
-      };
-      this.#upgrade().then(planNext, planNext);
-    });
+    const { signal } = this.#ending;
+    let problem: string | undefined;
+    // The active version can still change to an older one, until this node has applied its log.
+    while (!signal.aborted && this.#parts.machine.previous !== undefined) {
+      await sleep(this.#parts.clock, problem === undefined ? upgradeCheckMs : upgradeAgainMs, signal);
+      if (signal.aborted || state.version === state.newestVersion) continue;
+      const found = await this.#upgrade().catch(() => problem);
+      if (found !== undefined && found !== problem) warn(found);
+      problem = found;
+    }
   }
 
   /**
    * Upgrades the machine if all members have a newer version. A migration that throws would stop all nodes, so the
    * leader first does a trial run. The state must not change between the trial and the upgrade, so other requests are
-   * refused meanwhile and retried by their senders.
+   * refused meanwhile and retried by their senders. Returns why the migration is not possible.
    */
-  async #upgrade(): Promise<void> {
+  async #upgrade(): Promise<string | undefined> {
     const { state } = this.#machine;
-    if (this.#commonVersion() <= state.version) return;
+    if (this.#commonVersion() <= state.version) return undefined;
     const applied = this.#submit({ type: 'tick' });
     this.#isMigrating = true;
-    await applied;
-    this.#isMigrating = false;
+    try {
+      await applied;
+    } finally {
+      this.#isMigrating = false;
+    }
     const version = this.#commonVersion();
-    if (this.#isStopped || version <= state.version) return;
+    if (this.#ending.signal.aborted || version <= state.version) return undefined;
     const problem = state.migrationProblem(version, this.#parts.isChecked);
-    if (problem !== undefined && problem !== this.#problem)
-      warn(
-        `the state cannot be migrated to version ${version}, so version ${state.version} stays active: ${problem}`,
-      );
-    this.#problem = problem;
-    if (problem === undefined) await this.#submit({ type: 'upgrade', version, index: state.index });
+    if (problem !== undefined)
+      return `the state cannot be migrated to version ${version}, so version ${state.version} stays active: ${problem}`;
+    await this.#submit({ type: 'upgrade', version, index: state.index });
+    return undefined;
   }
 
   #commonVersion(): number {
     const { members } = this.#replica.status().engine.membership;
-    return Math.min(this.#machine.versionOf(members.map(({ id }) => id)), this.#machine.state.newestVersion);
+    return Math.min(
+      this.#machine.sessions.versionOf(members.map(({ id }) => id)),
+      this.#machine.state.newestVersion,
+    );
   }
 
   async #submit(request: LogRequest): Promise<{ readonly result: unknown }> {
     return await this.#replica.propose(this.prepare(encodeRequest(request)));
+  }
+}
+
+/** Returns whether the task needs no further run. */
+async function runOnce(task: LeaderTask, token: number, leading: AbortSignal): Promise<boolean> {
+  // Each run has its own signal, so that what a failed run has started ends before the next run.
+  const run = new AbortController();
+  const abort = () => run.abort();
+  leading.addEventListener('abort', abort);
+  try {
+    await task({ signal: run.signal, token });
+    return true;
+  } catch (error) {
+    if (leading.aborted) return true;
+    leading.removeEventListener('abort', abort);
+    abort();
+    warn(`a task of whileLeading failed, and will be started again: ${describeThrown(error)}`);
+    return false;
   }
 }
 
@@ -160,9 +198,8 @@ const graceMs = 1000;
  * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
  */
 class LeaderTime {
-  readonly #clock: Clock;
+  readonly #parts: LeaderParts;
   readonly #state: MachineState;
-  readonly #timeOfDay: () => number;
   #startMs = 0;
   #startNowMs = 0;
   #startUptimeMs = 0;
@@ -170,21 +207,16 @@ class LeaderTime {
   /** Highest uptime that this leader has used: its starting value, or the uptime in its latest timestamp. */
   #lastUptimeMs = 0;
 
-  /**
-   * @param clock - Monotonic clock.
-   * @param state - Replicated state, from which the time continues.
-   * @param timeOfDay - Returns milliseconds since 1970.
-   */
-  constructor(clock: Clock, state: MachineState, timeOfDay: () => number) {
-    this.#clock = clock;
+  constructor(parts: LeaderParts, state: MachineState) {
+    this.#parts = parts;
     this.#state = state;
-    this.#timeOfDay = timeOfDay;
+    this.#begin();
   }
 
-  /** Starts the clock from the replicated time. Called when this node becomes leader. */
-  begin(): void {
-    this.#startMs = this.#clock.now();
-    this.#startNowMs = Math.max(this.#state.nowMs, this.#timeOfDay());
+  /** Starts the clock from the replicated time. */
+  #begin(): void {
+    this.#startMs = this.#parts.clock.now();
+    this.#startNowMs = Math.max(this.#state.nowMs, this.#parts.timeOfDay());
     this.#startUptimeMs = this.#state.uptimeMs;
     this.#lastUptimeMs = this.#state.uptimeMs;
     // A new cluster has no timers to extend.
@@ -199,13 +231,13 @@ class LeaderTime {
    */
   catchUp(): boolean {
     if (this.#state.uptimeMs <= this.#lastUptimeMs) return false;
-    this.begin();
+    this.#begin();
     return true;
   }
 
   /** Returns the time for a command. */
   stamp(): Stamp {
-    const elapsedMs = this.#clock.now() - this.#startMs;
+    const elapsedMs = this.#parts.clock.now() - this.#startMs;
     this.#lastUptimeMs = Math.floor(this.#startUptimeMs + Math.max(0, elapsedMs - this.#graceMs));
     return {
       nowMs: Math.floor(this.#startNowMs + elapsedMs),
@@ -216,7 +248,7 @@ class LeaderTime {
 
   /** Returns the number of milliseconds until {@link LeaderTime.stamp} reaches the given uptime. */
   until(uptimeMs: number): number {
-    const elapsedMs = this.#clock.now() - this.#startMs;
+    const elapsedMs = this.#parts.clock.now() - this.#startMs;
     // Timers of the platform can fire up to a millisecond early.
     return Math.max(0, Math.ceil(uptimeMs - this.#startUptimeMs + this.#graceMs - elapsedMs) + 1);
   }

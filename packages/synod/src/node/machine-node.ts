@@ -24,8 +24,7 @@ import type { EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
-import { type CallSettings, parseCallOptions } from '../options.js';
-import { runTask } from './application-task.js';
+import { parseCallOptions } from '../options.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
 import { Monitoring, type MonitoringOptions } from './monitoring.js';
 import type { EventOptions, LeaderTask, Members, Node, ReadOptions, WatchOptions } from './node.js';
@@ -72,11 +71,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.id = id;
     this.#parts = parts;
     this.#machine = new ReplicatedMachine(parts.machine, {
-      opened: (node, token, session) => {
-        if (node === id) this.#calls.opened(token, session);
-      },
+      opened: (token, session) => this.#calls.opened(token, session),
       answered: (session, call, outcome) => this.#calls.answered(session, call, outcome),
-      restored: () => this.#calls.restored((session) => this.#machine.answersOf(session)),
+      restored: () => this.#calls.restored((session) => this.#machine.sessions.answersOf(session)),
       timerFailed: (error) => warn(`${error.message}. Its changes were dropped`),
       changed: () => this.#changed(),
       applied: (index) => this.#checkReplay(index),
@@ -86,10 +83,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#calls = new OpenCalls({
       id,
       clock,
-      token: Array.from({ length: 4 }, () => random.uint32().toString(16)).join('-'),
+      token: [id, random.uint48(), random.uint48()].join('-'),
       version: parts.machine.version,
       freeingCommands: parts.machine.freeingCommands,
-      send: (attempt, request, freesSpace) => this.#send(attempt, request, freesSpace),
+      leader: () => this.leader,
+      send: (request, freesSpace) => this.#opened().submit(request, { freesSpace }),
       explain: () => this.#explain(),
     });
     this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version, (timeoutMs) =>
@@ -130,7 +128,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
     this.#node = node;
     this.#monitoring.opened(node);
-    node.onEvent((event) => this.#followEvents(event));
+    node.onEvent((event) => this.#followEvents(node, event));
     node.ended.addEventListener('abort', () => this.#ended(node));
     node.whileLeading((signal) => this.#lead(node, signal));
     this.#calls.leaderChanged(node.leader);
@@ -155,11 +153,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   whileLeading(task: LeaderTask): () => void {
     parseFunction(task, 'task');
     if (this.#isClosing) throw new ClosedError(`node ${this.id}`);
-    const node = this.#running();
     // The node's own task was registered first, so it has already set `#tasks`.
-    const stop = node.whileLeading((signal) => {
-      if (this.#tasks !== undefined) void runTask(task, this.#tasks, signal, node.platform.clock);
-    });
+    const stop = this.#running().whileLeading((signal) => void this.#tasks?.run(task, signal));
     this.#taskStops.add(stop);
     return () => {
       this.#taskStops.delete(stop);
@@ -232,15 +227,19 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #callsOf({ commands }: Machine<State, Commands>): Calls<Commands> {
-    const calls = Object.keys(commands as object).map((name) => [
-      name,
-      async (input: unknown, options?: CallOptions) => this.#call(name, input, parseCallOptions(options)),
-    ]);
-    return Object.fromEntries(calls) as Calls<Commands>;
+    // Not an async function, which would add a second promise to each call.
+    const callOf = (name: string) => (input: unknown, options?: CallOptions) => {
+      try {
+        return this.#call(name, input, options);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
+    return Object.fromEntries(Object.keys(commands as object).map((name) => [name, callOf(name)])) as never;
   }
 
-  #call(name: string, given: unknown, settings: CallSettings): Promise<unknown> {
-    const { timeoutMs, signal, key } = settings;
+  #call(name: string, given: unknown, options: CallOptions | undefined): Promise<unknown> {
+    const { timeoutMs, signal, key } = parseCallOptions(options);
     const input = this.#machine.state.rehearse(name, validateInput(this.#parts.machine, name, given));
     const command = { name, input, key };
     if (!this.#monitoring.isOn) return this.#calls.call(command, timeoutMs, signal);
@@ -271,19 +270,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#opened();
   }
 
-  /** Sends a request to the leader, which can be this node. */
-  #send(attempt: number, request: Uint8Array, freesSpace: boolean): NodeId | undefined {
-    const { leader } = this;
-    if (leader === undefined) return undefined;
-    this.#opened()
-      .submit(request, { freesSpace })
-      .catch((error: unknown) => {
-        if (isSynodError(error)) this.#calls.refused(attempt, error);
-        else throw error;
-      });
-    return leader;
-  }
-
   #prepare(request: Uint8Array): Uint8Array {
     if (this.#tasks === undefined) throw new NotLeaderError(`${this.id} is not the leader`, undefined);
     return this.#tasks.prepare(request);
@@ -305,12 +291,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#taskStops.clear();
   }
 
-  #followEvents({ event }: NodeEvent): void {
+  #followEvents({ replica, platform }: ClusterNode<unknown>, { event }: NodeEvent): void {
     // Until its state is compared after a restart, a diverged node lets calls wait. The node keeps voting.
-    if (event.type === 'stateDiverged' && event.differing.includes(this.id)) this.#fail(diverged(this.id));
+    if (event.type === 'stateDiverged' && event.differing.includes(this.id) && replica.divergence)
+      this.#fail(replica.divergence);
     // Deferred, because the replica is still processing the event.
-    else if (event.type === 'leaderChanged')
-      this.#parts.node.platform.defer(() => this.#calls.leaderChanged(this.leader));
+    else if (event.type === 'leaderChanged') platform.defer(() => this.#calls.leaderChanged(this.leader));
   }
 
   #changed(): void {
@@ -353,14 +339,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#tasks = undefined;
     this.#reads.end(this.#failure);
   }
-}
-
-function diverged(id: NodeId): SynodError {
-  const message =
-    `the state of ${id} differs from that of the other nodes: either it has different handlers or a different ` +
-    'initial state, or the machine is not deterministic. Fix the machine and restart the node. ' +
-    `If the state differs again, call node.members.replace('${id}', 'NEW ID')`;
-  return new SynodError({ code: 'STATE_DIVERGED', message });
 }
 
 /** @param member - Address of another member, if known. */

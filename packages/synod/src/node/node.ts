@@ -8,7 +8,7 @@ import type {
   RecordingRange,
   RequestHandler,
 } from '@synod/telemetry';
-import type { EventLog, LoggedEvent } from '../machine/event-log.js';
+import type { EventCursor, EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls } from '../machine/machine.js';
 
 /** Options of {@link Node.read}. */
@@ -33,10 +33,7 @@ export interface WatchOptions {
 }
 
 /** Options of {@link Node.events}. */
-export interface EventOptions extends WatchOptions {
-  /** Position of the first event. */
-  readonly from: number;
-}
+export interface EventOptions extends WatchOptions, EventCursor {}
 
 /** What a task gets for one run. */
 export interface Leadership {
@@ -116,7 +113,7 @@ export interface Node<State, Commands> {
   /**
    * Yields every event of a log in the state, in order and without gaps, and then waits for new ones. The loop ends and
    * throws like that of {@link Node.watch}. It also throws an error with the code `EVENTS_TRIMMED` when the next event has
-   * been deleted.
+   * been deleted, and `EVENTS_RESTORED` when the position is from before a restore.
    *
    * @param select - Returns the log.
    * @param options - First position, signal, and how long new events may go unnoticed.

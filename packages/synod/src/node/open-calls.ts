@@ -5,7 +5,7 @@
  * oldest: after a skipped or refused request, after an election, and when no answer arrives.
  */
 
-import { type Clock, type NodeId, SynodError } from '@synod/core';
+import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/internal';
 import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
 import { CallTimeoutError } from '../errors.js';
@@ -26,18 +26,17 @@ export interface CallParts {
   readonly version: number;
   /** Names of the commands that are accepted on a full disk. */
   readonly freeingCommands?: readonly string[];
-  /**
-   * Sends a request to the leader. The attempt number is used to match a refusal to the request. Returns the node to
-   * which the request was sent, or `undefined` if there is no leader or no connection.
-   */
-  send(attempt: number, request: Uint8Array, freesSpace: boolean): NodeId | undefined;
+  /** Returns the leader, if one is known. */
+  leader(): NodeId | undefined;
+  /** Sends a request to the leader. Rejects with a SynodError if it is refused. */
+  send(request: Uint8Array, freesSpace: boolean): Promise<unknown>;
   /** Explains what the cluster is waiting for. */
   explain(): string;
 }
 
-interface OpenCall {
-  /** Its input is a promise while an asynchronous schema validates it. */
-  command: Command;
+interface OpenCall extends NumberedCommand {
+  /** A promise while an asynchronous schema validates it. */
+  input: unknown;
   /** Approximate size in memory, in bytes. */
   bytes: number;
   readonly timeoutMs: number;
@@ -45,19 +44,12 @@ interface OpenCall {
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: SynodError) => void;
   readonly onApplied: (() => void) | undefined;
-  /** Attempts that may still take effect. */
-  attempts: readonly number[];
+  /** Number of requests with this call that may still take effect. */
+  attempts: number;
+  /** The calls with which it was sent last. */
+  batch: object | undefined;
   /** Stops listening to the caller's signal. */
-  ignoreSignal: (() => void) | undefined;
-}
-
-/** Calls that were sent together. */
-interface Batch {
-  readonly numbers: readonly number[];
-  /** Whether all of its commands are accepted on a full disk. */
-  readonly freesSpace: boolean;
-  /** Number of calls in the batch that have no answer yet. */
-  open: number;
+  readonly ignoreSignal: (() => void) | undefined;
 }
 
 /** Maximum total size of the open calls, and the fixed overhead per call, in bytes. */
@@ -76,9 +68,6 @@ const silentChecksMin = 20;
 const silentChecksMax = 160;
 /** Error codes for which a retry would not help. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
-
-/** If there is no leader or no connection, a request is treated as if it had been refused with this error. */
-const notSent = new SynodError({ code: 'NO_LEADER', message: 'there is no leader', retryable: true });
 
 /** The open calls of one node. */
 export class OpenCalls {
@@ -101,10 +90,6 @@ export class OpenCalls {
   #isPlanned = false;
   #silentChecks = 0;
   #silentChecksMax = silentChecksMin;
-  /** Requests that were sent and not refused, by the number of the attempt. */
-  readonly #batches = new Map<number, Batch>();
-  /** Number of requests so far. */
-  #attempts = 0;
   /** Time at which the request to open a session is retried. */
   #openAgainMs = Number.NEGATIVE_INFINITY;
   #stopTimer: (() => void) | undefined;
@@ -126,21 +111,27 @@ export class OpenCalls {
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal, onApplied?: () => void): Promise<unknown> {
     const number = ++this.#last;
-    if (command.input instanceof Promise)
-      command.input
-        .then((input) => this.#validated(number, input))
+    const { name, input, key, client } = command;
+    if (input instanceof Promise)
+      input
+        .then((valid) => this.#validated(number, valid))
         .catch((error: SynodError) => this.#take(number)?.reject(error));
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
     return new Promise((resolve, reject) => {
       this.#calls.set(number, {
-        command,
-        bytes: this.#reserve(callBytes + checkInputSize(command.name, command.input)),
+        number,
+        name,
+        input,
+        key,
+        client,
+        bytes: this.#reserve(callBytes + checkInputSize(name, input)),
         timeoutMs,
         endMs: this.#parts.clock.now() + timeoutMs,
         resolve,
         reject,
         onApplied,
-        attempts: [],
+        attempts: 0,
+        batch: undefined,
         ignoreSignal: signal === undefined ? undefined : onAbort(signal, () => this.#abort(number, signal)),
       });
       // A signal that is already aborted does not emit the `abort` event again.
@@ -160,23 +151,6 @@ export class OpenCalls {
     this.#resend();
   }
 
-  /** An attempt was refused. */
-  refused(attempt: number, error: SynodError): void {
-    const batch = this.#batches.get(attempt);
-    // An attempt without a batch of calls was the request to open a session.
-    if (batch === undefined) this.#openAgainMs = Number.NEGATIVE_INFINITY;
-    this.#batches.delete(attempt);
-    for (const number of batch?.numbers ?? []) {
-      const call = this.#calls.get(number);
-      if (call === undefined) continue;
-      if (call.attempts.at(-1) === attempt) this.#isStalled = true;
-      if (error.effect === 'none') call.attempts = call.attempts.filter((each) => each !== attempt);
-      // A deletion that was refused only because of other commands in its batch is sent again without them.
-      if (error.code === 'STORAGE_FULL' && !batch?.freesSpace && this.#frees(call.command)) continue;
-      if (finalCodes.includes(error.code) && call.attempts.length === 0) this.#take(number)?.reject(error);
-    }
-  }
-
   /** A session was opened. */
   opened(token: string, session: number): void {
     if (token !== this.#parts.token || session === this.#session) return;
@@ -193,7 +167,7 @@ export class OpenCalls {
     }
     if (outcome.type === 'replaced') {
       this.#session = undefined;
-      for (const [open, { attempts }] of this.#calls) if (attempts.length > 0) this.#endUnknown(open);
+      for (const [open, { attempts }] of this.#calls) if (attempts > 0) this.#endUnknown(open);
       return;
     }
     this.#silentChecks = 0;
@@ -214,9 +188,9 @@ export class OpenCalls {
     const session = this.#session;
     if (session === undefined) return;
     const answers = answersOf(session);
-    for (const [number, { command }] of [...this.#calls]) {
+    for (const [number, { name }] of [...this.#calls]) {
       const answer = answers?.get(number);
-      if (answer !== undefined) this.answered(session, number, outcomeOf(command.name, answer));
+      if (answer !== undefined) this.answered(session, number, outcomeOf(name, answer));
     }
   }
 
@@ -241,7 +215,7 @@ export class OpenCalls {
     this.#ended ??= error;
     this.#stopTimer?.();
     for (const [number, { attempts }] of [...this.#calls]) {
-      if (attempts.length > 0) this.#endUnknown(number, error);
+      if (attempts > 0) this.#endUnknown(number, error);
       else this.#take(number)?.reject(error);
     }
   }
@@ -249,8 +223,8 @@ export class OpenCalls {
   #validated(number: number, input: unknown): void {
     const call = this.#calls.get(number);
     if (call === undefined) return;
-    call.bytes += this.#reserve(checkInputSize(call.command.name, input));
-    call.command = { ...call.command, input };
+    call.bytes += this.#reserve(checkInputSize(call.name, input));
+    call.input = input;
     this.#planSend();
   }
 
@@ -283,21 +257,21 @@ export class OpenCalls {
     // Without a session, request one first. The pending calls are sent once it is open.
     if (this.#session === undefined) return this.#open();
     while (!this.#calls.has(this.#lowest)) this.#lowest++;
-    let batch: NumberedCommand[] = [];
+    let batch: OpenCall[] = [];
     for (let number = Math.max(this.#sent + 1, this.#lowest); number <= this.#last; number++) {
-      const command = this.#calls.get(number)?.command;
-      if (command === undefined) continue;
-      const { name, input, key, client } = command;
-      if (this.#isStalled || input instanceof Promise) break;
-      if (batch.push({ number, name, input, key, client }) < batchCallsMax) continue;
+      const call = this.#calls.get(number);
+      if (this.#isStalled || call?.input instanceof Promise) break;
+      if (call === undefined || batch.push(call) < batchCallsMax) continue;
       this.#sendBatch(this.#session, batch);
       batch = [];
     }
     this.#sendBatch(this.#session, batch);
   }
 
-  #sendBatch(session: number, calls: readonly NumberedCommand[]): void {
+  #sendBatch(session: number, calls: readonly OpenCall[]): void {
     const [first] = calls;
+    this.#sentTo = this.#parts.leader();
+    this.#isStalled ||= first !== undefined && this.#sentTo === undefined;
     if (first === undefined || this.#isStalled) return;
     let after = first.number - 1;
     while (after >= this.#lowest && !this.#calls.has(after)) after--;
@@ -309,18 +283,25 @@ export class OpenCalls {
       this.#sendBatch(session, calls.slice(half));
       return;
     }
-    const attempt = ++this.#attempts;
-    const numbers = calls.map(({ number }) => number);
-    // Record the batch before sending it, so that even an immediate refusal can be matched to the batch.
-    const freesSpace = calls.every((call) => this.#frees(call));
-    this.#batches.set(attempt, { numbers, freesSpace, open: numbers.length });
-    for (const number of numbers) {
-      const call = this.#calls.get(number);
-      if (call !== undefined) call.attempts = [...call.attempts, attempt];
-      this.#sent = number;
+    for (const call of calls) {
+      call.attempts++;
+      call.batch = calls;
+      this.#sent = call.number;
     }
-    this.#sentTo = this.#parts.send(attempt, request, freesSpace);
-    if (this.#sentTo === undefined) this.refused(attempt, notSent);
+    const freesSpace = calls.every((call) => this.#frees(call));
+    this.#parts.send(request, freesSpace).catch((error: unknown) => this.#refused(calls, freesSpace, error));
+  }
+
+  #refused(batch: readonly OpenCall[], freesSpace: boolean, error: unknown): void {
+    if (!isSynodError(error)) throw error;
+    for (const call of batch) {
+      if (!this.#calls.has(call.number)) continue;
+      this.#isStalled ||= call.batch === batch;
+      if (error.effect === 'none') call.attempts--;
+      // A deletion that was refused only because of other commands in its batch is sent again without them.
+      if (error.code === 'STORAGE_FULL' && !freesSpace && this.#frees(call)) continue;
+      if (finalCodes.includes(error.code) && call.attempts === 0) this.#take(call.number)?.reject(error);
+    }
   }
 
   #frees({ name }: Command): boolean {
@@ -329,16 +310,13 @@ export class OpenCalls {
 
   #open(): void {
     const nowMs = this.#parts.clock.now();
-    if (nowMs < this.#openAgainMs) return;
+    if (nowMs < this.#openAgainMs || this.#parts.leader() === undefined) return;
     this.#openAgainMs = nowMs + openAgainMs;
     const { id: node, token, version } = this.#parts;
     // Deletions need a session too.
-    const sentTo = this.#parts.send(
-      ++this.#attempts,
-      encodeRequest({ type: 'open', node, token, version }),
-      true,
-    );
-    if (sentTo === undefined) this.#openAgainMs = Number.NEGATIVE_INFINITY;
+    this.#parts.send(encodeRequest({ type: 'open', node, token, version }), true).catch(() => {
+      this.#openAgainMs = Number.NEGATIVE_INFINITY;
+    });
   }
 
   #startTimer(): void {
@@ -357,10 +335,12 @@ export class OpenCalls {
     for (const [number, call] of this.#calls) {
       if (nowMs < call.endMs) continue;
       reason ??= this.#parts.explain();
-      this.#timeOut(
-        number,
-        call,
-        call.command.input instanceof Promise ? 'its validation did not finish' : reason,
+      const end = `${call.name} was not answered within ${call.timeoutMs} ms`;
+      const why = call.input instanceof Promise ? 'its validation did not finish' : reason;
+      this.#take(number)?.reject(
+        call.attempts === 0
+          ? new CallTimeoutError(`${end} and never takes effect: ${why}`, 'none')
+          : new CallTimeoutError(`${end}: it may or may not take effect. ${why}`, 'unknown'),
       );
     }
     // Requests to this node itself cannot be lost.
@@ -369,28 +349,17 @@ export class OpenCalls {
     if (isSilent || this.#isStalled) this.#resend();
   }
 
-  #timeOut(number: number, { command, timeoutMs, attempts }: OpenCall, reason: string): void {
-    const end = `${command.name} was not answered within ${timeoutMs} ms`;
-    const error =
-      attempts.length === 0
-        ? new CallTimeoutError(`${end} and never takes effect: ${reason}`, 'none')
-        : new CallTimeoutError(`${end}: it may or may not take effect. ${reason}`, 'unknown');
-    this.#take(number)?.reject(error);
-  }
-
   #abort(number: number, signal: AbortSignal): void {
     const call = this.#take(number);
     if (call === undefined) return;
-    const effect = call.attempts.length === 0 ? 'none' : 'unknown';
-    const message = `${call.command.name} was aborted by its caller`;
+    const effect = call.attempts === 0 ? 'none' : 'unknown';
+    const message = `${call.name} was aborted by its caller`;
     call.reject(new SynodError({ code: 'ABORTED', message, effect, cause: signal.reason }));
   }
 
   #endUnknown(number: number, cause: SynodError = new ClosedError('the session')): void {
     const call = this.#take(number);
-    call?.reject(
-      new OutcomeUnknownError(`${call.command.name} was sent but not answered: ${cause.message}`, cause),
-    );
+    call?.reject(new OutcomeUnknownError(`${call.name} was sent but not answered: ${cause.message}`, cause));
   }
 
   #take(number: number): OpenCall | undefined {
@@ -401,10 +370,6 @@ export class OpenCalls {
     call?.ignoreSignal?.();
     // Later calls may have waited for the validation of this one.
     if (number > this.#sent) this.#planSend();
-    for (const attempt of call?.attempts ?? []) {
-      const batch = this.#batches.get(attempt);
-      if (batch !== undefined && --batch.open === 0) this.#batches.delete(attempt);
-    }
     return call;
   }
 }

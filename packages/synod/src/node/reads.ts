@@ -3,11 +3,11 @@ import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodE
 import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/internal';
 import type { ClusterNode } from '@synod/node';
 import { StaleError } from '../errors.js';
-import { type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
+import { type EventCursor, type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
 import type { MachineState } from '../machine/machine-state.js';
 import {
   callTimeoutMs,
-  parsePosition,
+  parseCursor,
   parseSignal,
   parseTimeout,
   parseWatchOptions,
@@ -79,8 +79,8 @@ export class Reads {
     select: (state: never) => EventLog<Event>,
     options: EventOptions,
   ): AsyncGenerator<LoggedEvent<Event>, undefined> {
-    const settings = parseWatchOptions(options, ['from']);
-    const events = this.#events(parseFunction(select, 'the query'), parsePosition(options.from), settings);
+    const settings = parseWatchOptions(options, ['from', 'epoch']);
+    const events = this.#events(parseFunction(select, 'the query'), parseCursor(options), settings);
     return events as AsyncGenerator<LoggedEvent<Event>, undefined>;
   }
 
@@ -107,6 +107,11 @@ export class Reads {
     }
   }
 
+  /** Returns the next events of a log. Call it within a query. */
+  page(log: unknown, cursor: EventCursor): LoggedEvent<unknown>[] {
+    return pageOf(log, cursor, this.#state.epoch);
+  }
+
   /** Must be called when a command was applied or a snapshot restored. */
   changed(): void {
     this.#queries.applied();
@@ -121,16 +126,16 @@ export class Reads {
 
   async *#events(
     select: (state: never) => unknown,
-    first: number,
+    first: EventCursor,
     settings: WatchSettings,
   ): AsyncGenerator<LoggedEvent<unknown>, undefined> {
-    let from = first;
-    const query = new Query((state) => pageOf(select(state), from));
+    let cursor = first;
+    const query = new Query((state) => this.page(select(state), cursor));
     const pace = { readyMs: 0 };
     for await (const page of this.#watch(query, settings, pace)) {
       for (const logged of page as readonly LoggedEvent<unknown>[]) {
         if (settings.signal?.aborted === true) return;
-        from++;
+        cursor = { from: logged.position + 1, epoch: logged.epoch };
         this.#queries.outdate(query);
         yield logged;
       }

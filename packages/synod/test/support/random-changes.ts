@@ -90,6 +90,15 @@ function changeList(target: unknown[], value: unknown, random: Random): unknown 
     () => name(target.shift()),
     () => target.unshift(value, 0),
     () => target.splice(position, 2, value).map(name).join(),
+    () => target.splice(0, position).map(name).join(),
+    () =>
+      target
+        .splice(-position, position >> 1)
+        .map(name)
+        .join(),
+    () => {
+      target.length = Math.max(0, target.length - position);
+    },
     () => target.reverse().length,
     () =>
       target

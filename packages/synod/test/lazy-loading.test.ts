@@ -1,0 +1,25 @@
+/** What a user does not switch on is not loaded. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { machine, open } from '../src/index.js';
+
+const loaded = vi.hoisted(() => new Set<string>());
+vi.mock('@synod/telemetry', (original) => loaded.add('telemetry') && original());
+vi.mock('@synod/node/internal', (original) => loaded.add('backups') && original());
+
+it('a node loads telemetry and the backup format only when they are used', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'synod-lazy-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
+  await using node = await open({ machine: counter, id: 'n1', directory: join(directory, 'n1') });
+  await node.commands.add();
+  await node.read((state) => state.total);
+  await node.members.list();
+  expect([...loaded]).toEqual([]);
+  await node.backup(join(directory, 'backup'));
+  expect([...loaded]).toEqual(['backups']);
+  await node.status();
+  expect([...loaded]).toEqual(['backups', 'telemetry']);
+});
