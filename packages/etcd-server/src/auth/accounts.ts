@@ -1,7 +1,7 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
 import { parseBytes } from '@synod/core/internal';
 import { intervalOf, type KeyInterval, type KeyRange } from '@synod/kv';
-import type { Permission } from '../wire/messages.js';
+import type { Wire } from '../wire/messages.js';
 
 /** A stored user. */
 export interface User {
@@ -98,12 +98,12 @@ export const accountChanges = {
 };
 
 /** Converts a stored permission to etcd's message. */
-export function permissionOf({ type, key, rangeEnd }: Grant): Permission {
+export function permissionOf({ type, key, rangeEnd }: Grant): Wire<'Permission'> {
   return { permType: type, key: Buffer.from(key, 'base64'), rangeEnd: Buffer.from(rangeEnd, 'base64') };
 }
 
 /** Converts etcd's message to a stored permission. */
-export function grantOf({ permType, key, rangeEnd }: Permission): Grant {
+export function grantOf({ permType, key, rangeEnd }: Wire<'Permission'>): Grant {
   return {
     type: permType,
     key: Buffer.from(key).toString('base64'),

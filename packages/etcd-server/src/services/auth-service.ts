@@ -13,7 +13,7 @@ import {
   type User,
 } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type { AuthenticateRequest, AuthUserChangePasswordRequest, EtcdServices } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -171,13 +171,16 @@ class AuthStore {
     return { header: backend.header() };
   }
 
-  async hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, call: Call): Promise<string> {
+  async hashOf(
+    { password, hashedPassword }: Wire<'AuthUserChangePasswordRequest'>,
+    call: Call,
+  ): Promise<string> {
     await this.#backend.access.authorize(call, rootOnly);
     if (password === '' && hashedPassword !== '') return Buffer.from(hashedPassword, 'base64').toString();
     return await this.#passwords.hash(password, call.signal);
   }
 
-  async logIn({ name, password }: AuthenticateRequest, call: Call): Promise<string> {
+  async logIn({ name, password }: Wire<'AuthenticateRequest'>, call: Call): Promise<string> {
     const { kv, access } = this.#backend;
     await kv.barrier(call.timeoutMs);
     if (access.accounts.isEnabled && access.accounts.secret === undefined) {

@@ -8,7 +8,7 @@ import type { ClusterMembers } from '../members/cluster-members.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
-import type { ResponseHeader } from '../wire/messages.js';
+import type { Wire } from '../wire/messages.js';
 import type { Call } from '../wire/rpc.js';
 
 /** The store of one node, as the services use it. */
@@ -38,7 +38,7 @@ export class Backend {
     this.#memberId = members.idOf(kv.replica.id);
   }
 
-  header(revision = this.machine.revision): ResponseHeader {
+  header(revision = this.machine.revision): Wire<'ResponseHeader'> {
     return { clusterId: this.members.clusterId, memberId: this.#memberId, revision, raftTerm: this.term };
   }
 

@@ -17,8 +17,7 @@ import {
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type * as wire from '../wire/messages.js';
-import type { EtcdServices } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -153,7 +152,7 @@ const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'le
 const compareResults = ['equal', 'greater', 'less', 'not-equal'] as const;
 
 /** Converts a range request. Negative numbers have the effect that they have in etcd. */
-function rangeOf(request: wire.RangeRequest): kv.RangeOperation<Uint8Array> {
+function rangeOf(request: Wire<'RangeRequest'>): kv.RangeOperation<Uint8Array> {
   const target = sortTargets[request.sortTarget];
   const order = sortOrders[request.sortOrder];
   if (target === undefined || order === undefined) throw etcdError('invalidSortOption');
@@ -175,7 +174,7 @@ function rangeOf(request: wire.RangeRequest): kv.RangeOperation<Uint8Array> {
 }
 
 /** Converts a put request. */
-function putOf(request: wire.PutRequest): kv.PutOperation<Uint8Array> {
+function putOf(request: Wire<'PutRequest'>): kv.PutOperation<Uint8Array> {
   const { value, lease, prevKv, ignoreValue, ignoreLease } = request;
   const key = keyOf(request);
   if (ignoreValue && value.length > 0) throw etcdError('valueProvided');
@@ -185,7 +184,7 @@ function putOf(request: wire.PutRequest): kv.PutOperation<Uint8Array> {
 }
 
 /** Converts a delete request. */
-function deleteRangeOf(request: wire.DeleteRangeRequest): kv.DeleteRangeOperation<Uint8Array> {
+function deleteRangeOf(request: Wire<'DeleteRangeRequest'>): kv.DeleteRangeOperation<Uint8Array> {
   return { type: 'deleteRange', key: keyOf(request), rangeEnd: request.rangeEnd, prevKv: request.prevKv };
 }
 
@@ -194,13 +193,13 @@ function deleteRangeOf(request: wire.DeleteRangeRequest): kv.DeleteRangeOperatio
  * minus the length of the parent's longest list.
  */
 function transactionOf(
-  { compare, success, failure }: wire.TxnRequest,
+  { compare, success, failure }: Wire<'TxnRequest'>,
   operationsMax: number,
   depth = 1,
 ): kv.TransactionOperation<Uint8Array> {
   const nestedMax = operationsMax - Math.max(compare.length, success.length, failure.length);
   if (nestedMax < 0 || depth > nestingDepthMax) throw etcdError('tooManyOps');
-  const operationOf = ({ requestRange, requestPut, requestDeleteRange, requestTxn }: wire.RequestOp) => {
+  const operationOf = ({ requestRange, requestPut, requestDeleteRange, requestTxn }: Wire<'RequestOp'>) => {
     if (requestRange) return rangeOf(requestRange);
     if (requestPut) return putOf(requestPut);
     if (requestDeleteRange) return deleteRangeOf(requestDeleteRange);
@@ -216,7 +215,7 @@ function transactionOf(
 }
 
 /** Converts the result of an operation within a transaction. */
-function responseOf(response: kv.OperationResponse): wire.ResponseOp {
+function responseOf(response: kv.OperationResponse): Wire<'ResponseOp'> {
   const header = { revision: response.revision };
   switch (response.type) {
     case 'range':
@@ -236,7 +235,7 @@ function responseOf(response: kv.OperationResponse): wire.ResponseOp {
   }
 }
 
-function compareOf(compare: wire.Compare): kv.Compare<Uint8Array> {
+function compareOf(compare: Wire<'Compare'>): kv.Compare<Uint8Array> {
   const target = compareTargets[compare.target];
   const result = compareResults[compare.result];
   if (target === undefined || result === undefined) {

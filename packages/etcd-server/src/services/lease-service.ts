@@ -3,7 +3,7 @@ import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
-import type { EtcdServices, LeaseGrantRequest } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, RpcError } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { canWriteLease } from './kv-service.js';
@@ -57,8 +57,8 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
 export async function grantLease(
   backend: Backend,
   call: Call,
-  { ID, TTL }: LeaseGrantRequest,
-): Promise<LeaseGrantRequest> {
+  { ID, TTL }: Wire<'LeaseGrantRequest'>,
+): Promise<Wire<'LeaseGrantRequest'>> {
   if (TTL > ttlSecondsMax) throw etcdError('leaseTTLTooLarge');
   // Positive, and always 16 hexadecimal digits long.
   const { random } = backend.kv.node.platform;

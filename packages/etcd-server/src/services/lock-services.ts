@@ -16,7 +16,7 @@ import {
 } from '@synod/kv';
 import { etcdError } from '../errors.js';
 import type { Subscriber } from '../watch/change-feed.js';
-import type { CampaignRequest, EtcdServices, LeaderKey } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { keyOf, transact } from './kv-service.js';
@@ -77,7 +77,11 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
 }
 
 /** Creates the caller's key and waits until the caller holds the lock or wins the election. */
-async function acquire(backend: Backend, call: Call, request: CampaignRequest): Promise<LeaderKey> {
+async function acquire(
+  backend: Backend,
+  call: Call,
+  request: Wire<'CampaignRequest'>,
+): Promise<Wire<'LeaderKey'>> {
   const { name, value } = request;
   const { machine } = backend;
   const range = contendersOf(name);
@@ -186,7 +190,7 @@ function ifCreatedAt(
   };
 }
 
-function required(leader: LeaderKey | undefined): LeaderKey {
+function required(leader: Wire<'LeaderKey'> | undefined): Wire<'LeaderKey'> {
   if (!leader) throw new RpcError(status.unknown, '"leader" field must be provided');
   return leader;
 }

@@ -5,7 +5,7 @@ import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { etcdVersion } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
-import type { AlarmMember, AlarmRequest, EtcdServices, StatusResponse } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -58,7 +58,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
   };
 }
 
-function statusOf(backend: Backend): StatusResponse {
+function statusOf(backend: Backend): Wire<'StatusResponse'> {
   const { machine, members, kv } = backend;
   const { engine, appliedIndex } = kv.replica.status();
   const dbSize = Math.max(1, Math.ceil(machine.stats().totalBytes / pageBytes)) * pageBytes;
@@ -79,7 +79,11 @@ function statusOf(backend: Backend): StatusResponse {
 }
 
 /** Lists, activates or deactivates alarms. Returns those that were listed or changed. */
-async function alarm(backend: Backend, request: AlarmRequest, call: Call): Promise<readonly AlarmMember[]> {
+async function alarm(
+  backend: Backend,
+  request: Wire<'AlarmRequest'>,
+  call: Call,
+): Promise<readonly Wire<'AlarmMember'>[]> {
   const { memberID } = request;
   const action = alarmActions[request.action];
   const type = alarmTypes[request.alarm];

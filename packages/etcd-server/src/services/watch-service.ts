@@ -3,7 +3,7 @@ import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
-import type { EtcdServices, WatchCreateRequest } from '../wire/messages.js';
+import type { EtcdServices, Wire } from '../wire/messages.js';
 import { type Call, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
@@ -88,7 +88,7 @@ export class WatchService {
     for (const stream of this.#streams) stream.notifyProgress();
   }
 
-  async #create(stream: WatchStream, request: WatchCreateRequest, call: Call): Promise<void> {
+  async #create(stream: WatchStream, request: Wire<'WatchCreateRequest'>, call: Call): Promise<void> {
     const range = {
       key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
       rangeEnd: request.rangeEnd,

@@ -10,7 +10,7 @@ import { InvalidArgumentError, SynodError } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
 import type { KeyValue, KvStateMachine } from '@synod/kv';
 import { ByteQueue } from '../wire/byte-queue.js';
-import type { Messages } from '../wire/messages.js';
+import type { Wire } from '../wire/messages.js';
 import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
 import { RpcError, rpcErrorOf, status } from '../wire/rpc.js';
 import { messageType } from '../wire/schema.js';
@@ -131,8 +131,8 @@ const services = {
   Snapshot: 'Maintenance',
 };
 type Name = keyof typeof services;
-type Request<Method extends Name> = Partial<Messages[`${Method}Request`]>;
-type Response<Method extends Name> = Decoded<Messages[`${Method}Response`]>;
+type Request<Method extends Name> = Partial<Wire<`${Method}Request`>>;
+type Response<Method extends Name> = Decoded<Wire<`${Method}Response`>>;
 
 const stallMs = 60_000;
 const responseBytesMax = 16 * 1024 * 1024;

@@ -10,7 +10,7 @@ import {
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { BufferBudget } from '../wire/buffer-budget.js';
-import type { WatchCreateRequest, WatchResponse } from '../wire/messages.js';
+import type { Wire } from '../wire/messages.js';
 import { ChangeFeed } from './change-feed.js';
 import { WatchStream } from './watch-stream.js';
 
@@ -38,8 +38,8 @@ class Follower {
   readonly leader = new KvStateMachine();
   readonly machine = new KvStateMachine();
   readonly events: { revision: number; key: string }[] = [];
-  readonly responses: WatchResponse[] = [];
-  readonly watches: WatchCreateRequest[] = [];
+  readonly responses: Wire<'WatchResponse'>[] = [];
+  readonly watches: Wire<'WatchCreateRequest'>[] = [];
   readonly queues = new BufferBudget(2 ** 28);
   readonly end = vi.fn();
   isFull = false;
@@ -162,7 +162,7 @@ test('a slow stream ends when the queues of all streams are full', () => {
   expect(node.end.mock.calls).toMatchObject([[{ code: 14 }]]);
 });
 
-function checkWatch({ events, responses }: Follower, watch: WatchCreateRequest): void {
+function checkWatch({ events, responses }: Follower, watch: Wire<'WatchCreateRequest'>): void {
   const { first, end = 'z' } = intervalOf(watch);
   const due = events.filter(
     ({ revision, key }) => revision >= watch.startRevision && first <= key && key < end,

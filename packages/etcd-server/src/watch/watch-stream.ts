@@ -6,7 +6,7 @@
  */
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
-import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../wire/messages.js';
+import type { Wire } from '../wire/messages.js';
 import type { Sink } from '../wire/rpc.js';
 import {
   type ChangeFeed,
@@ -24,14 +24,16 @@ export interface WatchContext {
   readonly queues: BufferBudget;
   /** Size threshold for splitting a response into fragments, if its watch allows fragmentation. */
   readonly fragmentBytes: number;
-  header(revision?: number): ResponseHeader;
+  header(revision?: number): Wire<'ResponseHeader'>;
   /** Arranges a later call of the stream's `catchUp`. */
   schedule(stream: WatchStream): void;
   /** Reports that a watch was added (1) or removed (-1). */
   count(sign: 1 | -1, interval: KeyInterval): void;
 }
 
-interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify'> {
+interface Watch
+  extends Subscriber,
+    Pick<Wire<'WatchCreateRequest'>, 'prevKv' | 'fragment' | 'progressNotify'> {
   readonly id: bigint;
   readonly wants: Readonly<Record<Change['type'], boolean>>;
   /** The next revision to send. Events of earlier revisions were already sent or were not requested. */
@@ -44,7 +46,7 @@ interface Watch extends Subscriber, Pick<WatchCreateRequest, 'prevKv' | 'fragmen
 interface Step {
   /** The last revision that was read. */
   readonly through: number;
-  readonly events: ReadonlyMap<Watch, Event[]>;
+  readonly events: ReadonlyMap<Watch, Wire<'Event'>[]>;
   /** Watches whose events of revision `through` did not fit into this batch. */
   readonly postponed: ReadonlySet<Watch>;
 }
@@ -63,24 +65,24 @@ const changesPerStepMax = 5000;
 /** One call of `Watch`. */
 export class WatchStream implements Holder {
   readonly #context: WatchContext;
-  readonly #sink: Sink<WatchResponse>;
+  readonly #sink: Sink<Wire<'WatchResponse'>>;
   readonly #watches = new Map<bigint, Watch>();
   readonly #unsynced = new Set<Watch>();
   /** Watches whose start revision may still be in the future. */
   readonly #early = new Set<Watch>();
   /** Responses that wait for the sink, and the bytes that were added since the queue was last empty. */
-  #queue: WatchResponse[] = [];
+  #queue: Wire<'WatchResponse'>[] = [];
   #queuedBytes = 0;
   #isFull = false;
   #isProgressRequested = false;
   #nextId = 0n;
 
-  constructor(context: WatchContext, sink: Sink<WatchResponse>) {
+  constructor(context: WatchContext, sink: Sink<Wire<'WatchResponse'>>) {
     this.#context = context;
     this.#sink = sink;
   }
 
-  create(interval: KeyInterval, request: WatchCreateRequest): void {
+  create(interval: KeyInterval, request: Wire<'WatchCreateRequest'>): void {
     const { machine, feed, header, count } = this.#context;
     const problem = this.#problemOf(interval, request.watchId);
     if (problem !== undefined) {
@@ -237,7 +239,7 @@ export class WatchStream implements Holder {
   #readHistory(): Step {
     const { machine } = this.#context;
     const index = new IntervalIndex<Watch>();
-    const events = new Map<Watch, Event[]>();
+    const events = new Map<Watch, Wire<'Event'>[]>();
     const postponed = new Set<Watch>();
     let first = machine.revision;
     for (const watch of this.#unsynced) {
@@ -262,11 +264,11 @@ export class WatchStream implements Holder {
     return { through: machine.revision, events, postponed };
   }
 
-  #sendEvents(watch: Watch, revision: number, all: readonly Event[]): void {
+  #sendEvents(watch: Watch, revision: number, all: readonly Wire<'Event'>[]): void {
     if (all.length === 0) return;
     watch.isIdle = false;
     const header = this.#context.header(revision);
-    let events: Event[] = [];
+    let events: Wire<'Event'>[] = [];
     let bytes = 0;
     for (const event of all) {
       if (watch.fragment && events.length > 0 && bytes + bytesOf(event) > this.#context.fragmentBytes) {
@@ -280,7 +282,7 @@ export class WatchStream implements Holder {
     this.#send({ header, watchId: watch.id, events }, bytes);
   }
 
-  #send(response: WatchResponse, bytes = 0): void {
+  #send(response: Wire<'WatchResponse'>, bytes = 0): void {
     if (this.#isFull) {
       this.#queue.push(response);
       this.#queuedBytes += bytes;
@@ -293,7 +295,12 @@ export class WatchStream implements Holder {
  * Appends the events of a revision, and returns their size. Filtered changes count too, because filtering them takes
  * time.
  */
-function addEvents(events: Event[], watch: Watch, revision: number, changes: readonly Change[]): number {
+function addEvents(
+  events: Wire<'Event'>[],
+  watch: Watch,
+  revision: number,
+  changes: readonly Change[],
+): number {
   let bytes = changes.length;
   for (const event of eventsOf(watch, revision, changes)) {
     events.push(event);
@@ -306,7 +313,7 @@ function eventsOf(
   { wants, prevKv: wantsPrevious }: Watch,
   revision: number,
   changes: readonly Change[],
-): Event[] {
+): Wire<'Event'>[] {
   return changes
     .filter(({ type }) => wants[type])
     .map((change) => {
@@ -316,7 +323,7 @@ function eventsOf(
     });
 }
 
-function bytesOf({ kv, prevKv }: Event): number {
+function bytesOf({ kv, prevKv }: Wire<'Event'>): number {
   return (
     eventOverheadBytes +
     (kv?.key?.length ?? 0) +

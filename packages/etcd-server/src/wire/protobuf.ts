@@ -3,7 +3,7 @@
  * message classes are not used: they take long to load, and their 64-bit integers would need a second pass to convert.
  */
 import protobuf from 'protobufjs/minimal.js';
-import type { Messages } from './messages.js';
+import type { MessageName, Wire } from './messages.js';
 import {
   type Field,
   isOmitted,
@@ -41,12 +41,12 @@ let idleWriter: protobuf.Writer | undefined;
 const halves = new DataView(new ArrayBuffer(8));
 
 /** Encodes a message. */
-export function encode<Name extends keyof Messages>(name: Name, message: Messages[Name]): Buffer {
+export function encode<Name extends MessageName>(name: Name, message: Wire<Name>): Buffer {
   return encodeFrame(messageType(name), message).subarray(prefixBytes);
 }
 
 /** Returns the size of the encoding of a message, in bytes. */
-export function encodedSize<Name extends keyof Messages>(name: Name, message: Messages[Name]): number {
+export function encodedSize<Name extends MessageName>(name: Name, message: Wire<Name>): number {
   return writeFrame(messageType(name), message).pos - prefixBytes;
 }
 
@@ -93,13 +93,13 @@ function writeField(writer: protobuf.Writer, field: Field, value: unknown): void
  *
  * @throws Error when the encoding is malformed.
  */
-export function decode<Name extends keyof Messages>(
+export function decode<Name extends MessageName>(
   name: Name,
   bytes: Uint8Array,
   start = 0,
-): Decoded<Messages[Name]> {
+): Decoded<Wire<Name>> {
   const reader = protobuf.Reader.create(bytes).skip(start);
-  return readMessage(reader, messageType(name), new MessageFactory(), 0) as Decoded<Messages[Name]>;
+  return readMessage(reader, messageType(name), new MessageFactory(), 0) as Decoded<Wire<Name>>;
 }
 
 function readMessage(

@@ -1,5 +1,5 @@
 /** The schema at run time: message types and methods, linked from the generated tables. */
-import type { Messages } from './messages.js';
+import type { MessageName } from './messages.js';
 import { RpcError, status } from './rpc.js';
 import { schemaFiles } from './schema-files.js';
 
@@ -57,7 +57,7 @@ export interface Field {
 
 /** The definition of a message. */
 export interface MessageType {
-  readonly name: keyof Messages;
+  readonly name: MessageName;
   /** Name with the package and a leading dot. */
   readonly fullName: string;
   readonly fields: Field[];
@@ -111,7 +111,7 @@ export function messageType(name: string): MessageType {
   const file = files.find(({ messages }) => name in messages);
   if (file === undefined) throw new RangeError(`the schema has no message ${name}`);
   const type: MessageType = {
-    name: name as keyof Messages,
+    name: name as MessageName,
     fullName: `.${file.package}.${name}`,
     fields: [],
     byNumber: [],

@@ -1,12 +1,5 @@
 /** The services that gRPC servers offer besides their own: health and reflection. */
-import type {
-  EnumDescriptor,
-  FileDescriptor,
-  MessageDescriptor,
-  ServerReflectionRequest,
-  ServerReflectionResponse,
-  StandardServices,
-} from './messages.js';
+import type { StandardServices, Wire } from './messages.js';
 import { encode } from './protobuf.js';
 import { RpcError, status } from './rpc.js';
 import { type Field, files, messageType, methods, type SchemaFile } from './schema.js';
@@ -82,7 +75,7 @@ function answer({
   listServices,
   fileByFilename,
   fileContainingSymbol,
-}: ServerReflectionRequest): ServerReflectionResponse {
+}: Wire<'ServerReflectionRequest'>): Wire<'ServerReflectionResponse'> {
   if (listServices !== undefined) {
     const names = new Set(methods.map(({ service }) => service));
     return { listServicesResponse: { service: [...names].map((name) => ({ name })) } };
@@ -104,7 +97,7 @@ function declares(file: SchemaFile, symbol = ''): boolean {
   );
 }
 
-function describeFile(file: SchemaFile): FileDescriptor {
+function describeFile(file: SchemaFile): Wire<'FileDescriptor'> {
   return {
     name: file.name,
     package: file.package,
@@ -125,7 +118,7 @@ function describeFile(file: SchemaFile): FileDescriptor {
   };
 }
 
-function describeMessage(file: SchemaFile, name: string): MessageDescriptor {
+function describeMessage(file: SchemaFile, name: string): Wire<'MessageDescriptor'> {
   const { fields, fullName } = messageType(name);
   const oneofs = [...new Set(fields.flatMap(({ oneof }) => oneof ?? []))];
   return {
@@ -144,7 +137,7 @@ function describeMessage(file: SchemaFile, name: string): MessageDescriptor {
   };
 }
 
-function describeEnums(file: SchemaFile, scope: string): EnumDescriptor[] {
+function describeEnums(file: SchemaFile, scope: string): Wire<'EnumDescriptor'>[] {
   return Object.entries(file.enums)
     .filter(([fullName]) => fullName.slice(0, fullName.lastIndexOf('.')) === scope)
     .map(([fullName, labels]) => ({

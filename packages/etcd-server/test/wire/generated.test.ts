@@ -1,4 +1,4 @@
-/** Generates the types and tables of the schema from proto/, and compares them with the files. `--update` writes them. */
+/** Generates the tables of the schema from proto/, and compares them with the file. `--update` writes it. */
 import { readdirSync, readFileSync } from 'node:fs';
 import protobuf from 'protobufjs';
 import { expect, test } from 'vitest';
@@ -11,10 +11,6 @@ const files = ['etcd', 'grpc']
   .sort()
   .map(parseFile);
 root.resolveAll();
-
-test('the message types agree with the .proto files', async () => {
-  await expect(typesSource()).toMatchFileSnapshot('../../src/wire/messages.ts');
-});
 
 test('the schema tables agree with the .proto files', async () => {
   await expect(tablesSource()).toMatchFileSnapshot('../../src/wire/schema-files.ts');
@@ -47,63 +43,6 @@ function block(open: string, lines: string[], close: string): string {
   return [open, ...lines.map((line) => line.replace(/^/gm, '  ')), close].join('\n');
 }
 
-function typesSource(): string {
-  const messages = files.flatMap((file) => file.messages);
-  const methods = files.flatMap((file) => file.services).flatMap((service) => service.methodsArray);
-  const inRequests = new Set(methods.map((method) => method.resolvedRequestType));
-  for (const message of inRequests)
-    for (const { resolvedType } of message?.fieldsArray ?? [])
-      if (resolvedType instanceof protobuf.Type) inRequests.add(resolvedType);
-  const services = (folder: string) =>
-    files.flatMap((file) => (file.name.startsWith(folder) ? file.services.map(serviceType) : []));
-  const byName = messages.map(({ name }) => `${name}: ${name};`);
-  return source('Types of the services and messages.', [
-    "import type { Streaming, Unary } from './rpc.js';",
-    block(
-      "/** Handlers for all methods of etcd's API. */\nexport interface EtcdServices {",
-      services('etcd'),
-      '}',
-    ),
-    block(
-      "/** Handlers for gRPC's standard services. */\nexport interface StandardServices {",
-      services('grpc'),
-      '}',
-    ),
-    ...messages.map((message) => messageType(message, inRequests.has(message))),
-    block('/** All messages by name. */\nexport interface Messages {', byName, '}'),
-  ]);
-}
-
-function serviceType({ name, methodsArray }: protobuf.Service): string {
-  const lines = methodsArray.map(
-    (each) =>
-      `readonly ${each.name}: ${each.responseStream ? 'Streaming' : 'Unary'}<${each.requestType}, ${each.responseType}>;`,
-  );
-  return block(`/** @internal */\nreadonly ${name}: {`, lines, '};');
-}
-
-function messageType({ name, fullName, fieldsArray }: protobuf.Type, isInRequest: boolean): string {
-  const comment = `/** The message \`${fullName.slice(1)}\`. */`;
-  if (fieldsArray.length === 0) return `${comment}\nexport type ${name} = Record<never, never>;`;
-  const lines = fieldsArray.flatMap((field) => {
-    const { resolvedType, repeated, partOf } = field;
-    const property = protobuf.util.camelCase(field.name);
-    const type = repeated ? `readonly ${valueType(field)}[]` : valueType(field);
-    const isPresent = isInRequest && (repeated || !(partOf || resolvedType instanceof protobuf.Type));
-    const line = isPresent ? `readonly ${property}: ${type};` : `readonly ${property}?: ${type} | undefined;`;
-    if (!(resolvedType instanceof protobuf.Enum)) return line;
-    const values = Object.entries(resolvedType.values).map(([label, value]) => `${value} ${label}`);
-    return [`/** ${values.join(', ')}. */`, line];
-  });
-  return block(`${comment}\nexport interface ${name} {`, lines, '}');
-}
-
-function valueType(field: protobuf.Field): string {
-  if (field.resolvedType instanceof protobuf.Type) return field.resolvedType.name;
-  if (field.getOption('jstype') === 'JS_STRING') return 'bigint';
-  return { bytes: 'Uint8Array', string: 'string', bool: 'boolean' }[field.type] ?? 'number';
-}
-
 function tablesSource(): string {
   const tables = files.map((file) => {
     const enums = file.enums.map(({ fullName, values }) => {
@@ -132,7 +71,7 @@ function tablesSource(): string {
 }
 
 function fieldRow(field: protobuf.Field): unknown[] {
-  const scalar = valueType(field) === 'bigint' ? `big${field.type}` : field.type;
+  const scalar = field.getOption('jstype') === 'JS_STRING' ? `big${field.type}` : field.type;
   const group = field.repeated ? 'repeated' : field.partOf?.name;
   return [
     field.id,

@@ -4,7 +4,7 @@ import { constants } from 'node:http2';
 import { connect } from 'node:net';
 import { eventually } from '@synod/testing/processes';
 import { expect, test, vi } from 'vitest';
-import type { TxnRequest } from '../../src/wire/messages.js';
+import type { Wire } from '../../src/wire/messages.js';
 import { encode } from '../../src/wire/protobuf.js';
 import { status } from '../../src/wire/rpc.js';
 import { codecOf, echo, framed, rawClient, serve, statusOf } from './stub-server.js';
@@ -38,7 +38,7 @@ test.each([
 
 test('transactions are limited in depth and in number of messages', async () => {
   const client = rawClient((await serve({})).url);
-  const nested = (depth: number): TxnRequest => ({
+  const nested = (depth: number): Wire<'TxnRequest'> => ({
     compare: [],
     failure: [],
     success: depth === 0 ? [] : [{ requestTxn: nested(depth - 1) }],
