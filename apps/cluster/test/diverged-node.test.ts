@@ -3,8 +3,8 @@ import * as path from 'node:path';
 import { KvStateMachine } from '@synod/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { readNodeOptions } from '../src/node/node-flags.js';
 import { startNode } from '../src/node/node-host.js';
-import { readNodeOptions } from '../src/node/node-options.js';
 import { runSynod } from './cluster-process.js';
 
 it('a diverged node is unhealthy and refuses stale reads until "synod resync" has repaired it', async () => {
@@ -24,7 +24,7 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
     recordBytesMax: '4096',
   };
   const nodes = await Promise.all(
-    ids.map((id) => startNode(readNodeOptions({ ...flags, id, data: path.join(data, id) }))),
+    ids.map(async (id) => startNode(await readNodeOptions({ ...flags, id, data: path.join(data, id) }))),
   );
   onTestFinished(async () => {
     vi.restoreAllMocks();

@@ -38,6 +38,7 @@ export {
   RestError,
   readErrorDocument,
   restErrorOf,
+  startingError,
 } from './http/rest-errors.js';
 export {
   closeWithConnection,

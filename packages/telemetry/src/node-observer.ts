@@ -22,7 +22,7 @@ import type { Observation } from './explain/cluster-view.js';
 import { answerStatusCalls, explainer, observeCluster } from './explain/observe-cluster.js';
 import type { Download } from './http/downloads.js';
 import type { HttpRequest } from './http/http-request.js';
-import { RestError } from './http/rest-errors.js';
+import { RestError, startingError } from './http/rest-errors.js';
 import { type FormatOptions, formatMetrics, type MetricValues } from './metrics/format.js';
 import { NodeMetrics } from './metrics/node-metrics.js';
 import { NodeRecording, parseRecordOptions } from './recording/node-recording.js';
@@ -249,9 +249,8 @@ export class NodeObserver {
    * @internal
    */
   attached(): ClusterNode<unknown> {
-    if (this.#node !== undefined) return this.#node;
-    const message = `node ${this.id} is starting`;
-    throw new RestError({ code: 'STARTING', message, retryable: true });
+    if (this.#node === undefined) throw startingError(this.id);
+    return this.#node;
   }
 
   /** @internal */
@@ -293,8 +292,7 @@ export class NodeObserver {
     const sinceMs = Date.now() - parseInteger(minutes, 'minutes', 1) * 60_000;
     parseInteger(bytes, 'bytes', 1);
     if (this.recorder !== undefined) return await this.recorder.newest(bytes, sinceMs);
-    const option = adviceFor(this.#options).recording.directory;
-    const message = `recording is off: start the nodes with ${option}${option.startsWith('--') ? ' DIR' : ''}`;
+    const message = `recording is off: ${adviceFor(this.#options).recording.enable}`;
     throw new RestError({ status: 404, code: 'NO_RECORDING', message });
   }
 

@@ -17,8 +17,9 @@ import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { verifyBackupFile } from '../backup/store-backup.js';
+import { nodesMax } from '../local/local-cluster.js';
 import type { ClusterIdentity } from '../node/cluster-directory.js';
-import { parseEngineKind } from '../node/node-options.js';
+import { parseEngineKind } from '../node/node-flags.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { restoreCluster } from '../offline/restore-cluster.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
@@ -36,8 +37,6 @@ export interface NewClusterFlags {
   readonly engine?: string;
   readonly cluster?: string;
 }
-
-const nodesMax = 9;
 
 /** Adds the commands. */
 export function addBackupCommands(program: Command): void {

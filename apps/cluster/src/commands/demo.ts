@@ -6,10 +6,10 @@ import { InvariantViolation } from '@synod/core';
 import { formatTerm } from '@synod/node';
 import type { Command } from 'commander';
 import { RestClient } from '../client/rest-client.js';
-import { type LocalCluster, startLocalCluster } from '../local/local-cluster.js';
+import type { ClusterFlags, LocalCluster } from '../local/local-cluster.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { paintFor, printLine } from './terminal.js';
-import { addClusterFlags, type ClusterFlags, readClusterOptions, waitForLeader } from './up.js';
+import { addClusterFlags, startCluster, waitForLeader } from './up.js';
 
 interface DemoFlags extends ClusterFlags {
   readonly smoke?: boolean;
@@ -39,7 +39,7 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   const data = flags.data ?? (await fs.mkdtemp(path.join(os.tmpdir(), 'synod-demo-')));
   try {
     const record = flags.record ?? path.join(data, '.recordings');
-    const cluster = await startLocalCluster(readClusterOptions({ ...flags, record }, data, true));
+    const cluster = await startCluster({ ...flags, record, data, allowFaults: true });
     try {
       const result = await Promise.race([show(cluster), requested]);
       if (result === undefined || flags.smoke === true) return;

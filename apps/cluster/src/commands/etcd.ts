@@ -3,19 +3,15 @@
 import * as fs from 'node:fs';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { etcdVersion } from '@synod/etcd-server';
-import { IncarnationLostError } from '@synod/replica';
 import { isEnabled, type LogLevel, type LogThreshold, logLevels, logLineOf } from '@synod/telemetry/internal';
 import { type EtcdFlags, readEtcdFlags } from '../etcd/etcd-flags.js';
 import { dataDirectoryOf, readEtcdOptions } from '../etcd/etcd-options.js';
 import { helpText } from '../etcd/flag-table.js';
 import { describeError } from '../exit-codes.js';
-import { withDataOption } from '../node/directory-owner.js';
-import { limitHeapGrowth } from '../node/heap-settings.js';
-import { type RunningNode, startNode } from '../node/node-host.js';
+import type { RunningNode } from '../node/node-host.js';
 import type { NodeOptions } from '../node/node-options.js';
-import type { EventDocument } from '../rest/rest-documents.js';
 import { version } from '../version.js';
-import { runUntil, shutdownRequested } from './shutdown-signal.js';
+import { runNode } from './run-node.js';
 import { printLine } from './terminal.js';
 
 /**
@@ -27,40 +23,37 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
   const flags = await readEtcdFlags(args, process.env);
   if (flags.has('help')) return printLine(helpText());
   if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
-  limitHeapGrowth();
-  const requested = shutdownRequested();
   const { log, threshold } = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);
-  const options = await Promise.race([readEtcdOptions(flags), requested]).catch((error: unknown) => {
-    throw withDataOption(error, data);
+  await runNode({
+    data,
+    threshold,
+    log: ({ event }) => {
+      const { level, message } = logLineOf(event);
+      log(level, message);
+    },
+    readOptions: async () => {
+      const options = await readEtcdOptions(flags);
+      const { id, cluster, engine } = options;
+      for (const note of flags.notes) log('warn', note);
+      log(
+        'info',
+        `Synod ${version} starts member ${id} of cluster ${cluster} with ${engine}, data in ${data}`,
+      );
+      return options;
+    },
+    onStart: async (node, { cluster }) => {
+      publish(node, cluster, flags, log);
+      await node.etcd.removed();
+      log('warn', 'the member has been permanently removed from the cluster');
+    },
+    lostDiskError: lostDirectory,
   });
-  if (options === undefined) return;
-  for (const note of flags.notes) log('warn', note);
-  log(
-    'info',
-    `Synod ${version} starts member ${options.id} of cluster ${options.cluster} with ${options.engine}, data in ${data}`,
-  );
-  const node = await Promise.race([startNode(options, threshold), requested]);
-  if (node === undefined) return;
-  logProgress(node, options, log);
-  const removed = node.etcd
-    .removed()
-    .then(() => log('warn', 'the member has been permanently removed from the cluster'));
-  await runUntil(node, Promise.race([requested, removed])).catch((error: unknown) => {
-    throw error instanceof IncarnationLostError ? lostDirectory(options) : error;
-  });
-  log('info', 'stopped');
 }
 
-function logProgress(node: RunningNode, { id, cluster, etcd }: NodeOptions, log: EtcdLog): void {
-  const logEvent = ({ event }: EventDocument): void => {
-    const { level, message } = logLineOf(event);
-    log(level, message);
-  };
-  for (const event of node.events.since(0)) logEvent(event);
-  node.events.subscribe(logEvent);
+function publish(node: RunningNode, cluster: string, flags: EtcdFlags, log: EtcdLog): void {
   log('info', `listening for peers on ${new URL(node.peerUrl).host}`);
-  const { name = id, clientURLs = [] } = etcd ?? {};
+  const [name, clientURLs] = [flags.text('name'), flags.list('advertise-client-urls')];
   const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
   void node.etcd.publish(name, urls).then(() => {
     log('info', `enabled capabilities for version ${etcdVersion.replace(/\.\d+$/, '')}`);

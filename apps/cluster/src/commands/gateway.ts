@@ -1,21 +1,17 @@
-/** `synod gateway`: runs a gateway for nodes that run elsewhere. */
-import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import { startGateway } from '../gateway/gateway.js';
 import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
 import {
-  type ClientPortFlags,
-  type ClientSecurityFlags,
   readClientPortSecurity,
   readClientSecurity,
+  type SecurityFlags,
 } from '../security/security-options.js';
-import { version } from '../version.js';
 import { addClientPortFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { printLine, printNotices } from './terminal.js';
 
-interface GatewayFlags extends ClientPortFlags, ClientSecurityFlags {
+interface GatewayFlags extends SecurityFlags {
   readonly nodes: string;
   readonly listen: string;
   readonly strategy: string;
@@ -49,10 +45,8 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
     ...listen,
     listenOption: '--listen',
     strategy: parseStrategy(flags.strategy),
-    version,
     security: readClientPortSecurity(flags, listen.host),
     nodeSecurity: readClientSecurity(flags),
-    dashboardDirectory: fileURLToPath(new URL('./dashboard', import.meta.url)),
   });
   printLine(`gateway at ${gateway.url}`);
   printNotices(gateway.events, 'gateway');

@@ -8,15 +8,13 @@ import { parseUrl } from '../addresses.js';
 import { RestClient } from '../client/rest-client.js';
 import { encodeKey } from '../rest/key-encoding.js';
 import type { DeleteDocument } from '../rest/rest-documents.js';
-import { type ClientSecurityFlags, readClientSecurity } from '../security/security-options.js';
+import { readClientSecurity, type SecurityFlags } from '../security/security-options.js';
 import { addClientSecurityFlags } from './shared-flags.js';
 import { paintFor, printLine, writeOutput } from './terminal.js';
 
 /** Options of every command that connects to a cluster, as parsed from the command line. */
-export interface EndpointFlags extends ClientSecurityFlags {
-  /** `--endpoint`. */
+export interface EndpointFlags extends SecurityFlags {
   readonly endpoint: string;
-  /** `--timeout-ms`. */
   readonly timeoutMs: string;
 }
 

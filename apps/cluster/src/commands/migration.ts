@@ -91,17 +91,13 @@ async function exportToEtcd(target: string, flags: EndpointFlags & EtcdFlags): P
 function parseEtcd(fileOrUrl: string, flags: EtcdFlags): EtcdEndpoint | undefined {
   if (!fileOrUrl.includes('://')) return undefined;
   const { etcdCacert, etcdCert: cert, etcdKey: key, etcdUser = process.env.ETCDCTL_USER } = flags;
-  if ((cert === undefined) !== (key === undefined))
-    throw new InvalidArgumentError('--etcd-cert and --etcd-key must be used together: set both or neither');
+  const own = readTlsFiles({ cert, key }, ['--etcd-cert', '--etcd-key']);
   const [name, ...password] = etcdUser?.split(':') ?? [];
   if (name && password.length === 0)
     throw new InvalidArgumentError('--etcd-user has no password: use NAME:PASSWORD');
   return {
     url: parseUrl(fileOrUrl, 'the URL of etcd', 'http', 'https'),
-    tls: {
-      ca: etcdCacert && readSecurityFile(etcdCacert, '--etcd-cacert'),
-      ...(cert && key ? readTlsFiles({ cert, key }, '--etcd-') : {}),
-    },
+    tls: { cert: own?.cert, key: own?.key, ca: etcdCacert && readSecurityFile(etcdCacert, '--etcd-cacert') },
     user: name ? { name, password: password.join(':') } : undefined,
   };
 }

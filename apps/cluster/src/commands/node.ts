@@ -1,27 +1,21 @@
 /** `synod node`: runs one node in this process, in the foreground. */
 
-import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { IncarnationLostError } from '@synod/replica';
-import type { FeedEvent } from '@synod/telemetry/internal';
 import {
+  type FeedEvent,
   formatJson,
   formatText,
   isEnabled,
   type LogLevel,
-  type LogThreshold,
   logLevels,
   logLineOf,
 } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
-import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeReport } from '../local/node-process.js';
-import { limitHeapGrowth } from '../node/heap-settings.js';
-import { type JoinFlags, lostDiskError, readJoinOptions } from '../node/join-cluster.js';
-import { startNode } from '../node/node-host.js';
-import { type NodeFlags, type NodeOptions, readNodeOptions } from '../node/node-options.js';
+import { lostDiskError } from '../node/lost-disk.js';
+import { type NodeFlags, readNodeOptions } from '../node/node-flags.js';
+import { runNode } from './run-node.js';
 import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
-import { runUntil, shutdownRequested } from './shutdown-signal.js';
 import { printLine } from './terminal.js';
 
 /** Adds the command. */
@@ -76,88 +70,42 @@ Exit codes: 2 invalid option, 10 data corrupt, 11 data directory deleted or repl
 14 address in use, 15 internal error, 16 data of another version, 17 data discarded by "synod wal repair",
 20 state machine failed, 21 directory of another node, cluster or engine, 1 any other error.`,
     )
-    .action(runNode);
+    .action(run);
 }
 
-/** The command line: `--cluster` and `--peers`, or `--join`. */
-type Flags = Omit<NodeFlags, 'cluster' | 'peers'> &
-  Partial<Pick<NodeFlags, 'cluster' | 'peers'> & Pick<JoinFlags, 'join' | 'advertise' | 'cacert'>> & {
-    readonly logLevel: LogLevel;
-    readonly logFormat?: 'text' | 'json';
-  };
-
-async function readOptions(flags: Flags): Promise<NodeOptions> {
-  const { join, cluster, peers } = flags;
-  if (join !== undefined) {
-    if (peers === undefined && cluster === undefined) return await readJoinOptions({ ...flags, join });
-    throw new InvalidArgumentError(
-      '--join cannot be combined with --cluster and --peers: omit both when joining',
-    );
-  }
-  if (cluster !== undefined && peers !== undefined) return readNodeOptions({ ...flags, cluster, peers });
-  const missing = cluster === undefined ? '--cluster' : '--peers';
-  throw new InvalidArgumentError(
-    `${missing} is missing: use --cluster and --peers, or --join URL to join a running cluster`,
-  );
+interface Flags extends NodeFlags {
+  readonly logLevel: LogLevel;
+  readonly logFormat?: 'text' | 'json';
 }
 
-async function runNode(flags: Flags): Promise<void> {
+async function run(flags: Flags): Promise<void> {
   // A programming error ends the process with a stack trace. The reason is also sent to the parent process.
   process.once('uncaughtExceptionMonitor', (error) =>
-    report({ type: 'failed', code: 'INTERNAL', message: error.stack ?? String(error) }),
+    report({ type: 'failed', message: error.stack ?? String(error) }),
   );
-  limitHeapGrowth();
-  const requested = shutdownRequested();
-  const threshold = { level: flags.logLevel };
-  const log = openLog(flags, threshold);
-  let options: NodeOptions | undefined;
-  try {
-    options = await readOptions(flags);
-    // Opening a long log takes time, and interrupting it is as safe as a crash. So a shutdown request does not wait for
-    // the startup to finish.
-    const node = await Promise.race([startNode(options, threshold), requested]);
-    if (node === undefined) return;
-    report({ type: 'listening', clientUrl: node.clientUrl, peerUrl: node.peerUrl });
-    const message = `node ${options.id} of ${options.cluster}: clients at ${node.clientUrl}, peers at ${node.peerUrl}, data in ${options.data}`;
-    for (const event of node.events.since(0)) log(event);
-    log({ node: options.id, timeMs: Date.now(), event: { type: 'started', message } });
-    node.events.subscribe(log);
-    await runUntil(node, requested);
-    log({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
-  } catch (cause) {
-    const error =
-      options !== undefined && isSynodError(cause) && cause.code === 'INCARNATION_LOST'
-        ? lostDiskError(
-            { ...joinFlagsOf(options, cause instanceof IncarnationLostError ? cause.peer : ''), ...flags },
-            cause,
-          )
-        : cause;
-    report({
-      type: 'failed',
-      code: isSynodError(error) ? error.code : 'INTERNAL',
-      message: describeError(error),
-    });
+  const { data, logLevel, logFormat = process.stdout.isTTY ? 'text' : 'json' } = flags;
+  const threshold = { level: logLevel };
+  const log = (event: FeedEvent): void => {
+    const line = logLineOf(event.event);
+    if (isEnabled(line.level, threshold))
+      printLine((logFormat === 'text' ? formatText : formatJson)(event, line));
+  };
+  await runNode({
+    data,
+    threshold,
+    log,
+    readOptions: () => readNodeOptions(flags),
+    onStart: ({ clientUrl, peerUrl }, { id, cluster }) => {
+      report({ type: 'listening' });
+      const message = `node ${id} of ${cluster}: clients at ${clientUrl}, peers at ${peerUrl}, data in ${data}`;
+      log({ node: id, timeMs: Date.now(), event: { type: 'started', message } });
+      return undefined;
+    },
+    lostDiskError: (options, cause) => lostDiskError(flags, options, cause),
+  }).catch((error: unknown) => {
+    report({ type: 'failed', message: describeError(error) });
     throw error;
-  }
-}
-
-function openLog({ logFormat = process.stdout.isTTY ? 'text' : 'json' }: Flags, threshold: LogThreshold) {
-  const format = logFormat === 'text' ? formatText : formatJson;
-  return (document: FeedEvent): void => {
-    const line = logLineOf(document.event);
-    if (isEnabled(line.level, threshold)) printLine(format(document, line));
-  };
-}
-
-/** Returns the options that an initial member would need to join the cluster through `peer`, or else another node. */
-function joinFlagsOf({ id, peers, clientUrls, ...listeners }: NodeOptions, peer: string) {
-  const { hostname } = new URL(peers.find((each) => each.id === id)?.url ?? '');
-  const isAdvertised = isWildcard(listeners.peer.host) || isWildcard(listeners.client.host);
-  return {
-    join: clientUrls.get(peer) ?? [...clientUrls].find(([other]) => other !== id)?.[1],
-    listen: `${hostname}:${listeners.peer.port}`,
-    advertise: isAdvertised ? hostname.replace(/^\[|\]$/g, '') : undefined,
-  };
+  });
 }
 
 function report(message: NodeReport): void {

@@ -1,12 +1,13 @@
 /** `synod recover-quorum`: lets a node continue after a majority of the cluster was lost permanently. */
 
 import * as path from 'node:path';
-import { createMembership, InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
+import { createMembership, InvalidArgumentError, type NodeId } from '@synod/core';
 import { type QuorumRecovery, recoverQuorum } from '@synod/raft';
-import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import { openWalDirectory } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
-import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
+import { isNodeDirectory } from '../node/directory-owner.js';
+import { MemberNames } from '../node/member-names.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RecoverFlags {
@@ -26,7 +27,10 @@ export function addRecoverQuorumCommand(program: Command): void {
       'make the remaining nodes the only members after a majority was lost permanently; can lose acknowledged writes',
     )
     .requiredOption('--data <dir>', 'data directory of one remaining node, which must be stopped')
-    .requiredOption('--members <list>', 'ids of all remaining nodes, as n1,n2; they become the only members')
+    .requiredOption(
+      '--members <list>',
+      'ids or names of all remaining nodes, as n1,n2; they become the only members',
+    )
     .option('--yes', 'apply the change; without this option the command only prints it')
     .addHelpText(
       'after',
@@ -54,8 +58,9 @@ Example, if only n1 remains:
 }
 
 async function run(flags: RecoverFlags): Promise<void> {
-  const survivors = parseIds(flags.members, '--members');
   const directory = path.resolve(flags.data);
+  const names = await MemberNames.read(directory);
+  const survivors = parseIds(flags.members, '--members').map((name) => names.idOf(name));
   // Detects a mistyped path. Without this check, opening the storage would silently create a new data directory.
   if (!(await isNodeDirectory(directory)))
     throw new InvalidArgumentError(
@@ -63,43 +68,42 @@ async function run(flags: RecoverFlags): Promise<void> {
     );
   const storage = await openWalDirectory(directory);
   try {
-    if (!storage.incarnations.admitted)
+    const { admitted, identity } = storage.incarnations;
+    if (!admitted || identity === undefined)
       throw new InvalidArgumentError(
         `--data: the node in ${directory} was never admitted to the cluster, so it has no state to recover. Use the directory of another node`,
       );
-    const { id, founders } = ownerOf(storage.incarnations.identity, directory);
-    const membership = createMembership(founders);
-    await recover(storage, { id, founders: membership, survivors, isConfirmed: flags.yes === true });
+    const log = storage.group(group);
+    const recovered = log.recover();
+    if (recovered.identity?.engine === 'paxos')
+      throw new InvalidArgumentError(
+        '--data has a log of Multi-Paxos, but this command supports only Raft: use "synod backup --data" and "synod restore"',
+      );
+    const { id, founders } = identity;
+    const recovery = recoverQuorum({
+      id,
+      group,
+      membership: createMembership(founders),
+      recovered,
+      survivors,
+    });
+    const { before, after, logEnd, commitIndex, entry } = recovery;
+    printRecovery(names.inText(id), { ...names.inDocument({ before, after }), logEnd, commitIndex, entry });
+    if (flags.yes !== true) return printLine('\nNothing was changed. Use --yes to apply the change.');
+    await log.save(recovery.write);
+    const started = names.inText(survivors.join(', '));
+    printLine(`\nDone. Start ${started}. Never start the other nodes with their old data again.`);
+  } catch (error) {
+    throw names.inError(error);
   } finally {
     await storage.close();
   }
 }
 
-interface Recovery {
-  readonly id: NodeId;
-  readonly founders: Membership;
-  readonly survivors: readonly NodeId[];
-  readonly isConfirmed: boolean;
-}
-
-async function recover(
-  storage: WalStorage,
-  { id, founders, survivors, isConfirmed }: Recovery,
-): Promise<void> {
-  const log = storage.group(group);
-  const recovered = log.recover();
-  if (recovered.identity?.engine === 'paxos')
-    throw new InvalidArgumentError(
-      '--data has a log of Multi-Paxos, but this command supports only Raft: use "synod backup --data" and "synod restore"',
-    );
-  const recovery = recoverQuorum({ id, group, membership: founders, recovered, survivors });
-  printRecovery(id, recovery);
-  if (!isConfirmed) return printLine('\nNothing was changed. Use --yes to apply the change.');
-  await log.save(recovery.write);
-  printLine(`\nDone. Start ${survivors.join(', ')}. Never start the other nodes with their old data again.`);
-}
-
-function printRecovery(id: NodeId, { before, after, logEnd, commitIndex, entry }: QuorumRecovery): void {
+function printRecovery(
+  id: NodeId,
+  { before, after, logEnd, commitIndex, entry }: Omit<QuorumRecovery, 'write'>,
+): void {
   const paint = paintFor(process.stdout);
   const left = after.members.map((member) => member.id);
   const lost = before.members.map((member) => member.id).filter((each) => !left.includes(each));

@@ -9,6 +9,7 @@ import {
   describeDivergence,
   describeRun,
   loadRecordings,
+  namesIn,
   replayRecordings,
 } from '../offline/recording-reader.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
@@ -75,11 +76,12 @@ async function saveRecording(file: string, flags: RecordingFlags): Promise<void>
   for await (const chunk of downloadFrom(flags, `/v1/recording?${query}`, warnOfFailedNodes))
     chunks.push(chunk);
   const bytes = Buffer.concat(chunks);
-  const nodes = new Set(readRecording([bytes], () => {}).map(({ node }) => node));
+  const runs = readRecording([bytes], () => {});
+  const nodes = new Set(runs.map(({ node }) => node));
   if (nodes.size === 0)
     throw failure('NO_RECORDING', "the recording is empty: look for recordingPaused in the nodes' logs");
   await writeNewFile(file, [bytes]);
-  printLine(`${file}: ${bytes.length} bytes from ${[...nodes].join(', ')}`);
+  printLine(`${file}: ${bytes.length} bytes from ${namesIn(runs).inText([...nodes].join(', '))}`);
 }
 
 function warnOfFailedNodes({ headers, trailers }: IncomingMessage): void {
@@ -92,7 +94,7 @@ function warnOfFailedNodes({ headers, trailers }: IncomingMessage): void {
 function replay(paths: readonly string[], flags: ReplayFlags): void {
   const steps = flags.steps === undefined ? undefined : parseSteps(flags.steps);
   const files = loadRecordings(paths);
-  const { runs, lines, divergence, comparedIndexes, skipped } = replayRecordings(files.values(), {
+  const { runs, lines, divergence, comparedIndexes, skipped, names } = replayRecordings(files.values(), {
     includes: (type) => flags.quiet !== true && (flags.all === true || isNoteworthy(type)),
     steps,
   });
@@ -101,11 +103,11 @@ function replay(paths: readonly string[], flags: ReplayFlags): void {
       'NO_RECORDING',
       `${paths.join(', ')} contains no recording: specify files that end in ${recordingExtension}, or their directory`,
     );
-  for (const line of lines) printLine(line);
+  for (const line of lines) printLine(names.inText(line));
   if (lines.length > 0) printLine();
   const paint = paintFor(process.stdout);
   for (const run of runs) {
-    const line = describeRun(run, runs);
+    const line = names.inText(describeRun(run, runs));
     printLine(run.difference === undefined ? line : paint.red(line));
   }
   if (
@@ -119,7 +121,7 @@ function replay(paths: readonly string[], flags: ReplayFlags): void {
     printLine(
       `${[...files.keys()][file]}: skipped ${length} bytes at offset ${offset}: the block is ${reason}`,
     );
-  if (divergence !== undefined) printLine(paint.red(describeDivergence(divergence)));
+  if (divergence !== undefined) printLine(paint.red(names.inText(describeDivergence(divergence))));
   else if (comparedIndexes > 0) printLine(`store hashes match; log indexes compared: ${comparedIndexes}`);
   else printLine('store hashes were not compared: no two runs recorded one for the same log index');
   const differing = runs.filter(({ difference }) => difference !== undefined).length;

@@ -5,19 +5,9 @@ import { isSynodError, SynodError } from '@synod/core';
 import type { EventFeed } from '@synod/telemetry/internal';
 import { noticeOf } from '@synod/telemetry/internal';
 import { describeError } from '../exit-codes.js';
-import type { EventDocument } from '../rest/rest-documents.js';
 
-/** Text styles. */
-export interface Paint {
-  /** Important text. */
-  bold(text: string): string;
-  /** Less important text. */
-  dim(text: string): string;
-  /** Success. */
-  green(text: string): string;
-  /** Failure. */
-  red(text: string): string;
-}
+/** Text styles: for important and less important text, for success and for failure. */
+export type Paint = Record<'bold' | 'dim' | 'green' | 'red', (text: string) => string>;
 
 /**
  * Returns the text styles for a stream: escape codes on a terminal, none elsewhere or when `NO_COLOR` is set.
@@ -58,12 +48,10 @@ export function alignColumns(rows: readonly (readonly string[])[]): readonly str
  *   but the nodes print those themselves.
  */
 export function printNotices(events: EventFeed, from: string): void {
-  const print = ({ node, event }: EventDocument): void => {
+  events.follow(({ node, event }) => {
     const notice = node === from ? noticeOf(event) : undefined;
     if (notice !== undefined) process.stderr.write(`${notice}\n`);
-  };
-  for (const event of events.since(0)) print(event);
-  events.subscribe(print);
+  });
 }
 
 /**

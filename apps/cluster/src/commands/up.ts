@@ -1,46 +1,20 @@
 /** `synod up`: runs a whole cluster on this machine, in the foreground. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
 import { noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
-import { parseHostPort } from '../addresses.js';
 import { exitCodes } from '../exit-codes.js';
-import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
+import { strategyNames } from '../gateway/node-balancer.js';
 import {
-  type ClusterSecurityFlags,
+  type ClusterFlags,
   type LocalCluster,
-  type LocalClusterOptions,
+  portDefault,
   startLocalCluster,
 } from '../local/local-cluster.js';
-import { type EngineFlags, readEngineFlags } from '../node/node-options.js';
 import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paintFor, printLine, printNotices } from './terminal.js';
 
-/** Options that `up` and `demo` share, as parsed from the command line. */
-export interface ClusterFlags extends EngineFlags, ClusterSecurityFlags {
-  /** `--nodes`. */
-  readonly nodes?: string;
-  /** `--data`. */
-  readonly data?: string;
-  /** `--host`. */
-  readonly host: string;
-  /** `--port`. If it is not given and the default port is in use, a free port is chosen. */
-  readonly port?: string;
-  /** `--strategy`. */
-  readonly strategy: string;
-  /** `--verbose`. */
-  readonly verbose?: boolean;
-}
-
-interface UpFlags extends ClusterFlags {
-  readonly allowFaults?: boolean;
-}
-
-const portDefault = 8_700;
-const nodesMax = 9;
 const leaderTimeoutMs = 20_000;
 
 /** Adds the command. */
@@ -83,56 +57,24 @@ export function addClusterFlags(command: Command): Command {
   );
 }
 
-/**
- * Validates the options that `up` and `demo` share.
- *
- * @param flags - Options from the command line.
- * @param data - Directory of the cluster.
- * @param allowFaults - Whether faults can be injected through the gateway.
- * @throws {@link InvalidArgumentError} naming the first invalid option.
- */
-export function readClusterOptions(
-  flags: ClusterFlags,
-  data: string,
-  allowFaults: boolean,
-): LocalClusterOptions {
+/** Starts a cluster, and prints the notices of its nodes, or with `--verbose` all their output. */
+export function startCluster(flags: ClusterFlags): Promise<LocalCluster> {
   const paint = paintFor(process.stderr);
-  const { host, verbose = false } = flags;
-  if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
-  return {
-    nodes: flags.nodes === undefined ? undefined : parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax),
-    data,
-    host,
-    port: flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port,
-    exactPort: flags.port !== undefined,
-    allowFaults,
-    strategy: parseStrategy(flags.strategy),
-    ...readEngineFlags(flags),
-    security: readSecurityFlags(flags),
-    verbose,
+  return startLocalCluster(flags, {
     onLine: (id, line) => {
-      const shown = verbose ? line : noticeInLine(line);
+      const shown = flags.verbose ? line : noticeInLine(line);
       if (shown !== undefined) process.stderr.write(`${paint.dim(`[${id}]`)} ${shown}\n`);
     },
     onUnexpectedExit: (id, { message, code }) => {
       const ended = code === undefined || message.includes('exit code') ? '' : ` with exit code ${code}`;
       process.stderr.write(`${paint.red(`node ${id} ended${ended}`)}: ${message}\n`);
     },
-  };
+  });
 }
 
-function readSecurityFlags(flags: ClusterFlags): ClusterSecurityFlags {
-  const { peerCert, peerKey, peerCa, peerTokenFile, cert, key, clientCa, tokenFile, cacert } = flags;
-  const all = { peerCert, peerKey, peerCa, peerTokenFile, cert, key, clientCa, tokenFile, cacert };
-  const files = Object.fromEntries(Object.entries(all).filter(([, file]) => file !== undefined));
-  return { ...files, insecureAllowAnyClient: flags.insecureAllowAnyClient === true };
-}
-
-async function runUp(flags: UpFlags): Promise<void> {
+async function runUp(flags: ClusterFlags): Promise<void> {
   const requested = shutdownRequested();
-  const cluster = await startLocalCluster(
-    readClusterOptions(flags, flags.data ?? 'synod-data', flags.allowFaults === true),
-  );
+  const cluster = await startCluster(flags);
   printNotices(cluster.gateway.events, 'gateway');
   try {
     const leader = await Promise.race([waitForLeader(cluster), requested]);

@@ -1,4 +1,5 @@
 /** `synod wal`: inspects the log of a stopped node and repairs what can be repaired. */
+
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
@@ -14,6 +15,7 @@ import {
   type WalInspection,
 } from '@synod/storage-wal';
 import type { Command } from 'commander';
+import { MemberNames } from '../node/member-names.js';
 import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 
@@ -116,8 +118,9 @@ Example:
 
 async function verify(directory: string, flags: VerifyFlags): Promise<void> {
   const inspection = await useWalDirectory(directory, (fileSystem) => inspectWal(fileSystem));
+  const names = await MemberNames.read(directory);
   if (flags.json === true) printLine(JSON.stringify(documentOf(inspection), null, 2));
-  else for (const line of inspectionLines(inspection)) printLine(line);
+  else for (const line of inspectionLines(inspection)) printLine(names.inText(line));
   failUnlessIntact(directory, inspection);
 }
 
@@ -156,11 +159,12 @@ async function dump(directory: string, flags: DumpFlags): Promise<void> {
     from: flags.from === undefined ? undefined : parseInteger(Number(flags.from), '--from', 0),
     isForeign: ((await readMachineKind(directory)) ?? storeKind) !== storeKind,
   };
+  const names = await MemberNames.read(directory);
   await useWalDirectory(directory, (fileSystem) =>
     inspectWal(fileSystem, async (section) => {
       if (flags.json === true)
         for (const document of dumpDocuments(section, filter)) printLine(JSON.stringify(document));
-      else for (const line of dumpLines(section, filter)) printLine(line);
+      else for (const line of dumpLines(section, filter)) printLine(names.inText(line));
       await outputDrained();
     }),
   );

@@ -1,4 +1,5 @@
 /** Translates etcd's flags into the options of a node. */
+
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/internal';
 import type { EtcdSettings } from '@synod/etcd-server';
@@ -6,10 +7,10 @@ import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import { widestKvLimits } from '@synod/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';
-import { type NodeOptions, parseEngineKind, parseSkipCommands } from '../node/node-options.js';
+import { parseEngineKind, parseSkipCommands } from '../node/node-flags.js';
+import type { NodeOptions } from '../node/node-options.js';
 import { parseStoreKind } from '../node/store-choice.js';
 import { readSecurityFile } from '../security/security-files.js';
-import { version } from '../version.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';
 import { readEtcdTls } from './etcd-tls.js';
 import type { FlagName } from './flag-table.js';
@@ -52,19 +53,21 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
   );
   if (flags.has('engine') && parseEngineKind(flags.text('engine')) !== engine)
     flags.notes.push(`--engine has no effect: the cluster was created with ${engine}`);
+  const directory = flags.text('record');
   const clientURLs = flags.list('advertise-client-urls');
   for (const url of clientURLs) parseEtcdUrl(url, '--advertise-client-urls');
   return {
+    program: 'etcd',
     id,
     cluster,
     engine,
     data,
     timing,
-    version,
     ...ports,
     // Left empty, because addresses given here would override those set by "etcdctl member update".
     peers: [],
     founders,
+    joinNeedsAdd: true,
     initialMembers: known,
     clientUrls: new Map(clientURLs.filter((url) => url.startsWith('http')).map((url) => [id, url])),
     snapshots: {
@@ -73,14 +76,10 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
     },
     store: parseStoreKind(flags.text('store')),
     skipCommands: parseSkipCommands(flags.text('skip-command') || undefined),
-    ...(flags.text('record') === ''
-      ? {}
-      : {
-          recording: { directory: flags.text('record'), bytesMax: flags.integer('record-bytes-max', 4_096) },
-        }),
-    etcd: {
-      name: flags.text('name'),
-      clientURLs,
+    recording:
+      directory === '' ? undefined : { directory, bytesMax: flags.integer('record-bytes-max', 4_096) },
+    api: {
+      catchesUpFirst: true,
       initialMembers: names,
       settings,
       connectionsMax,

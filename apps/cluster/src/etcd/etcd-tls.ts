@@ -12,7 +12,7 @@ import type { EtcdUrl } from '@synod/etcd-server';
 import { createDirectory } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { isValidForHost } from '../security/peer-tls.js';
-import { readSecurityFile, type TlsFiles, type TlsMaterial } from '../security/security-files.js';
+import { readTlsFiles, type TlsFiles } from '../security/security-files.js';
 import type { PeerSecurity, TlsPolicy } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 
@@ -68,18 +68,14 @@ export async function readEtcdTls(
         flags.integer('self-signed-cert-validity', 1, 100),
       )
     : { cert: flags.text(cert), key: flags.text(key) };
-  const files: TlsFiles = flags.has(ca) ? { ...own, ca: flags.text(ca) } : own;
-  const material: TlsMaterial = {
-    cert: readSecurityFile(files.cert, `--${cert}`),
-    key: readSecurityFile(files.key, `--${key}`),
-    ...(files.ca === undefined ? {} : { ca: readSecurityFile(files.ca, `--${ca}`) }),
-  };
+  const files = { ...own, ca: flags.text(ca) || undefined };
+  const tls = readTlsFiles(files, [`--${cert}`, `--${key}`, `--${ca}`]);
   try {
-    createSecureContext(material);
+    createSecureContext(tls);
   } catch (error) {
     throw new InvalidArgumentError(`--${cert} and --${key} cannot be used: ${describeError(error)}`);
   }
-  return { tls: { files, material }, policy: await readPolicy(flags, side), isUnverified: isGenerated };
+  return { tls, policy: await readPolicy(flags, side), isUnverified: isGenerated };
 }
 
 /**

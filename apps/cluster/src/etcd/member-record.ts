@@ -19,7 +19,7 @@ import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { describePeer } from '../node/join-cluster.js';
-import { parseEngineKind } from '../node/node-options.js';
+import { parseEngineKind } from '../node/node-flags.js';
 import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 

@@ -47,9 +47,8 @@ export function streamClusterEvents(
   });
   const copy = ({ node, timeMs, event }: EventDocument) =>
     node === 'gateway' && own.publish({ node, timeMs, event });
-  for (const event of shared.since(0)) copy(event);
   const { 'last-event-id': _, ...headers } = withoutLocal(request.headers);
-  outgoing.once('close', shared.subscribe(copy)).once('close', followNodes(directory, own, headers));
+  outgoing.once('close', shared.follow(copy)).once('close', followNodes(directory, own, headers));
 }
 
 /**

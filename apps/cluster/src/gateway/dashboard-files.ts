@@ -2,8 +2,10 @@
  * The dashboard's files. They are few and small, so they are read into memory once, and no path from a request reaches
  * the file system.
  */
+
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { HttpAnswer, HttpRoute } from '@synod/telemetry/internal';
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -34,7 +36,9 @@ const missingPage = `<!doctype html><html lang="en"><meta charset="utf-8"><title
  *
  * @param directory - Directory of the built dashboard. If it does not exist, a page that says so is served.
  */
-export async function dashboardRoutes(directory: string): Promise<readonly HttpRoute[]> {
+export async function dashboardRoutes(
+  directory = fileURLToPath(new URL('./dashboard', import.meta.url)),
+): Promise<readonly HttpRoute[]> {
   const files = new Map<string, HttpAnswer>();
   for (const name of await namesUnder(directory)) {
     const body = await fs.readFile(path.join(directory, name));

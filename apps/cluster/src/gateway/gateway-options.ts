@@ -30,10 +30,8 @@ export interface GatewayOptions {
   readonly listenOption?: string;
   /** Initial strategy by which reads are balanced. */
   readonly strategy: ReadStrategy;
-  /** Directory with the dashboard's files. */
-  readonly dashboardDirectory: string;
-  /** Version of the program. */
-  readonly version: string;
+  /** Directory with the dashboard's files. Default: the one beside the program. */
+  readonly dashboardDirectory?: string;
   /** Enables the fault routes. */
   readonly faults?: FaultControl;
   /** Returns the state of a node's process, if the process runs on this machine under the gateway's control. */

@@ -147,7 +147,6 @@ async function startGatewayOver(
     port: 0,
     strategy: 'round-robin',
     dashboardDirectory: '/missing',
-    version: '1.2.3',
     ...more,
   });
   running.unshift(gateway);

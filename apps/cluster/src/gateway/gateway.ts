@@ -2,6 +2,7 @@
  * The gateway of a cluster: a load balancer and proxy in front of the nodes. It also shows the state of all nodes and
  * serves the dashboard. It stores nothing, so a cluster can have any number of gateways.
  */
+
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
@@ -29,6 +30,7 @@ import { gatewayConnections } from '../http/http-limits.js';
 import { HttpServer } from '../http/http-server.js';
 import type { ClusterDocument, EventDocument } from '../rest/rest-documents.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
+import { version } from '../version.js';
 import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
 import { dashboardRoutes } from './dashboard-files.js';
@@ -79,7 +81,7 @@ export class Gateway {
   readonly #stopFollowing: () => void;
 
   constructor(options: GatewayOptions, pages: readonly HttpRoute[]) {
-    const { nodes, strategy, nodeSecurity, security: { tls, tokens } = {} } = options;
+    const { nodes, strategy, nodeSecurity, security } = options;
     const { clients, perNode } = gatewayConnections(nodes.length);
     const publish = this.#publish;
     this.#options = options;
@@ -96,7 +98,7 @@ export class Gateway {
     this.#server = new HttpServer(
       [...pages, ...this.#routes()],
       { connectionsMax: clients, ...options.limits },
-      { ...(tls && { tls: tls.material }), ...(tokens && { tokens }) },
+      security,
     );
     this.#stopFollowing = followNodes(this.directory, this.events);
   }
@@ -106,14 +108,8 @@ export class Gateway {
     const { host, port, listenOption, security, nodeSecurity } = this.#options;
     const server = this.#server;
     this.url = urlOf(server.scheme, reachableHost(host), await server.listen(host, port, listenOption));
-    if (security?.tls !== undefined)
-      this.#certificates.followPort('port for clients', security.tls, '--', (material) =>
-        server.renew(material),
-      );
-    if (nodeSecurity !== undefined)
-      this.#certificates.followClient('connections to nodes', nodeSecurity, (next) =>
-        this.directory.renew(next),
-      );
+    this.#certificates.follow('port for clients', security?.tls, (tls) => server.renew(tls));
+    this.#certificates.follow('connections to nodes', nodeSecurity, (next) => this.directory.renew(next));
   }
 
   /** Asks clients to disconnect and completes requests in flight. Takes at most two seconds; then call `close`. */
@@ -207,7 +203,7 @@ export class Gateway {
   }
 
   #cluster(): ClusterDocument {
-    const { version, faults, processOf } = this.#options;
+    const { faults, processOf } = this.#options;
     const balances = new Map(this.#balancer.status().map(({ id, state, share }) => [id, { state, share }]));
     const nodes = this.directory.nodes().map(({ client: _, monitor: __, ...node }) => ({
       ...node,

@@ -26,23 +26,11 @@ import {
 } from '@synod/telemetry/internal';
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
-import type { TlsPolicy } from '../security/security-options.js';
+import type { ClientPortSecurity } from '../security/security-options.js';
 import { tracing } from '../tracing/process-tracing.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { detectTls, listenOn } from './listeners.js';
-
-/** TLS and token settings of a server. */
-export interface HttpSecurity {
-  /** Certificate and key for HTTPS. With `ca`, clients must present a certificate that this authority has signed. */
-  readonly tls?: TlsMaterial;
-  /** Accepted tokens. A client must send one of them. */
-  readonly tokens?: readonly string[];
-  /** Further TLS rules. */
-  readonly policy?: TlsPolicy;
-  /** Host names that requests without TLS may use. Default: any. */
-  readonly hosts?: readonly string[];
-}
 
 /** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
 const drainPollMs = 10;
@@ -56,7 +44,7 @@ export class HttpServer {
   readonly #connections: HttpConnections;
   /** Recent requests by client, and recent refusals. */
   readonly traffic = new RecentTraffic();
-  readonly #security: HttpSecurity;
+  readonly #security: ClientPortSecurity;
   /** The listening sockets. They pass each connection to `#plain` or `#secure`, which do not listen themselves. */
   readonly #listeners: Server[] = [];
   readonly #plain: http.Server;
@@ -72,7 +60,11 @@ export class HttpServer {
    * @param limits - Limits; see {@link httpLimits}.
    * @param security - TLS and token settings. Default: no authentication, no TLS.
    */
-  constructor(routes: readonly HttpRoute[], limits: Partial<HttpLimits> = {}, security: HttpSecurity = {}) {
+  constructor(
+    routes: readonly HttpRoute[],
+    limits: Partial<HttpLimits> = {},
+    security: ClientPortSecurity = {},
+  ) {
     this.#routes = routes.map(traced);
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };

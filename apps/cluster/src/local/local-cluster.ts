@@ -6,82 +6,70 @@
 
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type EngineKind, InvalidArgumentError, type LogPosition, type NodeId } from '@synod/core';
-import type { NodeTiming, SnapshotPolicy } from '@synod/node';
-import type { RecordingPolicy } from '@synod/telemetry/internal';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { parseInteger } from '@synod/core/internal';
 import { RestError } from '@synod/telemetry/internal';
-import { urlOf } from '../addresses.js';
+import { parseHostPort, type Scheme, urlOf } from '../addresses.js';
 import { faultsOfNode } from '../faults/node-faults.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
-import type { ReadStrategy } from '../gateway/node-balancer.js';
+import { parseStrategy } from '../gateway/node-balancer.js';
 import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
-import type { StoreKind } from '../node/store-choice.js';
+import { type EngineFlags, formatFlags, type NodeFlags, readEngineFlags } from '../node/node-flags.js';
 import type { ActiveFault } from '../rest/rest-documents.js';
 import {
-  type ClientPortFlags,
   type ClientSecurity,
-  type ClientSecurityFlags,
-  type PeerSecurityFlags,
   readClientPortSecurity,
   readClientSecurity,
+  type SecurityFlags,
+  securityFileFlags,
 } from '../security/security-options.js';
-import { version } from '../version.js';
-import { type ClusterPorts, choosePorts } from './free-ports.js';
-import { NodeProcess, type NodeProcessOptions } from './node-process.js';
+import { choosePorts } from './free-ports.js';
+import { type NodeOutput, NodeProcess } from './node-process.js';
 
-/** Options for certificates and tokens, as parsed from the command line. */
-export interface ClusterSecurityFlags extends PeerSecurityFlags, ClientPortFlags, ClientSecurityFlags {}
-
-/** Options of a local cluster. */
-export interface LocalClusterOptions {
-  /** Number of nodes. Default: as stored in the directory, or 3 for a new one. */
-  readonly nodes: number | undefined;
-  /** The engine. */
-  readonly engine: EngineKind;
-  /** Where the nodes keep values and history. */
-  readonly store: StoreKind;
-  /** Data directory of the cluster. */
-  readonly data: string;
+/** Options that `up` and `demo` share, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */
+export interface ClusterFlags extends EngineFlags, SecurityFlags {
+  readonly nodes?: string;
+  readonly data?: string;
   /** Host of the gateway. The nodes listen on 127.0.0.1 only. */
   readonly host: string;
-  /** Port of the gateway; 0 for any. */
-  readonly port: number;
-  /** Whether to fail instead of choosing another port if `port` is in use. */
-  readonly exactPort: boolean;
-  /** Whether faults can be injected through the gateway. */
-  readonly allowFaults: boolean;
-  /** Strategy by which reads are balanced. */
-  readonly strategy: ReadStrategy;
-  /** Timing of the engines. */
-  readonly timing: NodeTiming;
-  /** Snapshot policy. */
-  readonly snapshots: SnapshotPolicy;
-  /** Log positions of commands that the state machines skip. */
-  readonly skipCommands?: readonly LogPosition[];
-  /** Recording policy. Default: no recordings. */
-  readonly recording?: RecordingPolicy;
-  /** Files with certificates and tokens. `{id}` in a path is replaced by the node's id, or by `gateway`. */
-  readonly security: ClusterSecurityFlags;
-  /** Whether the nodes print their events. */
-  readonly verbose: boolean;
-  /** Called with every line that a node prints. */
-  readonly onLine: NodeProcessOptions['onLine'];
-  /** Called when a node exits unexpectedly. */
-  readonly onUnexpectedExit: NodeProcessOptions['onUnexpectedExit'];
+  /** Port of the gateway. If it is not given and the default port is in use, a free port is chosen. */
+  readonly port?: string;
+  readonly strategy: string;
+  readonly verbose?: boolean;
+  readonly allowFaults?: boolean;
 }
+
+/** The first port that is tried for the gateway. */
+export const portDefault = 8_700;
+/** Maximum number of nodes on one machine. */
+export const nodesMax = 9;
+/** The options that a node gets. */
+const nodeFlags = [
+  ...([
+    'id',
+    'cluster',
+    'peers',
+    'clientListen',
+    'clientUrls',
+    'data',
+    'engine',
+    'store',
+    'skipCommand',
+  ] as const),
+  ...(['tickMs', 'electionTicks', 'heartbeatTicks', 'snapshotEntries', 'retainedEntries'] as const),
+  ...(['record', 'recordBytesMax'] as const),
+  ...securityFileFlags,
+];
 
 /** A running cluster. */
 export interface LocalCluster {
-  /** Name, nodes and engine of the cluster. */
   readonly identity: ClusterIdentity;
-  /** The gateway. */
   readonly gateway: Gateway;
   /** TLS and token settings for connections to the gateway and the nodes. */
   readonly clientSecurity: ClientSecurity;
   /** URLs of the nodes' REST interfaces. */
   readonly clientUrls: ReadonlyMap<NodeId, string>;
-  /** Processes of the nodes. */
   readonly processes: ReadonlyMap<NodeId, NodeProcess>;
   /** Stops the gateway and all nodes. Resolves when all processes have exited. */
   stop(): Promise<void>;
@@ -90,33 +78,42 @@ export interface LocalCluster {
 /**
  * Starts a cluster. It may not have a leader yet when the promise resolves.
  *
- * @throws InvalidArgumentError when the directory belongs to another cluster.
+ * @param output - Receives what the nodes print, and their unexpected exits.
+ * @throws InvalidArgumentError when an option is invalid, or the directory belongs to another cluster.
  * @throws ListenError when the port is in use.
  */
-export async function startLocalCluster(options: LocalClusterOptions): Promise<LocalCluster> {
-  const { host, port, exactPort, data, strategy } = options;
-  const gatewayFlags = securityOf('gateway', options.security);
-  const security = readClientPortSecurity(gatewayFlags, host);
-  const identity = await openClusterDirectory(data, options.nodes, options.engine);
-  const ports = await choosePorts(host, identity.nodes.length, port, exactPort);
-  const clientSecurity = readClientSecurity(gatewayFlags);
-  const scheme = gatewayFlags.cert === undefined ? 'http' : 'https';
-  const clientUrls = new Map(
-    identity.nodes.map((id, at) => [id, urlOf(scheme, '127.0.0.1', ports.clients[at] ?? 0)]),
-  );
-  const processes = new Map(
-    identity.nodes.map((id) => [id, nodeProcess(id, options, identity, ports, clientUrls)]),
-  );
-  const faults = options.allowFaults ? new LocalFaults(processes, ports.peers, data) : undefined;
+export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput): Promise<LocalCluster> {
+  const { host, data = 'synod-data' } = flags;
+  if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
+  const count =
+    flags.nodes === undefined ? undefined : parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);
+  const port = flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port;
+  const strategy = parseStrategy(flags.strategy);
+  const { engine } = readEngineFlags(flags);
+  const security = readClientPortSecurity(flagsOf('gateway', flags), host);
+  const clientSecurity = readClientSecurity(flagsOf('gateway', flags));
+  const identity = await openClusterDirectory(data, count, engine);
+  const { cluster, nodes } = identity;
+  const ports = await choosePorts(host, nodes.length, port, flags.port !== undefined);
+  const urlsOf = (scheme: Scheme, list: readonly number[]) =>
+    new Map(nodes.map((id, at) => [id, urlOf(scheme, '127.0.0.1', list[at] ?? 0)]));
+  const listOf = (urls: ReadonlyMap<NodeId, string>) => [...urls].map(([id, url]) => `${id}=${url}`).join();
+  const clientUrls = urlsOf(flags.cert === undefined ? 'http' : 'https', ports.clients);
+  const peers = listOf(urlsOf(flags.peerCert === undefined ? 'ws' : 'wss', ports.peers));
+  const processes = new Map<NodeId, NodeProcess>();
+  for (const [at, id] of nodes.entries()) {
+    const own = { id, data: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
+    const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
+    processes.set(id, new NodeProcess(id, argumentsOf(all), output));
+  }
+  const faults = flags.allowFaults ? new LocalFaults(processes, ports.peers, data) : undefined;
   const gateway = await startGateway({
-    nodes: identity.nodes.map((id) => ({ id, url: clientUrls.get(id) ?? '' })),
+    nodes: [...clientUrls].map(([id, url]) => ({ id, url })),
     host,
     port: ports.gateway,
     strategy,
-    version,
     security,
     nodeSecurity: clientSecurity,
-    dashboardDirectory: fileURLToPath(new URL('./dashboard', import.meta.url)),
     processOf: (id) => processes.get(id)?.document(),
     ...(faults === undefined ? {} : { faults }),
   });
@@ -137,68 +134,21 @@ export async function startLocalCluster(options: LocalClusterOptions): Promise<L
   };
 }
 
-function securityOf(id: string, flags: ClusterSecurityFlags): ClusterSecurityFlags {
-  const entries = Object.entries(flags).map(([name, value]) => [
-    name,
-    typeof value === 'string' ? value.replaceAll('{id}', id) : value,
-  ]);
-  return Object.fromEntries(entries);
+function flagsOf(id: string, flags: ClusterFlags): ClusterFlags {
+  const files = securityFileFlags.map((name) => [name, flags[name]?.replaceAll('{id}', id)]);
+  return { ...flags, ...Object.fromEntries(files) };
 }
 
-function nodeProcess(
-  id: NodeId,
-  options: LocalClusterOptions,
-  identity: ClusterIdentity,
-  ports: ClusterPorts,
-  clientUrls: ReadonlyMap<NodeId, string>,
-): NodeProcess {
-  const { timing, snapshots, skipCommands = [], recording } = options;
-  const security = securityOf(id, options.security);
-  const peerScheme = security.peerCert === undefined ? 'ws' : 'wss';
-  const at = identity.nodes.indexOf(id);
-  const flags: Readonly<Record<string, string | number | undefined>> = {
-    id,
-    cluster: identity.cluster,
-    peers: identity.nodes
-      .map((peer, position) => `${peer}=${urlOf(peerScheme, '127.0.0.1', ports.peers[position] ?? 0)}`)
-      .join(','),
-    'client-listen': `127.0.0.1:${ports.clients[at] ?? 0}`,
-    'client-urls': [...clientUrls].map(([peer, url]) => `${peer}=${url}`).join(','),
-    data: path.join(options.data, id),
-    engine: options.engine,
-    store: options.store,
-    'tick-ms': timing.tickMs,
-    'election-ticks': timing.electionTicks,
-    'heartbeat-ticks': timing.heartbeatTicks,
-    'snapshot-entries': snapshots.snapshotEntries,
-    'retained-entries': snapshots.retainedEntries,
-    'skip-command': skipCommands.map(({ index, term }) => `${index}@${term}`).join(',') || undefined,
-    record: recording?.directory,
-    'record-bytes-max': recording?.bytesMax,
-    'peer-cert': security.peerCert,
-    'peer-key': security.peerKey,
-    'peer-ca': security.peerCa,
-    'peer-token-file': security.peerTokenFile,
-    cert: security.cert,
-    key: security.key,
-    'client-ca': security.clientCa,
-    'token-file': security.tokenFile,
-  };
-  return new NodeProcess({
-    id,
-    programArguments: [
-      ...(options.allowFaults ? agentArguments : []),
-      // The build combines all source files into dist/main.js, so this is the path of the running program.
-      fileURLToPath(new URL('./main.js', import.meta.url)),
-      'node',
-      ...Object.entries(flags).flatMap(([name, value]) =>
-        value === undefined ? [] : [`--${name}`, String(value)],
-      ),
-      ...(options.verbose ? ['--verbose', '--log-format', 'text'] : []),
-    ],
-    onLine: options.onLine,
-    onUnexpectedExit: options.onUnexpectedExit,
-  });
+/** Returns the arguments with which Node.js runs one node. */
+function argumentsOf(flags: ClusterFlags & NodeFlags): readonly string[] {
+  return [
+    ...(flags.allowFaults ? agentArguments : []),
+    // The build combines all source files into dist/main.js, so this is the path of the running program.
+    fileURLToPath(new URL('./main.js', import.meta.url)),
+    'node',
+    ...formatFlags(flags, nodeFlags),
+    ...(flags.verbose ? ['--verbose', '--log-format', 'text'] : []),
+  ];
 }
 
 /** Arguments for `node` that preload the agent. The build puts the agent beside the program. */

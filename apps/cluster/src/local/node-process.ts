@@ -5,23 +5,18 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
-import { fieldOf } from '@synod/telemetry/internal';
 import type { NodeFaults } from '../faults/node-faults.js';
 import type { ProcessDocument } from '../rest/rest-documents.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =
   /** Clients and peers can connect. */
-  | { readonly type: 'listening'; readonly clientUrl: string; readonly peerUrl: string }
+  | { readonly type: 'listening' }
   /** The node is exiting because of an error. */
-  | { readonly type: 'failed'; readonly code: string; readonly message: string };
+  | { readonly type: 'failed'; readonly message: string };
 
-/** Options of a {@link NodeProcess}. */
-export interface NodeProcessOptions {
-  /** The node. */
-  readonly id: NodeId;
-  /** Program and arguments for `node`, such as `dist/main.js node --id n1 …`. */
-  readonly programArguments: readonly string[];
+/** Receives the output of nodes. */
+export interface NodeOutput {
   /** Called with every line that the node prints. */
   readonly onLine: (id: NodeId, line: string) => void;
   /** Called when the node exits without having been asked to. */
@@ -36,24 +31,22 @@ const stopTimeoutMs = 10_000;
 
 /** Starts, kills and restarts the process of one node. */
 export class NodeProcess {
-  readonly #options: NodeProcessOptions;
+  readonly #id: NodeId;
+  readonly #arguments: readonly string[];
+  readonly #output: NodeOutput;
   #child: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
   #state: ProcessDocument['state'] = 'stopped';
   #startedAtMs = 0;
   #exit: ProcessDocument['exit'];
-  #report: NodeReport | undefined;
   #isStopRequested = false;
   #isPaused = false;
 
-  /** @param options - Options. */
-  constructor(options: NodeProcessOptions) {
-    this.#options = options;
-  }
-
-  /** The node. */
-  get id(): NodeId {
-    return this.#options.id;
+  /** @param programArguments - Program and arguments for `node`, such as `dist/main.js node --id n1 …`. */
+  constructor(id: NodeId, programArguments: readonly string[], output: NodeOutput) {
+    this.#id = id;
+    this.#arguments = programArguments;
+    this.#output = output;
   }
 
   /** Returns whether the process is running. */
@@ -80,25 +73,35 @@ export class NodeProcess {
   /** Starts the process. Does nothing when it is running. */
   start(): void {
     if (this.#child !== undefined) return;
-    const child = spawn(process.execPath, this.#options.programArguments, {
+    const child = spawn(process.execPath, this.#arguments, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
     this.#child = child;
     this.#state = 'starting';
     this.#startedAtMs = Date.now();
     this.#exit = undefined;
-    this.#report = undefined;
     this.#isStopRequested = false;
     for (const stream of [child.stdout, child.stderr]) {
       if (stream === null) continue;
-      createInterface({ input: stream }).on('line', (line) => this.#options.onLine(this.id, line));
+      createInterface({ input: stream }).on('line', (line) => this.#output.onLine(this.#id, line));
     }
-    child.on('message', (message) => this.#handleMessage(message));
-    this.#exited = new Promise((resolve) => {
-      child.on('error', (error) => this.#handleExit(undefined, undefined, error.message, resolve));
-      child.on('exit', (code, signal) =>
-        this.#handleExit(code ?? undefined, signal ?? undefined, undefined, resolve),
-      );
+    let failure: string | undefined;
+    child.on('message', (report: NodeReport) => {
+      if (report.type === 'failed') failure = report.message;
+      else if (this.#child === child) this.#state = 'running';
+    });
+    this.#exited = new Promise<NonNullable<ProcessDocument['exit']>>((resolve) => {
+      child.on('error', ({ message }) => resolve({ message }));
+      child.on('exit', (code, signal) => {
+        const message = failure ?? (signal === null ? `exited with code ${code}` : `killed by ${signal}`);
+        resolve({ message, ...(code !== null && { code }), ...(signal !== null && { signal }) });
+      });
+    }).then((exit) => {
+      this.#child = undefined;
+      this.#isPaused = false;
+      this.#state = 'stopped';
+      this.#exit = exit;
+      if (!this.#isStopRequested) this.#output.onUnexpectedExit(this.#id, exit);
     });
   }
 
@@ -133,44 +136,4 @@ export class NodeProcess {
     await this.#exited;
     clearTimeout(killTimer);
   }
-
-  #handleMessage(message: unknown): void {
-    const report = readReport(message);
-    if (report === undefined) return;
-    this.#report = report;
-    if (report.type === 'listening') this.#state = 'running';
-  }
-
-  #handleExit(
-    code: number | undefined,
-    signal: string | undefined,
-    problem: string | undefined,
-    resolve: () => void,
-  ): void {
-    if (this.#child === undefined) return;
-    this.#child = undefined;
-    this.#isPaused = false;
-    this.#state = 'stopped';
-    const message =
-      problem ?? (this.#report?.type === 'failed' ? this.#report.message : exitMessage(code, signal));
-    this.#exit = {
-      message,
-      ...(code === undefined ? {} : { code }),
-      ...(signal === undefined ? {} : { signal }),
-    };
-    resolve();
-    if (!this.#isStopRequested) this.#options.onUnexpectedExit(this.id, this.#exit);
-  }
-}
-
-function exitMessage(code: number | undefined, signal: string | undefined): string {
-  return signal === undefined ? `exited with code ${code}` : `killed by ${signal}`;
-}
-
-function readReport(message: unknown): NodeReport | undefined {
-  const type = fieldOf(message, 'type');
-  const text = (name: string): string => String(fieldOf(message, name));
-  if (type === 'listening') return { type, clientUrl: text('clientUrl'), peerUrl: text('peerUrl') };
-  if (type === 'failed') return { type, code: text('code'), message: text('message') };
-  return undefined;
 }

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
 import type { HttpHandler, HttpRoute } from '@synod/telemetry/internal';
-import { ClientAccess, RestError, readTimeoutMs, restErrorOf } from '@synod/telemetry/internal';
+import { ClientAccess, RestError, readTimeoutMs } from '@synod/telemetry/internal';
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { bodyLimits } from '../http/http-limits.js';
@@ -48,15 +48,14 @@ export class ClientPorts {
     this.#options = options;
     this.#etcd = etcd;
     this.#started = started;
-    const { tls, ...rules } = options.clientSecurity;
-    const security = tls === undefined ? rules : { ...rules, tls: tls.material };
+    const security = options.clientSecurity;
     const routes = [
       ...this.#etcdRoutes(),
       ...restRoutes.map((route) =>
         keyPaths.includes(route.path) ? this.#afterStart(route) : this.#forRootOnly(this.#withNames(route)),
       ),
     ];
-    const { messageBytesMax } = sizeLimits(options.etcd?.settings.requestBytesMax);
+    const { messageBytesMax } = sizeLimits(options.api.settings.requestBytesMax);
     const reserved = options.additional?.metrics.length ? monitoringConnectionsMax : 0;
     this.server = new HttpServer(
       routes,
@@ -68,8 +67,8 @@ export class ClientPorts {
       { connectionsMax: monitoringConnectionsMax },
       security,
     );
-    const access = new ClientAccess(rules.tokens);
-    const streamsMax = options.etcd?.streamsMax;
+    const access = new ClientAccess(security.tokens);
+    const { streamsMax } = options.api;
     this.#protocols = new ClientProtocols({
       services: deferredServices(
         () => etcd.server,
@@ -137,7 +136,7 @@ export class ClientPorts {
 
   async #listenForClients(address: ListenAddress): Promise<number> {
     const { host, path, schemes = [this.server.scheme] } = address;
-    const option = this.#options.etcd === undefined ? '--client-listen' : '--listen-client-urls';
+    const option = this.#options.program === 'node' ? '--client-listen' : '--listen-client-urls';
     const port = await this.server.listen(host, address.port, option, address);
     for (const scheme of schemes)
       this.urls.push(
@@ -151,12 +150,9 @@ export class ClientPorts {
   #etcdRoutes(): readonly HttpRoute[] {
     const gateway = delegate((incoming, outgoing) => this.#protocols.handleHttp(incoming, outgoing));
     const probe = delegate((incoming, outgoing) => this.#etcd.opened().server.handleHttp(incoming, outgoing));
+    const jsonRoute = this.#afterStart({ method: 'POST', path: '/v3*', handler: gateway });
     return [
-      ...(this.#options.etcd?.servesJson === false
-        ? []
-        : [{ method: 'POST', path: '/v3*', handler: gateway } as const].map((route) =>
-            this.#afterStart(route),
-          )),
+      ...(this.#options.api.servesJson === false ? [] : [jsonRoute]),
       { method: 'GET', path: '/health', handler: probe },
       { method: 'GET', path: '/version', handler: probe },
     ];
@@ -184,9 +180,8 @@ export class ClientPorts {
         const reply = await route.handler(request, outgoing);
         const isJson = typeof reply === 'object' && reply.headers?.['content-type'] === 'application/json';
         return isJson ? { ...reply, body: names.inJson(String(reply.body)) } : reply;
-      } catch (cause) {
-        const { status, code, message, effect, retryable } = restErrorOf(cause);
-        throw new RestError({ status, code, message: names.inText(message), effect, retryable, cause });
+      } catch (error) {
+        throw names.inError(error);
       }
     };
     return { ...route, handler };

@@ -3,7 +3,7 @@
  * the terms of the command line.
  */
 import * as fs from 'node:fs/promises';
-import { InvalidArgumentError, isSynodError, type NodeIdentity, SynodError } from '@synod/core';
+import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { PeersMismatchError } from '@synod/node';
 import { UnprotectedNodeError } from '@synod/node/system';
 import { IdentityMismatchError } from '@synod/replica';
@@ -68,21 +68,6 @@ export function withDataOption(error: unknown, data: string): unknown {
   if (!unusableCodes.includes(error.code)) return error;
   return new InvalidArgumentError(
     `--data: ${data} cannot be used (${error.message}): use a directory that this user can write to`,
-  );
-}
-
-/**
- * Returns the identity that is stored in a data directory.
- *
- * @param recorded - The identity as read from the directory.
- * @param directory - Path of the directory, for error messages.
- * @throws InvalidArgumentError when the directory was created before identities were stored.
- */
-export function ownerOf(recorded: NodeIdentity | undefined, directory: string): NodeIdentity {
-  if (recorded !== undefined) return recorded;
-  throw new InvalidArgumentError(
-    `--data: ${directory} has no stored identity, because it was only used by an older release: start "synod node" on it ` +
-      'once with this release, stop it, and try again',
   );
 }
 

@@ -1,24 +1,16 @@
 /** A node in the role of an etcd member: its services, its entry in the member list, and its removal. */
+
 import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeId, RecoveredState } from '@synod/core';
-import {
-  type CallInterceptor,
-  type ClientProtocols,
-  EtcdServer,
-  etcdVersion,
-  type MethodName,
-  mayEnableAuth,
-  RpcError,
-  status,
-} from '@synod/etcd-server';
+import type { RecoveredState } from '@synod/core';
+import { EtcdServer, mayEnableAuth, RpcError, status } from '@synod/etcd-server';
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
-import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 import type { HttpRequest } from '@synod/telemetry/internal';
-import { RestError } from '@synod/telemetry/internal';
+import { RestError, startingError } from '@synod/telemetry/internal';
 import type { NodeStatusDocument } from '../rest/rest-documents.js';
+import { EtcdMetrics } from './etcd-metrics.js';
 import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 
@@ -31,12 +23,6 @@ export interface OpenMember {
   names(): MemberNames;
 }
 
-/**
- * Settings that `synod node` uses for the etcd API: the history has a size limit, and a diverged node does not raise
- * the cluster-wide `CORRUPT` alarm.
- */
-const plainSettings = { keepsHistory: false, corruptAlarm: false };
-const noNames = new MemberNames([]);
 /** Time between checks for the removal of this member, and between attempts to publish it, in milliseconds. */
 const checkMs = 250;
 
@@ -65,15 +51,14 @@ export class EtcdMember {
   }
 
   /**
-   * Whether this node must catch up before it serves its local state. Like etcd, `synod etcd` must do so after every
-   * start. `synod node` must catch up only while its disk holds a snapshot or entry that is not applied yet and may
-   * enable authentication.
+   * Whether this node must catch up before it serves its local state. Without `catchesUpFirst`, it must only while
+   * its disk holds a snapshot or entry that is not applied yet and may enable authentication.
    */
   get isStarting(): boolean {
     if (this.#open !== undefined)
       this.#wasReady ||=
         this.#open.node.hasCaughtUp ||
-        (this.#options.etcd === undefined && this.#open.replica.status().appliedIndex >= this.#authIndex);
+        (!this.#options.api.catchesUpFirst && this.#open.replica.status().appliedIndex >= this.#authIndex);
     return !this.#wasReady;
   }
 
@@ -85,7 +70,7 @@ export class EtcdMember {
 
   /** Starts the services. */
   open(node: ClusterNode<KvResult>): void {
-    const { settings = plainSettings, initialMembers = [], isStrict = true } = this.#options.etcd ?? {};
+    const { settings, initialMembers = [], isStrict = true } = this.#options.api;
     const machine = this.#machine;
     const server = new EtcdServer({ node, machine, settings, initialMembers, isStrict });
     this.#open = { node, replica: node.replica, machine, server, names: () => this.names() };
@@ -97,12 +82,8 @@ export class EtcdMember {
    * @throws RestError `STARTING` until the replica is open.
    */
   opened(): OpenMember {
-    if (this.#open !== undefined) return this.#open;
-    throw new RestError({
-      code: 'STARTING',
-      message: `node ${this.#options.id} is starting`,
-      retryable: true,
-    });
+    if (this.#open === undefined) throw startingError(this.#options.id);
+    return this.#open;
   }
 
   /** Records that the leader has changed or is no longer known. */
@@ -185,7 +166,7 @@ export class EtcdMember {
       clientUrl: open.server.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
     }));
     return {
-      memberId: this.#options.etcd && this.#options.id,
+      memberId: this.#options.program === 'etcd' ? this.#options.id : undefined,
       members,
       needsLogin: open?.server.isAuthEnabled,
     };
@@ -193,9 +174,8 @@ export class EtcdMember {
 
   /** Returns the current names of the members. Only members of `synod etcd` have names that differ from their ids. */
   names(): MemberNames {
-    const { etcd, id: own } = this.#options;
-    if (etcd === undefined) return noNames;
-    if (this.#open === undefined) return new MemberNames(etcd.initialMembers);
+    const { api, id: own } = this.#options;
+    if (this.#open === undefined) return new MemberNames(api.initialMembers ?? []);
     // A member publishes its name in the metadata, so the names change only with its version.
     const version = this.#machine.metadataVersion;
     if (this.#names?.version === version) return this.#names.names;
@@ -203,11 +183,6 @@ export class EtcdMember {
     const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
     this.#names = { version, names: new MemberNames([...ids].map((id) => server.members.describe(id))) };
     return this.#names.names;
-  }
-
-  /** Returns the name of a member; `undefined` until the replica is open. */
-  nameOf(id: NodeId): string | undefined {
-    return this.server?.members.describe(id).name;
   }
 
   /** Stops the services. */
@@ -228,89 +203,4 @@ export function throwAsRestError(error: unknown): never {
     throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
   const message = `${error.message}: authentication is enabled, so send the token of a user who may make this request`;
   throw new RestError({ code: 'UNAUTHORIZED', message });
-}
-
-/** Names of gRPC's status codes, by number. */
-const codeNames = (
-  'OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists PermissionDenied ResourceExhausted ' +
-  'FailedPrecondition Aborted OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated'
-).split(' ');
-
-const typeNames = {
-  unary: 'unary',
-  serverStream: 'server_stream',
-  bidirectional: 'bidi_stream',
-};
-
-/** Counts changes of the store and etcd API calls since the process started. */
-class EtcdMetrics {
-  readonly #machine: KvStateMachine;
-  /** Numbers of calls by method and status code. */
-  readonly #calls = new Map<MethodName, number[]>();
-  readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
-  #isTiming = false;
-
-  /** @param machine - The store. */
-  constructor(machine: KvStateMachine) {
-    this.#machine = machine;
-  }
-
-  /** Counts a completed call. */
-  countCall(method: MethodName, code: number): void {
-    const counts = this.#calls.get(method) ?? [];
-    if (counts.length === 0) this.#calls.set(method, counts);
-    counts[code] = (counts[code] ?? 0) + 1;
-  }
-
-  /** Counts a started call, and measures its duration if it is unary. */
-  readonly intercept: CallInterceptor = (method, _call, handle) => {
-    const started = this.#started.get(method) ?? {
-      count: 0,
-      durations: method.kind === 'unary' ? new Histogram() : undefined,
-    };
-    if (started.count++ === 0) this.#started.set(method, started);
-    if (!this.#isTiming) return handle();
-    const startMs = performance.now();
-    const result = handle();
-    const observe = () => started.durations?.observe(performance.now() - startMs);
-    if (result instanceof Promise) result.then(observe, observe);
-    return result;
-  };
-
-  /** Returns the current values; none until the server exists. The first call starts the measurement of durations. */
-  values(server: EtcdServer | undefined, traffic: ClientProtocols['traffic']): MetricValues {
-    this.#isTiming = true;
-    if (server === undefined) return {};
-    const { keys, totalBytes, revision } = this.#machine.stats();
-    const started = [...this.#started];
-    const handled = [...this.#calls].flatMap(([method, counts]) =>
-      codeNames.map((name, code): Sample => [[name, ...labelsOf(method)], counts[code]]),
-    );
-    return {
-      synod_kv_keys: keys,
-      synod_kv_size_bytes: totalBytes,
-      synod_kv_quota_bytes: server.settings.quotaBytes,
-      synod_kv_revision: revision,
-      synod_kv_compact_revision: this.#machine.compactRevision,
-      synod_client_watches: server.watches,
-      grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
-      grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
-      // Dashboards compute the number of open streams as started calls minus handled calls. So every method with a
-      // started call needs a series here, even if its value is 0.
-      grpc_server_handled_total: [
-        ...handled,
-        ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),
-      ],
-      etcd_server_version: [[etcdVersion, 1]],
-      etcd_cluster_version: [[etcdVersion.replace(/\.\d+$/, ''), 1]],
-      etcd_mvcc_put_total: this.#machine.changeCounts.put,
-      etcd_mvcc_delete_total: this.#machine.changeCounts.delete,
-      etcd_network_client_grpc_received_bytes_total: traffic.receivedBytes,
-      etcd_network_client_grpc_sent_bytes_total: traffic.sentBytes,
-    };
-  }
-}
-
-function labelsOf({ method, service, kind }: MethodName): readonly string[] {
-  return [method, service, typeNames[kind]];
 }

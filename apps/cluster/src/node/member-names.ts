@@ -1,9 +1,18 @@
 /**
  * Translates between the hexadecimal ids of etcd members and their names. A node translates at its REST interface and in
- * its events, so gateways, the dashboard and commands see only names.
+ * its events, so gateways, the dashboard and commands see only names. For the offline commands, it also saves the names
+ * in its data directory and its recording.
  */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { isNodeId, type NodeId } from '@synod/core';
 import type { MemberRequest } from '@synod/node';
+import { RestError, restErrorOf } from '@synod/telemetry/internal';
+
+/** The file in a data directory that has the text of {@link MemberNames.toString}. */
+export const namesFile = 'member-names';
+/** Start of the notes in a recording that have the same text. */
+export const namesNote = 'the members are ';
 
 /** Fields that programs compare across nodes, so they must not depend on the names that a node knows. */
 const untranslated: readonly string[] = ['memberId', 'founders'];
@@ -20,6 +29,35 @@ export class MemberNames {
       );
       if (isUnique && isNodeId(name) && name !== id) this.#names.set(id, name);
     }
+  }
+
+  /** Returns the names that a node has saved in its data directory. Without them, members keep their ids. */
+  static async read(directory: string): Promise<MemberNames> {
+    return MemberNames.parse(await readFile(join(directory, namesFile), 'utf8').catch(() => ''));
+  }
+
+  /** Reads texts of {@link MemberNames.toString}. If they have several names for one id, the last one counts. */
+  static parse(text: string): MemberNames {
+    const pairs = [...text.matchAll(/(\S+)=([0-9a-f]{16})\b/g)];
+    const names = new Map(pairs.map(([, name = '', id = '']) => [id, name]));
+    return new MemberNames([...names].map(([id, name]) => ({ id, name })));
+  }
+
+  /** Returns the names as `NAME=ID NAME=ID`. */
+  toString(): string {
+    return [...this.#names].map(([id, name]) => `${name}=${id}`).join(' ');
+  }
+
+  /** Returns the id of the member with this name. Any other text is returned unchanged. */
+  idOf(name: string): NodeId {
+    return [...this.#names].find(([, each]) => each === name)?.[0] ?? name;
+  }
+
+  /** Replaces the ids in the message of an error. */
+  inError(error: unknown): unknown {
+    const { status, code, message, effect, retryable } = restErrorOf(error);
+    const named = this.inText(message);
+    return named === message ? error : new RestError({ status, code, message: named, effect, retryable });
   }
 
   /** Replaces the ids in a text, such as a message of the engine or the transport. */
@@ -44,12 +82,11 @@ export class MemberNames {
 
   /** Replaces the names in a request by ids. */
   resolve(request: MemberRequest): MemberRequest {
-    const idOf = (name: string) => [...this.#names].find(([, each]) => each === name)?.[0] ?? name;
     if (request.type === 'list') return request;
     if (request.type === 'transfer')
-      return request.to === undefined ? request : { ...request, to: idOf(request.to) };
+      return request.to === undefined ? request : { ...request, to: this.idOf(request.to) };
     const replaced = request.type === 'set' &&
-      request.replaces !== undefined && { replaces: idOf(request.replaces) };
-    return { ...request, id: idOf(request.id), ...replaced };
+      request.replaces !== undefined && { replaces: this.idOf(request.replaces) };
+    return { ...request, id: this.idOf(request.id), ...replaced };
   }
 }

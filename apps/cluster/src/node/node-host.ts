@@ -21,29 +21,6 @@ import type { NodeOptions } from './node-options.js';
 import { StoreFile } from './store-choice.js';
 import { StoreObserver } from './store-observer.js';
 
-/** A running node. */
-export interface RunningNode {
-  /** URL for clients. */
-  readonly clientUrl: string;
-  /** All URLs on which it listens for clients. */
-  readonly listenUrls: readonly string[];
-  /** The node as an etcd member. */
-  readonly etcd: Pick<EtcdMember, 'publish' | 'removed'>;
-  /** URL for peers. */
-  readonly peerUrl: string;
-  /** Never resolves; rejects when the node can no longer take part. */
-  readonly failed: Promise<never>;
-  /** Events of the node. */
-  readonly events: EventFeed;
-  /**
-   * Prepares the shutdown so that clients see no errors: transfers the leadership, asks clients to disconnect, and
-   * completes the requests in flight. Takes at most four seconds; then call `close`.
-   */
-  drain(): Promise<void>;
-  /** Stops the node immediately and releases all resources. Requests in flight fail with an error. */
-  close(): Promise<void>;
-}
-
 /**
  * Starts a node. Its client ports open first, so that diagnostics are reachable while it reads its log.
  *
@@ -55,12 +32,12 @@ export async function startNode(
   options: NodeOptions,
   logThreshold: LogThreshold = { level: 'info' },
 ): Promise<RunningNode> {
-  const node = new Node(options, logThreshold);
+  const node = new RunningNode(options, logThreshold);
   try {
     await node.open();
   } catch (error) {
     await node.close();
-    const option = options.etcd === undefined ? '--listen and --peers' : '--listen-peer-urls';
+    const option = options.program === 'node' ? '--listen and --peers' : '--listen-peer-urls';
     throw withOptionNames(withListenOption(error, option), options.data);
   }
   return node;
@@ -79,7 +56,8 @@ const unprotected =
   'other machines can reach the peer port without credentials, so anyone on the network can pose as a member and read ' +
   'and change all data: use certificates for peers';
 
-class Node implements RunningNode {
+/** A node that {@link startNode} has started. */
+export class RunningNode {
   readonly #options: NodeOptions;
   readonly #storeFile: StoreFile | undefined;
   readonly #machine: KvStateMachine;
@@ -102,7 +80,7 @@ class Node implements RunningNode {
     this.#connections = nodeConnections(
       Math.max(options.peers.length, options.initialMembers?.members.length ?? 0, peersMin),
       undefined,
-      options.etcd?.connectionsMax,
+      options.api.connectionsMax,
     );
     this.#ports = new ClientPorts(
       options,
@@ -124,6 +102,7 @@ class Node implements RunningNode {
     return this.listenUrls[0] ?? '';
   }
 
+  /** All URLs on which it listens for clients. */
   get listenUrls(): readonly string[] {
     return this.#ports.urls;
   }
@@ -134,12 +113,13 @@ class Node implements RunningNode {
     return urlOf(scheme, reachableHost(host), this.#platform?.transport.address?.port ?? port);
   }
 
+  /** Never resolves; rejects when the node can no longer take part. */
   get failed(): Promise<never> {
     return this.#node?.failed ?? new Promise(() => {});
   }
 
   async open(): Promise<void> {
-    const { id, engine, founders, join, initialMembers, timing, snapshots, skipCommands, etcd } =
+    const { id, engine, founders, join, initialMembers, timing, snapshots, skipCommands, api } =
       this.#options;
     const clientPort = await this.#ports.listen();
     const platform = await this.#openPlatform();
@@ -148,8 +128,8 @@ class Node implements RunningNode {
       ...{ id, platform, engine, founders, join, initialMembers, timing, snapshots, skipCommands },
       machine: this.#machine,
       addresses: this.#addresses(clientPort),
-      joinNeedsAdd: etcd !== undefined,
-      limits: { commandBytesMax: sizeLimits(etcd?.settings.requestBytesMax).commandBytesMax },
+      joinNeedsAdd: this.#options.joinNeedsAdd,
+      limits: { commandBytesMax: sizeLimits(api.settings.requestBytesMax).commandBytesMax },
       wrapEngine: (created, choice, start, parts) => {
         this.etcd.recovered(start.recovered);
         return hooks.wrapEngine(created, choice, start, parts);
@@ -163,6 +143,7 @@ class Node implements RunningNode {
     this.#node = node;
     this.#observer.attach(node);
     this.etcd.open(node);
+    this.#observer.followNames();
     void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(
       this.#markStarted,
       this.#markStarted,
@@ -170,7 +151,7 @@ class Node implements RunningNode {
   }
 
   async #openPlatform(): Promise<SystemPlatform> {
-    const { id, cluster, data, peer, peers, additional, peerSecurity, etcd } = this.#options;
+    const { id, cluster, data, peer, peers, additional, peerSecurity, api } = this.#options;
     const platform = await openSystemPlatform({
       machineKind: storeKind,
       id,
@@ -183,17 +164,23 @@ class Node implements RunningNode {
       },
       address: peers.find((each) => each.id === id)?.url,
       token: peerSecurity.tokens,
-      tls: peerSecurity.tls && this.#peerTls(peerSecurity.tls.material),
+      tls: peerSecurity.tls && this.#peerTls(peerSecurity.tls),
       insecureAllowAnyPeer: peerSecurity.allowsAnyPeer,
       limits: {
-        ...sizeLimits(etcd?.settings.requestBytesMax).transport,
+        ...sizeLimits(api.settings.requestBytesMax).transport,
         pendingHandshakesMax: this.#connections.unauthenticated,
       },
     });
     this.#platform = platform;
     if (platform.isUnprotected) this.#observer.publish({ type: 'unprotected', message: unprotected });
     await this.#storeFile?.open(data, (event) => this.#observer.publish(event));
-    this.#followCertificates(platform);
+    const { certificates } = this.#observer;
+    certificates.follow('port for clients', this.#options.clientSecurity.tls, (tls) =>
+      this.#ports.renew(tls),
+    );
+    certificates.follow('connections between nodes', peerSecurity.tls, (tls) =>
+      platform.transport.renewTls(this.#peerTls(tls)),
+    );
     return platform;
   }
 
@@ -224,10 +211,15 @@ class Node implements RunningNode {
     );
   }
 
+  /**
+   * Prepares the shutdown so that clients see no errors: transfers the leadership, asks clients to disconnect, and
+   * completes the requests in flight. Takes at most four seconds; then call `close`.
+   */
   async drain(): Promise<void> {
     if (this.#node?.state === 'running') await this.#node.close({ drain: () => this.#ports.drain() });
   }
 
+  /** Stops the node immediately and releases all resources. Requests in flight fail with an error. */
   async close(): Promise<void> {
     this.etcd.close();
     this.#markStarted();
@@ -239,16 +231,5 @@ class Node implements RunningNode {
       await this.#observer.close();
       await this.#storeFile?.close();
     }
-  }
-
-  #followCertificates({ transport }: SystemPlatform): void {
-    const { peerSecurity, clientSecurity } = this.#options;
-    const { certificates } = this.#observer;
-    if (clientSecurity.tls !== undefined)
-      certificates.followPort('port for clients', clientSecurity.tls, '--', (tls) => this.#ports.renew(tls));
-    if (peerSecurity.tls !== undefined)
-      certificates.followPort('connections between nodes', peerSecurity.tls, '--peer-', (material) =>
-        transport.renewTls(this.#peerTls(material)),
-      );
   }
 }

@@ -1,13 +1,12 @@
 /** The option `--store`: whether a node keeps values and history in memory or in a file. */
+
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { invariant } from '@synod/core/internal';
 import type { Block, BlockStore } from '@synod/kv';
 import type { LmdbBlocks } from '@synod/kv/lmdb';
 import { describeError } from '../exit-codes.js';
-
-/** Where a node keeps values and history. Can differ between nodes, and change at a restart. */
-export type StoreKind = 'memory' | 'lmdb';
+import type { NodeOptions } from './node-options.js';
 
 /** Description of the option, for the help. */
 export const storeHelp = 'where values and history are kept: memory, or lmdb for data larger than the memory';
@@ -18,7 +17,7 @@ export const storeHelp = 'where values and history are kept: memory, or lmdb for
  * @param text - Its value.
  * @throws {@link InvalidArgumentError} for an unknown value.
  */
-export function parseStoreKind(text = 'memory'): StoreKind {
+export function parseStoreKind(text = 'memory'): NodeOptions['store'] {
   if (text === 'memory' || text === 'lmdb') return text;
   throw new InvalidArgumentError(`--store is ${JSON.stringify(text)}: it must be memory or lmdb`);
 }

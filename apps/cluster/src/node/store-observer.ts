@@ -1,4 +1,6 @@
 /** Adds what only the program has to the observer of its node: the store, etcd's members, certificates and clients. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { KvStateMachine } from '@synod/kv';
 import type { MemberRequest } from '@synod/node';
 import {
@@ -17,9 +19,11 @@ import {
 } from '@synod/telemetry/internal';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { tracing } from '../tracing/process-tracing.js';
+import { version } from '../version.js';
 import type { ClientPorts } from './client-ports.js';
 import { describeCommand } from './command-summary.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
+import { namesFile, namesNote } from './member-names.js';
 import { appliedFiles, liveBackup } from './node-downloads.js';
 import type { NodeOptions } from './node-options.js';
 
@@ -28,15 +32,17 @@ export class StoreObserver extends NodeObserver {
   readonly certificates = new CertificatesInUse((event) => this.publish(event));
   readonly #machine: KvStateMachine;
   readonly #etcd: EtcdMember;
+  readonly #data: string;
   #ports: ClientPorts | undefined;
+  #namesSaved = Promise.resolve();
 
   constructor(options: NodeOptions, machine: KvStateMachine, etcd: EtcdMember) {
-    const { id, cluster, engine, version, recording } = options;
+    const { id, cluster, engine, program, recording } = options;
     super({
       id,
       cluster,
       version,
-      program: options.etcd === undefined ? 'node' : 'etcd',
+      program,
       record: recording,
       traces: tracing() !== undefined,
       stateHash: () => machine.digest(),
@@ -54,12 +60,34 @@ export class StoreObserver extends NodeObserver {
     });
     this.#machine = machine;
     this.#etcd = etcd;
+    this.#data = options.data;
   }
 
   /** Reports the traffic of the client ports. Must be called before the node is attached. */
   follow(ports: ClientPorts): void {
     this.#ports = ports;
     this.traffic = ports.server.traffic;
+  }
+
+  /** Saves the names of the members now and after each change, for the offline commands. */
+  followNames(): void {
+    let saved = '';
+    const save = (): void => {
+      const text = String(this.#etcd.names());
+      if (text === saved || text === '') return;
+      saved = text;
+      this.recorder?.setHeading(namesNote + text);
+      // A failed write must not affect the node. The commands then show ids.
+      this.#namesSaved = this.#namesSaved.then(() =>
+        writeFile(join(this.#data, namesFile), text).catch(() => {}),
+      );
+    };
+    // Deferred, because the store reports a change while the replica is still applying it.
+    this.#machine.subscribe({
+      onMetadata: () => queueMicrotask(save),
+      onRestore: () => queueMicrotask(save),
+    });
+    save();
   }
 
   /**
@@ -105,9 +133,9 @@ export class StoreObserver extends NodeObserver {
     return files;
   }
 
-  override close(): Promise<void> {
+  override async close(): Promise<void> {
     this.certificates.close();
-    return super.close();
+    await Promise.all([super.close(), this.#namesSaved]);
   }
 
   protected override present(event: FeedEvent): FeedEvent {

@@ -1,3 +1,5 @@
+/** Makes a backup from the disks of stopped nodes. */
+
 import * as path from 'node:path';
 import {
   createMembership,
@@ -12,6 +14,7 @@ import {
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { withEngine } from '@synod/node';
 import {
+  type BackupHeader,
   type BackupSummary,
   backupBytes,
   describeKind,
@@ -19,12 +22,11 @@ import {
   storeKind,
   writeBackupFile,
 } from '@synod/node/internal';
-import { decodeHardState } from '@synod/raft';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../node/cluster-directory.js';
-import { isNodeDirectory, ownerOf } from '../node/directory-owner.js';
-import { parseEngineKind } from '../node/node-options.js';
+import { isNodeDirectory } from '../node/directory-owner.js';
+import { MemberNames } from '../node/member-names.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
 /** Options of an offline backup. */
@@ -82,29 +84,28 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
     if (await isNodeDirectory(node.directory)) present.push(node);
     else unreadable.set(node.id, `${node.directory} has no subdirectory wal`);
   }
-  const [first] = present;
-  if (first === undefined) {
+  if (present.length === 0) {
     throw new InvalidArgumentError(
       `--data: ${directory} is not the data directory of a node or a cluster: use one such as ./synod-data`,
     );
   }
-  const identityFile = identity ?? (await readClusterIdentity(path.dirname(directory)));
+  const names = await MemberNames.read(directory);
   return await withDisks(present, [], unreadable, async (disks) => {
-    const [disk] = disks;
-    if (disk === undefined) {
+    if (disks.length === 0) {
       const message = `no disk could be read: ${[...unreadable.values()].join('; ')}`;
       throw new SynodError({ code: 'STORAGE_CORRUPT', message });
     }
-    // Older data directories do not record their node's identity. In that case, the identity is taken from
-    // cluster.json.
     const owner = disks.map(({ contents }) => contents.identity.node).find(Boolean);
-    const founders = createMembership(
-      [...(identityFile?.nodes ?? ownerOf(owner, disk.directory).founders)].sort(),
-    );
-    const cluster = owner?.clusterId ?? identityFile?.cluster ?? 'unknown';
+    const kind = disks.map((disk) => recoveredOf(disk).identity?.engine).find(Boolean);
+    if (owner === undefined || kind === undefined)
+      throw new InvalidArgumentError(
+        'these disks were never used by an engine, so there is nothing to back up',
+      );
     const checked = disks.map((each) => checkVotes(each, disks, unreadable));
-    const kind = engineOf(checked, identityFile?.engine);
-    return await backupOf(checked, { founders, cluster, kind, unreadable, options });
+    const log = committedLog(checked, kind, createMembership([...owner.founders].sort()));
+    const source = { cluster: owner.clusterId ?? 'unknown', engine: kind, createdMs: options.nowMs };
+    const backup = await backupOf(checked, log, source, names, options.file);
+    return { ...backup, unreadable: new Map([...unreadable].map(([id, why]) => [names.inText(id), why])) };
   });
 }
 
@@ -159,21 +160,17 @@ async function withDisks<Value>(
   });
 }
 
-interface BackupParts {
-  readonly founders: Membership;
-  readonly cluster: string;
-  readonly kind: EngineKind;
-  readonly unreadable: ReadonlyMap<NodeId, string>;
-  readonly options: OfflineBackupOptions;
-}
-
-async function backupOf(disks: readonly Disk[], parts: BackupParts): Promise<OfflineBackup> {
-  const { founders, cluster, kind, unreadable, options } = parts;
-  const log = committedLog(disks, kind, founders);
+async function backupOf(
+  disks: readonly Disk[],
+  log: ReturnType<typeof committedLog>,
+  source: Pick<BackupHeader, 'cluster' | 'engine' | 'createdMs'>,
+  names: MemberNames,
+  file: string,
+): Promise<Omit<OfflineBackup, 'unreadable'>> {
   const disk = disks.find(({ id }) => id === log.id);
   if (disk === undefined) throw new InvalidArgumentError(`the disk of ${log.id} is not available`);
   if (disk.contents.marks.has(`diverged-${group}`)) {
-    const message = `the state of ${disk.id} differs from that of the other nodes: back up the directory of another node`;
+    const message = `the state of ${names.inText(disk.id)} differs from that of the other nodes: back up the directory of another node`;
     throw new SynodError({ code: 'STATE_DIVERGED', message });
   }
   const { content, ...state } = await stateOf(disk, log);
@@ -182,19 +179,12 @@ async function backupOf(disks: readonly Disk[], parts: BackupParts): Promise<Off
     throw new InvalidArgumentError(
       `${disk.directory}: nothing is committed yet, so there is nothing to back up`,
     );
-  const header = {
-    cluster,
-    node: disk.id,
-    engine: kind,
-    index: last.index,
-    term: last.term,
-    ...state,
-    createdMs: options.nowMs,
-    membership: log.membership,
-  };
-  const summary = await writeBackupFile(options.file, backupBytes(header, content));
+  // A restored cluster has new members, so the members in the header are only for people.
+  const members = names.inDocument({ node: disk.id, membership: log.membership });
+  const header = { ...source, ...members, ...state, index: last.index, term: last.term };
+  const summary = await writeBackupFile(file, backupBytes(header, content));
   const stored = recoveredOf(disk).entries.filter(({ index }) => index > last.index).length;
-  return { ...summary, confirmed: log.confirmed, entriesAfter: log.confirmed ? 0 : stored, unreadable };
+  return { ...summary, confirmed: log.confirmed, entriesAfter: log.confirmed ? 0 : stored };
 }
 
 function committedLog(
@@ -212,27 +202,6 @@ function committedLog(
     const status = engines.find(({ id }) => id === log.id)?.status();
     return { ...log, membership: status?.membership ?? membership };
   });
-}
-
-/** Determines the engine. The hard states of the two engines begin with different bytes. */
-function engineOf(disks: readonly Disk[], engineInIdentity: string | undefined): EngineKind {
-  const recorded = disks
-    .map((disk) => recoveredOf(disk).identity?.engine)
-    .find((engine) => engine !== undefined);
-  if (recorded !== undefined) return recorded;
-  const record = disks.map((disk) => recoveredOf(disk).hardState).find((state) => state !== undefined);
-  if (record === undefined) {
-    if (engineInIdentity !== undefined) return parseEngineKind(engineInIdentity);
-    throw new InvalidArgumentError(
-      'these disks were never used by an engine, so there is nothing to back up',
-    );
-  }
-  try {
-    decodeHardState(record);
-    return 'raft';
-  } catch {
-    return 'paxos';
-  }
 }
 
 function recoveredOf({ contents }: Disk): RecoveredState {

@@ -1,4 +1,5 @@
 /** Loads recordings from files, replays them, and describes the results. */
+
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import type { EngineMessage, LogIndex } from '@synod/core';
@@ -14,6 +15,7 @@ import {
 } from '@synod/core/recording';
 import { type EngineChoice, withEngine } from '@synod/node';
 import { recordingExtension } from '@synod/telemetry/internal';
+import { MemberNames, namesNote } from '../node/member-names.js';
 
 /** Selects the lines of a report. */
 export interface LineSelection {
@@ -33,6 +35,8 @@ export interface ReplayReport {
   readonly comparedIndexes: number;
   /** Parts of the files that could not be read. */
   readonly skipped: readonly SkippedBytes[];
+  /** The names that the nodes have recorded. The other fields contain ids. */
+  readonly names: MemberNames;
 }
 
 interface TimedLine {
@@ -70,7 +74,8 @@ export function loadRecordings(paths: readonly string[]): ReadonlyMap<string, Ui
 export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSelection): ReplayReport {
   const skipped: SkippedBytes[] = [];
   const timed: TimedLine[] = [];
-  const clusters = groupByCluster(readRecording(files, (bytes) => skipped.push(bytes))).map((recorded) =>
+  const all = readRecording(files, (bytes) => skipped.push(bytes));
+  const clusters = groupByCluster(all).map((recorded) =>
     withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
       const hashCounts = new Map<LogIndex, number>();
       return {
@@ -86,11 +91,24 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   timed.sort((left, right) => left.atUs - right.atUs);
   return {
     runs: clusters.flatMap(({ runs }) => runs),
+    names: namesIn(all),
     lines: timed.map(({ atUs, text }) => `${new Date(atUs / 1_000).toISOString().slice(11)} ${text}`),
     skipped,
     comparedIndexes: clusters.reduce((sum, { compared }) => sum + compared, 0),
     divergence: clusters.flatMap(({ divergence }) => divergence ?? []).at(-1),
   };
+}
+
+/** Returns the names that the members of `synod etcd` have recorded. */
+export function namesIn(runs: readonly RecordedRun[]): MemberNames {
+  const notes: string[] = [];
+  // Only such members have hexadecimal ids, so other recordings need not be decoded.
+  for (const run of runs.filter(({ node }) => /^[0-9a-f]{16}$/.test(node)))
+    withEngine(run.engine, ({ codec }) => {
+      for (const record of run.records(codec))
+        if (record.type === 'note' && record.text.startsWith(namesNote)) notes.push(record.text);
+    });
+  return MemberNames.parse(notes.join(' '));
 }
 
 function replayWithLines<Message extends EngineMessage>(
@@ -111,7 +129,8 @@ function replayWithLines<Message extends EngineMessage>(
           text: `${run.node}.${run.run} step ${step}  ${printable(text)}`,
         });
       if (record.type === 'state') hashCounts.set(record.index, (hashCounts.get(record.index) ?? 0) + 1);
-      if (record.type === 'note' && includes('note')) add(`log: ${record.text}`);
+      if (record.type === 'note' && includes('note') && !record.text.startsWith(namesNote))
+        add(`log: ${record.text}`);
       if (record.type === 'step' && step >= first && step <= last)
         add(`${describeFields(record.input)} => ${engine.fingerprint()}`);
       for (const event of effects?.events ?? []) if (includes(event.type)) add(describeFields(event));

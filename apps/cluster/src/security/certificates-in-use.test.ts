@@ -1,17 +1,18 @@
+import type { EventDocument } from '@synod/telemetry';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CertificateExpiry, type ExpiryEvent } from './certificates-in-use.js';
+import { CertificatesInUse } from './certificates-in-use.js';
 
 const dayMs = 86_400_000;
 const authority = createAuthority({ name: 'test', days: 3650 });
-const told: ExpiryEvent[] = [];
+const told: EventDocument['event'][] = [];
 
-let expiry: CertificateExpiry;
+let expiry: CertificatesInUse;
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
   told.length = 0;
-  expiry = new CertificateExpiry((event) => told.push(event));
+  expiry = new CertificatesInUse((event) => told.push(event));
 });
 
 afterEach(() => {
@@ -36,7 +37,7 @@ describe('the expiry of a certificate', () => {
     expect(told).toEqual([]);
     expect(expiry.problems()).toEqual([]);
     pass(40);
-    expect(told.map(({ message }) => /within \d+ days?|expired/.exec(message)?.[0])).toEqual([
+    expect(told.map(({ message }) => /within \d+ days?|expired/.exec(String(message))?.[0])).toEqual([
       'within 30 days',
       'within 7 days',
       'within 1 day',

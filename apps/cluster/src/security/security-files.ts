@@ -9,11 +9,11 @@ import { describeThrown } from '@synod/core/internal';
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {
   /** The certificate in PEM, followed by intermediate certificates. */
-  readonly cert: string;
+  readonly cert: string | undefined;
   /** Its private key in PEM. */
-  readonly key: string;
+  readonly key: string | undefined;
   /** Authorities in PEM that sign the certificates of the other side. */
-  readonly ca?: string;
+  readonly ca?: string | undefined;
 }
 
 /** Contents of the {@link TlsFiles}. */
@@ -21,6 +21,13 @@ export interface TlsMaterial {
   readonly cert: Buffer;
   readonly key: Buffer;
   readonly ca?: Buffer;
+  readonly source?: FileSource<TlsMaterial>;
+}
+
+/** The files that settings were read from, and a function that reads them again when they change. */
+export interface FileSource<Content> {
+  readonly files: readonly string[];
+  read(): Content;
 }
 
 /**
@@ -42,18 +49,26 @@ export function readSecurityFile(file: string, option: string): Buffer {
 }
 
 /**
- * Reads a certificate and the files that belong to it.
+ * Reads a certificate and the files that belong to it. Returns `undefined` if neither certificate nor key is given.
  *
- * @param files - The paths.
- * @param prefix - Prefix of the option names, for error messages: `--` or `--peer-`.
- * @throws {@link InvalidArgumentError} naming the first file that cannot be read.
+ * @param options - The options that name the files, for error messages.
+ * @throws {@link InvalidArgumentError} when only one of the two is given, or a file cannot be read.
  */
-export function readTlsFiles(files: TlsFiles, prefix: string): TlsMaterial {
-  return {
-    cert: readSecurityFile(files.cert, `${prefix}cert`),
-    key: readSecurityFile(files.key, `${prefix}key`),
-    ...(files.ca === undefined ? {} : { ca: readSecurityFile(files.ca, `${prefix}ca`) }),
-  };
+export function readTlsFiles(
+  { cert, key, ca }: TlsFiles,
+  [certOption, keyOption, caOption = '']: readonly [cert: string, key: string, ca?: string],
+): TlsMaterial | undefined {
+  if (cert === undefined && key === undefined) return undefined;
+  if (cert === undefined || key === undefined)
+    throw new InvalidArgumentError(
+      `${certOption} and ${keyOption} must be used together: set both or neither`,
+    );
+  const read = (): TlsMaterial => ({
+    cert: readSecurityFile(cert, certOption),
+    key: readSecurityFile(key, keyOption),
+    ...(ca !== undefined && { ca: readSecurityFile(ca, caOption) }),
+  });
+  return { ...read(), source: { files: [cert, key, ca ?? []].flat(), read } };
 }
 
 /**

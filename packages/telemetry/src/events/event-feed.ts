@@ -4,22 +4,12 @@
  */
 
 import type { ServerResponse } from 'node:http';
-import type { NodeId } from '@synod/core';
 import type { EventDocument } from '../documents/status-documents.js';
 import type { HttpRequest } from '../http/http-request.js';
 import { RestError } from '../http/rest-errors.js';
 
 /** An event to publish. */
-export interface FeedEvent {
-  /** Node on which it happened. */
-  readonly node: NodeId;
-  /** Time in milliseconds since 1970. */
-  readonly timeMs: number;
-  /** See {@link EventDocument.gatewayTimeMs}. */
-  readonly gatewayTimeMs?: number;
-  /** The event: plain data with a type. */
-  readonly event: EventDocument['event'];
-}
+export type FeedEvent = Omit<EventDocument, 'id'>;
 
 /** A numbered stream of events with a bounded history. */
 export class EventFeed {
@@ -71,6 +61,12 @@ export class EventFeed {
   subscribe(reader: (event: EventDocument) => void): () => void {
     this.#readers.add(reader);
     return () => this.#readers.delete(reader);
+  }
+
+  /** Like {@link EventFeed.subscribe}, but passes the events in the history first. */
+  follow(reader: (event: EventDocument) => void): () => void {
+    for (const event of this.since(0)) reader(event);
+    return this.subscribe(reader);
   }
 
   /** Number of readers. */

@@ -9,8 +9,8 @@ export interface Advice {
   readonly flagsByRefusal: Readonly<Record<string, string>>;
   /** What to correct after any other refusal. */
   readonly memberFlags: string;
-  /** The options of recordings, and what to change when the log is too large for a checkpoint. */
-  readonly recording: { readonly directory: string; readonly bytesMax: string; readonly largeLog: string };
+  /** The options of recordings, how to enable them, and what to change when the log is too large for a checkpoint. */
+  readonly recording: Readonly<Record<'directory' | 'bytesMax' | 'enable' | 'largeLog', string>>;
   replace(id: NodeId): string;
   renewCertificate(id: NodeId): string;
 }
@@ -27,6 +27,7 @@ const forNode: Advice = {
   recording: {
     directory: '--record',
     bytesMax: '--record-bytes-max',
+    enable: 'start the nodes with --record DIR',
     largeLog:
       'raise --record-bytes-max and --election-ticks, or lower --snapshot-entries and --retained-entries',
   },
@@ -60,6 +61,7 @@ const forLibrary: Advice = {
   recording: {
     directory: 'monitoring.record.directory',
     bytesMax: 'monitoring.record.bytesMax',
+    enable: 'open the nodes with the option monitoring.record.directory',
     largeLog: 'raise monitoring.record.bytesMax and timing.electionTimeoutMs',
   },
   replace: (id) => `open a node NEW with the option join, and call node.members.replace('${id}', 'NEW')`,

@@ -113,6 +113,11 @@ export function restErrorOf(error: unknown): RestError {
   });
 }
 
+/** Returns the error for a request that needs the node before it is open. */
+export function startingError(id: string): RestError {
+  return new RestError({ code: 'STARTING', message: `node ${id} is starting`, retryable: true });
+}
+
 /** Converts an error to its JSON document. */
 export function errorDocument(error: RestError): ErrorDocument {
   const { code, message, effect, retryable } = error;

@@ -94,6 +94,8 @@ export class NodeRecording {
   /** Type of the last event, so that failed retries are not reported again. */
   #reported: RecordingEvent['type'] | undefined;
 
+  #heading: string | undefined;
+
   private constructor(
     files: RecordingFiles,
     policy: RecordingPolicy,
@@ -170,6 +172,12 @@ export class NodeRecording {
     this.#recorder?.note(text);
   }
 
+  /** Adds a note now and at the start of every later file, so that each part of the recording has it. */
+  setHeading(text: string): void {
+    this.#heading = text;
+    this.note(text);
+  }
+
   /** Writes the buffered records, and returns the result of {@link RecordingFiles.newest}. */
   async newest(bytes: number, sinceMs: number): Promise<readonly RecordingFile[]> {
     this.#recorder?.flush();
@@ -197,7 +205,7 @@ export class NodeRecording {
 
   #checkpoint(): void {
     this.#isPostponed = this.#recorder?.checkpoint() === false;
-    if (!this.#isPostponed) return;
+    if (!this.#isPostponed) return this.#heading === undefined ? undefined : this.note(this.#heading);
     // The current file continues, if there is one.
     if (this.#checkpointBytes === 0) this.#pause(`${largeLogReason}: ${this.#advice.largeLog}`);
     else this.#nextCheckpointMs = performance.now() + retryMsMin;

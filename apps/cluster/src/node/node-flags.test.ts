@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readEngineFlags } from './node-options.js';
+import { readEngineFlags } from './node-flags.js';
 
 const flags = {
   engine: 'raft',

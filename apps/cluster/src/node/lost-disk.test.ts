@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeReplacement } from './join-cluster.js';
+import { describeReplacement } from './lost-disk.js';
 
 it('the commands keep the tokens, quote paths, and count replacements in the id', () => {
   const node = { id: 'n3-r1', data: '/my data', join: 'http://a:1', tokenFile: 't', peerTokenFile: 'p' };

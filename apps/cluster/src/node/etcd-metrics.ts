@@ -1,0 +1,95 @@
+/** Metrics of the store and of the etcd API. */
+import {
+  type CallInterceptor,
+  type ClientProtocols,
+  type EtcdServer,
+  etcdVersion,
+  type MethodName,
+} from '@synod/etcd-server';
+import type { KvStateMachine } from '@synod/kv';
+import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
+
+/** Names of gRPC's status codes, by number. */
+const codeNames = (
+  'OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists PermissionDenied ResourceExhausted ' +
+  'FailedPrecondition Aborted OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated'
+).split(' ');
+
+const typeNames = {
+  unary: 'unary',
+  serverStream: 'server_stream',
+  bidirectional: 'bidi_stream',
+};
+
+/** Counts changes of the store and etcd API calls since the process started. */
+export class EtcdMetrics {
+  readonly #machine: KvStateMachine;
+  /** Numbers of calls by method and status code. */
+  readonly #calls = new Map<MethodName, number[]>();
+  readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
+  #isTiming = false;
+
+  /** @param machine - The store. */
+  constructor(machine: KvStateMachine) {
+    this.#machine = machine;
+  }
+
+  /** Counts a completed call. */
+  countCall(method: MethodName, code: number): void {
+    const counts = this.#calls.get(method) ?? [];
+    if (counts.length === 0) this.#calls.set(method, counts);
+    counts[code] = (counts[code] ?? 0) + 1;
+  }
+
+  /** Counts a started call, and measures its duration if it is unary. */
+  readonly intercept: CallInterceptor = (method, _call, handle) => {
+    const started = this.#started.get(method) ?? {
+      count: 0,
+      durations: method.kind === 'unary' ? new Histogram() : undefined,
+    };
+    if (started.count++ === 0) this.#started.set(method, started);
+    if (!this.#isTiming) return handle();
+    const startMs = performance.now();
+    const result = handle();
+    const observe = () => started.durations?.observe(performance.now() - startMs);
+    if (result instanceof Promise) result.then(observe, observe);
+    return result;
+  };
+
+  /** Returns the current values; none until the server exists. The first call starts the measurement of durations. */
+  values(server: EtcdServer | undefined, traffic: ClientProtocols['traffic']): MetricValues {
+    this.#isTiming = true;
+    if (server === undefined) return {};
+    const { keys, totalBytes, revision } = this.#machine.stats();
+    const started = [...this.#started];
+    const handled = [...this.#calls].flatMap(([method, counts]) =>
+      codeNames.map((name, code): Sample => [[name, ...labelsOf(method)], counts[code]]),
+    );
+    return {
+      synod_kv_keys: keys,
+      synod_kv_size_bytes: totalBytes,
+      synod_kv_quota_bytes: server.settings.quotaBytes,
+      synod_kv_revision: revision,
+      synod_kv_compact_revision: this.#machine.compactRevision,
+      synod_client_watches: server.watches,
+      grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
+      grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
+      // Dashboards compute the number of open streams as started calls minus handled calls. So every method with a
+      // started call needs a series here, even if its value is 0.
+      grpc_server_handled_total: [
+        ...handled,
+        ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),
+      ],
+      etcd_server_version: [[etcdVersion, 1]],
+      etcd_cluster_version: [[etcdVersion.replace(/\.\d+$/, ''), 1]],
+      etcd_mvcc_put_total: this.#machine.changeCounts.put,
+      etcd_mvcc_delete_total: this.#machine.changeCounts.delete,
+      etcd_network_client_grpc_received_bytes_total: traffic.receivedBytes,
+      etcd_network_client_grpc_sent_bytes_total: traffic.sentBytes,
+    };
+  }
+}
+
+function labelsOf({ method, service, kind }: MethodName): readonly string[] {
+  return [method, service, typeNames[kind]];
+}

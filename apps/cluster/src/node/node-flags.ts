@@ -1,0 +1,193 @@
+/** Translates the flags of `synod node` into the options of a node. */
+import { type EngineKind, InvalidArgumentError, type LogPosition } from '@synod/core';
+import { parseInteger, parseNodeId } from '@synod/core/internal';
+import {
+  type HostPort,
+  isWildcard,
+  parseHostPort,
+  parseNodeAddresses,
+  type Scheme,
+  urlOf,
+} from '../addresses.js';
+import {
+  readClientPortSecurity,
+  readPeerSecurity,
+  type SecurityFlags,
+} from '../security/security-options.js';
+import { findCluster } from './join-cluster.js';
+import type { NodeOptions } from './node-options.js';
+import { parseStoreKind } from './store-choice.js';
+
+/** Options for timing, snapshots and recordings, as parsed from the command line. */
+export interface EngineFlags {
+  readonly engine: string;
+  readonly store?: string;
+  readonly tickMs: string;
+  readonly electionTicks: string;
+  readonly heartbeatTicks: string;
+  readonly snapshotEntries: string;
+  readonly retainedEntries: string;
+  readonly skipCommand?: string;
+  readonly record?: string;
+  readonly recordBytesMax: string;
+}
+
+/** Options of `synod node`, as parsed from the command line. It has either `cluster` and `peers`, or `join`. */
+export interface NodeFlags extends EngineFlags, SecurityFlags {
+  readonly id: string;
+  readonly data: string;
+  readonly clientListen: string;
+  readonly cluster?: string;
+  readonly peers?: string;
+  readonly clientUrls?: string;
+  readonly join?: string | undefined;
+  readonly listen?: string;
+  readonly advertise?: string | undefined;
+}
+
+/** The history has a size limit, and a diverged node does not raise the cluster-wide `CORRUPT` alarm. */
+const settings = { keepsHistory: false, corruptAlarm: false };
+
+/**
+ * Validates the options of a node. With `--join`, this may contact the running cluster.
+ *
+ * @throws SynodError naming the first invalid option, or when the cluster cannot be reached.
+ */
+export async function readNodeOptions(flags: NodeFlags): Promise<NodeOptions> {
+  const { join, data, advertise } = flags;
+  const id = parseNodeId(flags.id, '--id');
+  const client = parseHostPort(flags.clientListen, '--client-listen');
+  const peerSecurity = readPeerSecurity(flags);
+  const clientSecurity = readClientPortSecurity(flags, client.host);
+  const shared = {
+    id,
+    data,
+    client,
+    peerSecurity,
+    clientSecurity,
+    api: { settings },
+    ...readEngineFlags(flags),
+  };
+  const scheme = peerSecurity.tls === undefined ? 'ws' : 'wss';
+  if (join === undefined) return { program: 'node', ...shared, ...readFounders(flags, scheme) };
+  if (flags.peers !== undefined || flags.cluster !== undefined)
+    throw new InvalidArgumentError(
+      '--join cannot be combined with --cluster and --peers: omit both when joining',
+    );
+  if (flags.listen === undefined)
+    throw new InvalidArgumentError(
+      '--listen is missing: --join needs the address on which this node accepts peer connections',
+    );
+  const peer = parseHostPort(flags.listen, '--listen');
+  const own = {
+    peer: addressOf(scheme, peer, '--listen', advertise),
+    client: addressOf(clientSecurity.tls ? 'https' : 'http', client, '--client-listen', advertise),
+  };
+  const addresses = { peer, peers: [{ id, url: own.peer }], clientUrls: new Map([[id, own.client]]) };
+  const found = await findCluster(id, own, { ...flags, join }, peerSecurity);
+  return { program: 'node', ...shared, ...addresses, ...found };
+}
+
+function readFounders({ id, cluster, peers: list, listen, clientUrls }: NodeFlags, scheme: Scheme) {
+  if (cluster === undefined || list === undefined)
+    throw new InvalidArgumentError(
+      `${cluster === undefined ? '--cluster' : '--peers'} is missing: use --cluster and --peers, or --join URL to join a running cluster`,
+    );
+  if (cluster === '') throw new InvalidArgumentError('--cluster is empty: set the same name on all nodes');
+  const peers = parseNodeAddresses(list, '--peers', scheme);
+  const own = peers.find((peer) => peer.id === id);
+  if (own === undefined)
+    throw new InvalidArgumentError(`--peers does not contain ${id}: list all nodes, including this one`);
+  const { hostname, port } = new URL(own.url);
+  const urls =
+    clientUrls === undefined ? [] : parseNodeAddresses(clientUrls, '--client-urls', 'http', 'https');
+  return {
+    cluster,
+    peers,
+    founders: peers.map((peer) => peer.id),
+    peer: parseHostPort(listen ?? `${hostname}:${port}`, '--listen'),
+    clientUrls: new Map(urls.map((address) => [address.id, address.url])),
+  };
+}
+
+/**
+ * Returns the URL under which other nodes reach this one. Refuses wildcard addresses and port 0, because other nodes
+ * cannot connect to those.
+ */
+function addressOf(
+  scheme: Scheme,
+  { host, port }: HostPort,
+  option: string,
+  advertised: string | undefined,
+): string {
+  if (port === 0)
+    throw new InvalidArgumentError(`${option} has port 0: with --join, a fixed port is required`);
+  if (advertised === undefined && isWildcard(host)) {
+    throw new InvalidArgumentError(
+      `${option} is ${host}, which others cannot reach: add --advertise with the name or address of this machine`,
+    );
+  }
+  return urlOf(scheme, advertised ?? host, port);
+}
+
+/**
+ * Validates the options for timing, snapshots and recordings.
+ *
+ * @param flags - Options from the command line.
+ * @throws {@link InvalidArgumentError} naming the first invalid option.
+ */
+export function readEngineFlags(
+  flags: EngineFlags,
+): Pick<NodeOptions, 'engine' | 'store' | 'timing' | 'snapshots' | 'skipCommands' | 'recording'> {
+  const engine = parseEngineKind(flags.engine);
+  const store = parseStoreKind(flags.store);
+  const timing = {
+    tickMs: parseInteger(Number(flags.tickMs), '--tick-ms', 5, 10_000),
+    electionTicks: parseInteger(Number(flags.electionTicks), '--election-ticks', 3, 10_000),
+    heartbeatTicks: parseInteger(Number(flags.heartbeatTicks), '--heartbeat-ticks', 1, 3_000),
+  };
+  if (timing.electionTicks < 3 * timing.heartbeatTicks) {
+    throw new InvalidArgumentError('--election-ticks must be at least 3 times --heartbeat-ticks');
+  }
+  const snapshots = {
+    snapshotEntries: parseInteger(Number(flags.snapshotEntries), '--snapshot-entries', 1, 1_000_000_000),
+    retainedEntries: parseInteger(Number(flags.retainedEntries), '--retained-entries', 0, 1_000_000_000),
+  };
+  const bytesMax = parseInteger(Number(flags.recordBytesMax), '--record-bytes-max', 4_096);
+  const skipCommands = parseSkipCommands(flags.skipCommand);
+  if (flags.record === undefined) return { engine, store, timing, snapshots, skipCommands };
+  if (flags.record === '') throw new InvalidArgumentError('--record is empty: it must be a directory');
+  return { engine, store, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
+}
+
+/**
+ * Parses the name of an engine.
+ *
+ * @throws InvalidArgumentError when there is no engine with this name.
+ */
+export function parseEngineKind(text: string): EngineKind {
+  if (text === 'raft' || text === 'paxos') return text;
+  throw new InvalidArgumentError(`--engine is ${JSON.stringify(text)}: it must be raft or paxos`);
+}
+
+/** Parses the value of `--skip-command`. */
+export function parseSkipCommands(list: string | undefined): readonly LogPosition[] {
+  return list?.split(',').map(parseSkip) ?? [];
+}
+
+function parseSkip(text: string): LogPosition {
+  const [, index, term] = /^(\d+)@(\d+)$/.exec(text) ?? [];
+  if (index !== undefined && term !== undefined) return { index: Number(index), term: Number(term) };
+  throw new InvalidArgumentError(
+    `--skip-command contains ${JSON.stringify(text)}: it must be INDEX@TERM, such as 1207@3, as in the error message of the node`,
+  );
+}
+
+/** Turns parsed options into the words of a command line again. Options without a value are left out. */
+export function formatFlags(flags: Partial<NodeFlags>, names: readonly (keyof NodeFlags)[]): string[] {
+  return names.flatMap((name) =>
+    flags[name] === undefined
+      ? []
+      : [`--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, String(flags[name])],
+  );
+}
