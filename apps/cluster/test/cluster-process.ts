@@ -2,6 +2,7 @@
  * Runs real clusters for tests, with the built program. Uses only its command line, its REST interface and signals.
  */
 import { fileURLToPath } from 'node:url';
+import type { NodeStatusDocument, ProcessDocument } from '@synod/telemetry';
 import {
   type Exited,
   eventually,
@@ -11,12 +12,7 @@ import {
   temporaryDirectory,
   waitFor,
 } from '@synod/testing/processes';
-import type {
-  ClusterDocument,
-  NodeStatusDocument,
-  NodeViewDocument,
-  ProcessDocument,
-} from '../src/rest/rest-documents.js';
+import type { ClusterDocument, NodeViewDocument } from '../src/rest/rest-documents.js';
 
 /** The built program. */
 export const synodFile = fileURLToPath(new URL('../dist/main.js', import.meta.url));

@@ -65,4 +65,8 @@ it('operates an embedded cluster through one endpoint', async () => {
   // The gateway's stream of events must not keep the application from ending.
   nodes[1]?.signal('SIGTERM');
   expect(await nodes[1]?.ended).toMatchObject({ code: 0 });
+  // The commands of the application must not be read as those of the key-value store.
+  const { stdout: dump } = await runSynod(['wal', 'dump', join(data, 'n3')]);
+  expect(dump).toMatch(/command of \d+ bytes: data that only its application can interpret/);
+  expect(dump).not.toContain('invalid command');
 });

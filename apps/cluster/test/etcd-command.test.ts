@@ -245,9 +245,10 @@ test('size limit, quota, alarms and permissions hold for REST on leader and foll
   }
 });
 
-test('commands and the gateway use the names of members, and pass a login on', async () => {
+test('commands, offline too, and the gateway use the names of members, and pass a login on', async () => {
   const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster m45=${peerUrl(45)},m46=${peerUrl(46)}`;
-  await Promise.all([45, 46].map((n) => logged(startMember(n, flags))));
+  const members = [45, 46].map((n) => startMember(n, `${flags} --record ${root}/recordings`));
+  await Promise.all(members.map((member) => logged(member)));
   const { memberId } = await readJson<{ memberId: string }>(await fetch(`${clientUrl(45)}/v1/status`));
   await start(`gateway --listen ${base + 47} --nodes ${memberId}=${clientUrl(45)}`).printed('gateway at');
   const gateway = clientUrl(47);
@@ -259,7 +260,7 @@ test('commands and the gateway use the names of members, and pass a login on', a
     expect(stdout, stderr).toMatch(/m46/);
     expect(stdout).not.toContain(memberId);
   }
-  for (const command of ['put a b', `backup ${root}/named.backup`]) {
+  for (const command of ['put a b', `backup ${root}/named.backup`, `recording ${root}/named.synodrec`]) {
     const { stdout } = await runSynod([...command.split(' '), '--endpoint', clientUrl(45)]);
     expect(stdout).toMatch(/(by|from) m45/);
     expect(stdout).not.toContain(memberId);
@@ -295,6 +296,18 @@ test('commands and the gateway use the names of members, and pass a login on', a
   await expect.poll(() => received[1]).toMatch(change);
   expect(received[0]).not.toMatch(change);
   expect(received.join()).not.toContain(memberId);
+
+  await Promise.all(members.map((member) => member.stop()));
+  for (const command of [
+    `replay ${root}/named.synodrec`,
+    `wal dump ${root}/m45`,
+    `backup ${root}/offline.backup --data ${root}/m45`,
+    `recover-quorum --data ${root}/m45 --members m45`,
+  ]) {
+    const { stdout, stderr } = await runSynod(command.split(' '));
+    expect(stdout, stderr).toMatch(/(?<!\/)m4[56]/);
+    expect(stdout).not.toContain(memberId);
+  }
 });
 
 test('a node can change to --store lmdb at a restart', async () => {

@@ -6,7 +6,7 @@
 import * as path from 'node:path';
 import type { Entry } from '@synod/core';
 import { openWalDirectory } from '@synod/storage-wal';
-import type { LogDocument } from '../src/rest/rest-documents.js';
+import type { LogDocument } from '@synod/telemetry';
 
 interface KnownEntry {
   readonly node: string;

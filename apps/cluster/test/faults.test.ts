@@ -1,9 +1,10 @@
 // Runs clients on a real cluster while its nodes are killed repeatedly, and checks the history of all operations at the end.
 // SYNOD_FAULT_SECONDS sets the duration, SEED the faults, and SYNOD_FAULT_NODES the number of nodes.
 import { Random } from '@synod/core';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { NodeStatusDocument, RangeDocument } from '../src/rest/rest-documents.js';
+import type { RangeDocument } from '../src/rest/rest-documents.js';
 import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';
 import {

@@ -1,9 +1,10 @@
 /** Tests injected faults with a real node. The dashboard's tests inject the faults of links. */
 
+import type { LogDocument } from '@synod/telemetry';
 import { cleanUp, isAlive, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RestClient } from '../src/client/rest-client.js';
-import type { FaultType, LogDocument } from '../src/rest/rest-documents.js';
+import type { FaultType } from '../src/rest/rest-documents.js';
 import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 
 let cluster: ClusterProcess;

@@ -3,9 +3,9 @@ import * as fs from 'node:fs';
 import * as https from 'node:https';
 import * as path from 'node:path';
 import { connect as connectTls, type DetailedPeerCertificate } from 'node:tls';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { NodeStatusDocument } from '../src/rest/rest-documents.js';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 
 const token = 'the-token-of-the-clients';

@@ -42,50 +42,8 @@ export {
   type MetadataEntry,
 } from './commands/control-command.js';
 export type { RefusalCode } from './commands/refusal.js';
-export {
-  CommandRefusedError,
-  type CompareAndSetOutcome,
-  type DeleteRangeResponse,
-  type DoneResult,
-  type KvResult,
-  type OperationResponse,
-  type PutResponse,
-  type RangeResponse,
-  type RefusedResult,
-  ResponsesOmittedError,
-  readCompareAndSet,
-  readDeleteRange,
-  readPut,
-  readSession,
-  readTransaction,
-  type SessionResult,
-  type TransactionResponse,
-  type TransactionResult,
-} from './commands/result.js';
-export type {
-  CloseSessionCommand,
-  Compare,
-  CompareResult,
-  CompareTarget,
-  DeleteRangeOperation,
-  DeleteRangeRequest,
-  KeyRange,
-  LeaseCompare,
-  NumberCompare,
-  OpenSessionCommand,
-  Operation,
-  PutOperation,
-  PutRequest,
-  RangeOperation,
-  RangeRequest,
-  RangeSort,
-  SessionSequence,
-  SortTarget,
-  Transaction,
-  TransactionCommand,
-  TransactionOperation,
-  ValueCompare,
-} from './commands/transaction.js';
+export * from './commands/result.js';
+export type * from './commands/transaction.js';
 export {
   intervalOf,
   type KeyInterval,

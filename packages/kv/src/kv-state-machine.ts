@@ -42,7 +42,7 @@ import {
   type RevisionChanges,
   readKeyValue,
 } from './key-value.js';
-import { type KvLimits, resolveLimits } from './limits.js';
+import { type KvLimits, limitNames, resolveLimits } from './limits.js';
 import { KeyValueStore, reclaimStepBytes } from './store/key-value-store.js';
 import { executeRange, resolveSort } from './store/range-query.js';
 import { resultToStore, SessionTable, type StoredResult } from './store/session-table.js';
@@ -138,17 +138,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when a limit is out of range.
    */
   constructor(options: KvOptions = {}) {
-    parseKnown(options, 'options', [
-      'blocks',
-      'onListenerError',
-      'keyBytesMax',
-      'valueBytesMax',
-      'requestBytesMax',
-      'operationsMax',
-      'scannedKeysMax',
-      'sessionsMax',
-      'sessionResultBytesMax',
-    ]);
+    parseKnown(options, 'options', ['blocks', 'onListenerError', ...limitNames]);
     this.#limits = resolveLimits(options);
     this.#options = options;
     this.#store = this.#emptyStore();

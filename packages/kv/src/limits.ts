@@ -39,8 +39,8 @@ export interface KvLimits {
   readonly sessionResultBytesMax: number;
 }
 
-// Limits in the order in which snapshots store them. Only append to this list.
-const limitNames = [
+/** The limits, in the order in which snapshots store them. Only append to this list. */
+export const limitNames = [
   'keyBytesMax',
   'valueBytesMax',
   'requestBytesMax',

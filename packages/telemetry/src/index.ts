@@ -24,7 +24,7 @@ export {
   NodeObserver,
   type ObserverOptions,
   type RecordingRange,
-  type RecordOptions,
   type StatusDetail,
 } from './node-observer.js';
+export type { RecordOptions } from './recording/recording-files.js';
 export { createRequestHandler, type HandlerOptions, type RequestHandler } from './request-handler.js';

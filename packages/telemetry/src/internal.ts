@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { readNodeStatus } from './documents/node-status.js';
+export { isServing, readNodeStatus } from './documents/node-status.js';
 export { causes, describeCauses } from './events/causes.js';
 export {
   EventFeed,
@@ -23,14 +23,16 @@ export {
   logLevelRoutes,
   logLevels,
   logLineOf,
+  noticeInLine,
+  noticeOf,
 } from './events/log-lines.js';
 export { describeEntry, LogTail } from './events/log-tail.js';
-export { isServing, lostDiskExitCode, noticeInLine, noticeOf } from './events/operator-notices.js';
+export { lostDiskExitCode } from './explain/advice.js';
 export type { Observation } from './explain/cluster-view.js';
 export { explainer } from './explain/observe-cluster.js';
 export { ClientAccess, checkHost, checkListedHost, checkOrigin } from './http/client-access.js';
 export type { DownloadLimits } from './http/downloads.js';
-export { BodyBudget, HttpRequest, readTimeoutMs } from './http/http-request.js';
+export { type BodyBudget, HttpRequest, readTimeoutMs } from './http/http-request.js';
 export {
   errorDocument,
   fieldOf,
@@ -43,12 +45,12 @@ export {
 export {
   closeWithConnection,
   findRoute,
+  get,
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
   type HttpRoute,
   json,
-  noStore,
   sendAnswer,
   sendError,
 } from './http/routes.js';
@@ -59,7 +61,6 @@ export { NodeRecording, type RecordingEvent, recordBytesMaxDefault } from './rec
 export {
   type RecordingFile,
   RecordingFiles,
-  type RecordingPolicy,
   recordingExtension,
 } from './recording/recording-files.js';
 export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';

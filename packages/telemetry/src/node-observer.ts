@@ -26,7 +26,12 @@ import { RestError, startingError } from './http/rest-errors.js';
 import { type FormatOptions, formatMetrics, type MetricValues } from './metrics/format.js';
 import { NodeMetrics } from './metrics/node-metrics.js';
 import { NodeRecording, parseRecordOptions } from './recording/node-recording.js';
-import { type RecordingFile, type RecordingPolicy, readFiles } from './recording/recording-files.js';
+import {
+  type RecordingFile,
+  type RecordingPolicy,
+  type RecordOptions,
+  readFiles,
+} from './recording/recording-files.js';
 import { NodeSignals } from './signals/node-signals.js';
 import { RecentTraffic } from './signals/recent-traffic.js';
 
@@ -53,14 +58,6 @@ export interface ObserverOptions {
    * Default: the route answers `UNSUPPORTED`.
    */
   readonly backup?: ((timeoutMs: number) => Promise<Download>) | undefined;
-}
-
-/** Where and how much a node records. */
-export interface RecordOptions {
-  /** Directory of the files, which contain all commands. Several nodes can share it. */
-  readonly directory: string;
-  /** Maximum total size of the node's files in bytes, at least 4096. The oldest are deleted. Default 256 MiB. */
-  readonly bytesMax?: number | undefined;
 }
 
 /** Which part of a recording to return. It consists of whole files, so it can be larger. */

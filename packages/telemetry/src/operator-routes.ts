@@ -5,8 +5,8 @@ import type { ResyncDocument } from './documents/status-documents.js';
 import { streamEvents } from './events/event-feed.js';
 import { type DownloadLimits, Downloads } from './http/downloads.js';
 import { type HttpRequest, readTimeoutMs } from './http/http-request.js';
-import { parseJson, RestError } from './http/rest-errors.js';
-import { type HttpAnswer, type HttpHandler, type HttpRoute, json, noStore } from './http/routes.js';
+import { RestError } from './http/rest-errors.js';
+import { get, type HttpAnswer, type HttpRoute, json } from './http/routes.js';
 import { metricsAnswer } from './metrics/metrics-text.js';
 import type { NodeObserver } from './node-observer.js';
 import { readFiles } from './recording/recording-files.js';
@@ -19,11 +19,11 @@ const recordingLimits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
 /** Each backup uses memory for the old values of the data that changes while it runs. */
 const backupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
 
+const memberExample = '{"role": "voter", "urls": {"peer": "ws://…"}}';
+
 /** Returns the routes. The caller must authenticate the requests. */
 export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
-  const get = (path: string, handler: HttpHandler): HttpRoute => ({ method: 'GET', path, handler });
-  const respond = (document: object, status = 200) =>
-    json(document, status, { 'synod-node': observer.id, ...noStore });
+  const respond = (document: object, status = 200) => json(document, status, { 'synod-node': observer.id });
   const members = async (request: HttpRequest, fields: object): Promise<HttpAnswer> => {
     const document = await observer.members(parseMemberRequest(fields), readTimeoutMs(request));
     return respond(document, document.waitsFor === undefined ? 200 : 202);
@@ -55,7 +55,7 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
       method: 'PUT',
       path: '/v1/members/*',
       handler: async (request) =>
-        members(request, { ...(await readMember(request)), type: 'set', id: request.rest }),
+        members(request, { ...(await request.json(memberExample)), type: 'set', id: request.rest }),
     },
     {
       method: 'DELETE',
@@ -75,37 +75,24 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
 /** Returns the route `GET /v1/backup`. */
 export function backupRoute(observer: Pick<NodeObserver, 'backup'>, limits = backupLimits): HttpRoute {
   const downloads = new Downloads('backups', limits);
-  return {
-    method: 'GET',
-    path: '/v1/backup',
-    handler: (request, outgoing) => downloads.send(outgoing, () => observer.backup(readTimeoutMs(request))),
-  };
+  return get('/v1/backup', (request, outgoing) =>
+    downloads.send(outgoing, () => observer.backup(readTimeoutMs(request))),
+  );
 }
 
 /** Returns the route `GET /v1/recording`, which streams the newest files of the node's recording. */
 export function recordingRoute(observer: Pick<NodeObserver, 'recordedFiles'>): HttpRoute {
   const downloads = new Downloads('downloads of the recording', recordingLimits);
-  return {
-    method: 'GET',
-    path: '/v1/recording',
-    handler: (request, outgoing) =>
-      downloads.send(outgoing, async () => {
-        const range = { minutes: numberOf(request, 'minutes'), bytes: numberOf(request, 'bytes') };
-        return { body: readFiles(await observer.recordedFiles(range, request)) };
-      }),
-  };
+  return get('/v1/recording', (request, outgoing) =>
+    downloads.send(outgoing, async () => {
+      const range = { minutes: numberOf(request, 'minutes'), bytes: numberOf(request, 'bytes') };
+      return { body: readFiles(await observer.recordedFiles(range, request)) };
+    }),
+  );
 }
 
 function numberOf({ query }: HttpRequest, name: string): number | undefined {
   return query.has(name) ? Number(query.get(name)) : undefined;
-}
-
-async function readMember(request: HttpRequest): Promise<object> {
-  const body = parseJson((await request.body()).toString('utf8'));
-  if (typeof body === 'object' && body !== null) return body;
-  const message =
-    'the body is not a JSON object: send {"role": "voter", "urls": {"peer": "ws://…"}}, for example';
-  throw new RestError({ code: 'MALFORMED_JSON', message });
 }
 
 /** Replaces the local state with a snapshot from the leader. */

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/internal';
 import { ClientAccess } from './http/client-access.js';
-import { BodyBudget, HttpRequest } from './http/http-request.js';
+import { HttpRequest } from './http/http-request.js';
 import { RestError, restErrorOf } from './http/rest-errors.js';
 import { closeWithConnection, findRoute, type HttpRoute, sendAnswer, sendError } from './http/routes.js';
 import type { NodeObserver } from './node-observer.js';
@@ -49,20 +49,20 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
   const tokens = parseTokens(token);
   const access = new ClientAccess(tokens);
-  const budget = new BodyBudget(bodiesBytesMax);
+  const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
   const routes: readonly HttpRoute[] = operatorRoutes(observer);
 
   const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
     let request: HttpRequest | undefined;
     try {
-      const { route, ...location } = findRoute(routes, incoming, targetBelow(base, incoming));
-      request = new HttpRequest({ incoming, outgoing, budget, bodyBytesMax, ...location });
+      const found = findRoute(routes, incoming, targetBelow(base, incoming));
+      request = new HttpRequest(outgoing, found, budget);
       if (!openPaths.includes(request.path)) {
         if (tokens.length === 0) throw noToken(request.path);
         access.check(request);
       }
       closeWithConnection(outgoing);
-      const reply = await route.handler(request, outgoing);
+      const reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
       else endWith(node.ended, outgoing);
     } catch (error) {

@@ -19,8 +19,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RestClient } from '../client/rest-client.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
-import { restoreCluster } from '../offline/restore-cluster.js';
-import { loadBackup, verifyBackupFile } from './store-backup.js';
+import { loadBackup, restoreCluster, verifyBackupFile } from './store-backup.js';
 
 /** A store with three keys and a session, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {

@@ -1,35 +1,53 @@
-/** Restores the key-value store from a backup. */
+/** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod up`. */
+
 import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
   BackupDamagedError,
   type BackupSummary,
   type Chunks,
+  createNodeDirectories,
+  type InitialState,
+  type NewCluster,
   readBackup,
   readBackupFile,
   storeKind,
 } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
+import { type ClusterIdentity, writeClusterIdentity } from '../node/cluster-directory.js';
 
-/** Contents of a backup that was verified. */
-export interface VerifiedBackup extends BackupSummary {
-  /** Number of open sessions. */
-  readonly sessions: number;
-  /** Digest of the whole state. A node with the same state reports the same digest in its status. */
-  readonly hash: string;
+/** A new cluster, and its initial state. */
+interface RestoredCluster {
+  readonly identity: ClusterIdentity;
+  readonly machine: KvStateMachine;
 }
 
-/**
- * Verifies a backup by restoring the store in memory, in the same way as a node that starts from the backup.
- *
- * @throws {@link BackupDamagedError} when it is damaged.
- * @throws LimitsDifferError when the backup comes from a store with different limits.
- */
-export async function verifyBackupFile(file: string): Promise<VerifiedBackup> {
+/** Creates a cluster from a backup file. If the backup is damaged, nothing is created. */
+export function restoreCluster(options: NewCluster & { readonly file: string }): Promise<RestoredCluster> {
+  return createCluster(options, () => loadBackup(readBackupFile(options.file)));
+}
+
+/** Creates a cluster with the store that `load` returns. */
+export function createCluster(
+  options: NewCluster,
+  load: () => Promise<InitialState & { readonly machine: KvStateMachine }>,
+): Promise<RestoredCluster> {
+  return createNodeDirectories(options, storeKind, load, writeClusterIdentity);
+}
+
+/** Verifies a backup by restoring the store in memory. A node with the same state reports `hash` in its status. */
+export async function verifyBackupFile(
+  file: string,
+): Promise<BackupSummary & { readonly sessions: number; readonly hash: string }> {
   const { machine, ...summary } = await loadBackup(readBackupFile(file));
   return { ...summary, sessions: machine.stats().sessions, hash: machine.hash() };
 }
 
-/** Validates every byte of a backup and restores a store from it. Throws like {@link verifyBackupFile}. */
+/**
+ * Validates every byte of a backup, and restores a store in the same way as a node that starts from the backup.
+ *
+ * @throws {@link BackupDamagedError} when it is damaged.
+ * @throws LimitsDifferError when the backup comes from a store with different limits.
+ */
 export async function loadBackup(
   bytes: Chunks,
 ): Promise<BackupSummary & { readonly machine: KvStateMachine }> {

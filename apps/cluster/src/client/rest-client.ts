@@ -2,9 +2,10 @@
 import type { IncomingMessage } from 'node:http';
 import { describeThrown } from '@synod/core/internal';
 import type { MemberRequest } from '@synod/node';
+import type { MembersDocument } from '@synod/telemetry';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';
 import { encodeKey } from '../rest/key-encoding.js';
-import type { MembersDocument, PutDocument, ReadDocument } from '../rest/rest-documents.js';
+import type { PutDocument, ReadDocument } from '../rest/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import {
   bodyOf,

@@ -34,10 +34,7 @@ export async function readDiagnosis(client: RestClient): Promise<ExplainDocument
   return (await client.request<ExplainDocument>('GET', '/v1/explain', 'findings')).document;
 }
 
-async function explain(
-  question: Question | undefined,
-  flags: EndpointFlags & { readonly json?: boolean },
-): Promise<void> {
+async function explain(question: Question | undefined, flags: EndpointFlags): Promise<void> {
   const document = await withClient(flags, readDiagnosis);
   if (flags.json === true) return printLine(JSON.stringify(document, null, 2));
   const paint = paintFor(process.stdout);

@@ -16,11 +16,12 @@ import { paintFor, printLine, writeOutput } from './terminal.js';
 export interface EndpointFlags extends SecurityFlags {
   readonly endpoint: string;
   readonly timeoutMs: string;
+  /** Only for commands that can print their response as JSON. */
+  readonly json?: boolean;
 }
 
 interface GetFlags extends EndpointFlags {
   readonly stale?: boolean;
-  readonly json?: boolean;
 }
 
 /**

@@ -1,8 +1,8 @@
 /** `synod log-level` and `synod resync`: maintenance of one running node. */
 
+import type { ResyncDocument } from '@synod/telemetry';
 import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
-import type { ResyncDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 

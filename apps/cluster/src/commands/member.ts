@@ -1,29 +1,22 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
 import { parseInteger, parseNodeId } from '@synod/core/internal';
 import type { MemberRequest } from '@synod/node';
+import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import type { RestClient } from '../client/rest-client.js';
-import type { MembersDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
-import { alignColumns, failure, paintFor, printLine } from './terminal.js';
+import { failure, printLine, printTable } from './terminal.js';
 
-interface MemberFlags extends EndpointFlags {
-  readonly json?: boolean;
-}
-
-interface ChangeFlags extends MemberFlags {
+interface ChangeFlags extends EndpointFlags {
   readonly waitS: string;
-}
-
-interface AddFlags extends ChangeFlags {
   readonly learner?: boolean;
 }
 
 /** Adds the commands. */
 export function addMemberCommands(program: Command): void {
   const member = program.command('member').description('show and change the members of a cluster');
-  withJson(member.command('list').description('show the members')).action(async (flags: MemberFlags) =>
+  withJson(member.command('list').description('show the members')).action(async (flags: EndpointFlags) =>
     print(await withClient(flags, (client) => client.members({ type: 'list' })), flags),
   );
   withChangeFlags(
@@ -33,7 +26,7 @@ export function addMemberCommands(program: Command): void {
   )
     .option('--learner', 'add the node as a learner, without a vote')
     .addHelpText('after', addHelp)
-    .action((node: string, flags: AddFlags) =>
+    .action((node: string, flags: ChangeFlags) =>
       change(flags, { type: 'set', ...nodeOf(node), role: flags.learner === true ? 'learner' : 'voter' }),
     );
   withChangeFlags(member.command('remove <id>').description('remove a node')).action(
@@ -55,7 +48,7 @@ export function addMemberCommands(program: Command): void {
     program
       .command('transfer-leadership [id]')
       .description('make another node the leader; without an id, the most suitable one'),
-  ).action(async (id: string | undefined, flags: MemberFlags) => {
+  ).action(async (id: string | undefined, flags: EndpointFlags) => {
     const to = id === undefined ? {} : { to: parseNodeId(id, 'the node') };
     print(await withClient(flags, (client) => client.members({ type: 'transfer', ...to })), flags);
   });
@@ -129,21 +122,13 @@ async function complete(
   }
 }
 
-function print(document: MembersDocument, flags: MemberFlags): void {
-  if (flags.json === true) {
-    printLine(JSON.stringify(document, null, 2));
-    return;
-  }
-  const paint = paintFor(process.stdout);
-  const rows = [
-    ['node', 'role', 'peers', 'clients'],
-    ...document.members.map(({ id, role, peerUrl = '-', clientUrl = '-' }) => [
-      id,
-      id === document.leader ? 'leader' : role,
-      peerUrl,
-      clientUrl,
-    ]),
-  ];
-  for (const [position, line] of alignColumns(rows).entries())
-    printLine(position === 0 ? paint.dim(line) : line);
+function print(document: MembersDocument, flags: EndpointFlags): void {
+  if (flags.json === true) return printLine(JSON.stringify(document, null, 2));
+  const rows = document.members.map(({ id, role, peerUrl = '-', clientUrl = '-' }) => [
+    id,
+    id === document.leader ? 'leader' : role,
+    peerUrl,
+    clientUrl,
+  ]);
+  printTable([['node', 'role', 'peers', 'clients'], ...rows]);
 }

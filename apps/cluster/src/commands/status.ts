@@ -1,16 +1,13 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 
 import { formatTerm } from '@synod/node';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import { RestError } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../client/rest-client.js';
-import type { ClusterDocument, NodeStatusDocument, NodeViewDocument } from '../rest/rest-documents.js';
+import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
-import { alignColumns, paintFor, printLine } from './terminal.js';
-
-interface StatusFlags extends EndpointFlags {
-  readonly json?: boolean;
-}
+import { paintFor, printLine, printTable } from './terminal.js';
 
 /** Adds the command. */
 export function addStatusCommand(program: Command): void {
@@ -22,7 +19,7 @@ export function addStatusCommand(program: Command): void {
     .action(status);
 }
 
-async function status(flags: StatusFlags): Promise<void> {
+async function status(flags: EndpointFlags): Promise<void> {
   const response = await withClient(flags, readStatus);
   if (flags.json === true) printLine(JSON.stringify(response, null, 2));
   else print('nodes' in response ? response : tableOfOne(response, flags.endpoint));
@@ -62,10 +59,7 @@ function print({ cluster, leader, term, nodes }: StatusTable): void {
     `${paint.bold(cluster ?? 'cluster')}: ${leader === undefined ? paint.red('no leader') : `leader ${leader}`}, ${formatTerm(nodes.map(({ status }) => status?.engine?.kind).find(Boolean), term)}`,
   );
   const heading = ['node', 'role', 'term', 'commit', 'applied', 'last', 'address', ''];
-  const rows = [heading, ...nodes.map(row)];
-  for (const [position, line] of alignColumns(rows).entries()) {
-    printLine(`  ${position === 0 ? paint.dim(line) : line}`);
-  }
+  printTable([heading, ...nodes.map(row)], '  ');
   for (const { id, reachable, status } of nodes) {
     for (const { message } of (reachable ? status?.problems : undefined) ?? [])
       printLine(`  ${paint.red(id)}: ${message}`);

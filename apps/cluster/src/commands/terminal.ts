@@ -29,6 +29,12 @@ export function printLine(line = ''): void {
   writeOutput(`${line}\n`);
 }
 
+/** Prints rows of cells with aligned columns. The first row is the heading. */
+export function printTable(rows: readonly (readonly string[])[], indent = ''): void {
+  const [heading = '', ...lines] = alignColumns(rows);
+  for (const line of [paintFor(process.stdout).dim(heading), ...lines]) printLine(indent + line);
+}
+
 /** Formats rows of cells as lines with aligned columns. */
 export function alignColumns(rows: readonly (readonly string[])[]): readonly string[] {
   const widthOf = (column: number): number => Math.max(...rows.map((cells) => cells[column]?.length ?? 0));

@@ -17,6 +17,7 @@ import {
 import type { Command } from 'commander';
 import { MemberNames } from '../node/member-names.js';
 import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
+import { base64Of } from '../rest/key-encoding.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 
 interface VerifyFlags {
@@ -139,16 +140,13 @@ function failUnlessIntact(directory: string, { verdict, findings }: WalInspectio
 }
 
 /** Converts byte arrays and maps, which JSON cannot represent. */
-function documentOf(inspection: WalInspection): object {
-  const { identity, groups, ...rest } = inspection;
+function documentOf({ identity, groups, ...rest }: WalInspection): object {
   return {
     ...rest,
-    ...(identity === undefined
-      ? {}
-      : { identity: { ...identity, peers: Object.fromEntries(identity.peers) } }),
+    identity: identity && { ...identity, peers: Object.fromEntries(identity.peers) },
     groups: groups.map(({ hardState, ...group }) => ({
       ...group,
-      ...(hardState === undefined ? {} : { hardStateBase64: Buffer.from(hardState).toString('base64') }),
+      hardStateBase64: hardState && base64Of(hardState),
     })),
   };
 }

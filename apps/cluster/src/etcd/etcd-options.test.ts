@@ -32,8 +32,8 @@ test("flags have Go's syntax and precedence over variables", async () => {
   });
   expect(options).toMatchObject({
     engine: 'paxos',
-    etcd: {
-      name: 'a',
+    api: {
+      initialMembers: [{ name: 'a' }],
       isStrict: false,
       settings: { transactionOperationsMax: 7, autoCompaction: { ms: 5_400_000 } },
     },
@@ -56,7 +56,7 @@ client-transport-security:
   );
   const options = await read(`--name a --config-file ${file}`);
   expect(options).toMatchObject({
-    etcd: { name: 'default' },
+    api: { initialMembers: [{ name: 'default' }] },
     client: { port: 80, schemes: ['http', 'https'] },
   });
   expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');

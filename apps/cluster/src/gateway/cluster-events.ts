@@ -3,6 +3,7 @@
  * stopped after a disconnect, and publishes each event once.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { EventDocument } from '@synod/telemetry';
 import type { HttpRequest } from '@synod/telemetry/internal';
 import {
   EventFeed,
@@ -14,7 +15,6 @@ import {
   streamEvents,
 } from '@synod/telemetry/internal';
 import { bodyOf } from '../client/node-client.js';
-import type { EventDocument } from '../rest/rest-documents.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 import { withoutLocal } from './proxy.js';
 

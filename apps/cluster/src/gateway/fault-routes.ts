@@ -9,7 +9,6 @@ import {
   type HttpAnswer,
   type HttpRoute,
   json,
-  parseJson,
   RestError,
 } from '@synod/telemetry/internal';
 import { parseFault } from '../rest/fault-kinds.js';
@@ -50,12 +49,12 @@ function authorize({ faults, host, security }: FaultParts, request: HttpRequest)
 }
 
 function list(control: FaultControl): HttpAnswer {
-  return json({ faults: control.active() }, 200, { 'cache-control': 'no-store' });
+  return json({ faults: control.active() });
 }
 
 async function inject(parts: FaultParts, request: HttpRequest): Promise<HttpAnswer> {
   const control = authorize(parts, request);
-  const fault = parseFault(parseJson((await request.body()).toString('utf8')));
+  const fault = parseFault(await request.json('{"type": "pause", "nodes": ["n1"]}'));
   control.apply([...control.active().filter(({ id }) => id !== fault.id), fault]);
   publish(parts, 'faultInjected', fault.description);
   return list(control);

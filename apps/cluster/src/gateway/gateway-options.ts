@@ -1,8 +1,9 @@
 /** Options of a gateway. */
 import type { NodeId } from '@synod/core';
+import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
 import type { HttpLimits } from '../http/http-limits.js';
-import type { ActiveFault, ProcessDocument } from '../rest/rest-documents.js';
+import type { ActiveFault } from '../rest/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './node-balancer.js';
 

@@ -6,6 +6,7 @@
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
+import type { EventDocument } from '@synod/telemetry';
 import { formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import type { HttpRequest, Observation } from '@synod/telemetry/internal';
 import {
@@ -13,22 +14,20 @@ import {
   checkOrigin,
   EventFeed,
   explainer,
-  fieldOf,
+  get,
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
   type HttpRoute,
   json,
   metricsAnswer,
-  noStore,
-  parseJson,
   RestError,
   serverMetrics,
 } from '@synod/telemetry/internal';
 import { reachableHost, urlOf } from '../addresses.js';
 import { gatewayConnections } from '../http/http-limits.js';
 import { HttpServer } from '../http/http-server.js';
-import type { ClusterDocument, EventDocument } from '../rest/rest-documents.js';
+import type { ClusterDocument } from '../rest/rest-documents.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { version } from '../version.js';
 import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';
@@ -129,16 +128,15 @@ export class Gateway {
 
   /** The gateway answers only what concerns itself or all nodes together. The last routes pass everything else on. */
   #routes(): readonly HttpRoute[] {
-    const get = (path: string, handler: HttpHandler): HttpRoute => ({ method: 'GET', path, handler });
     const explain = explainer(() => this.#observe());
     const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
     return [
       get('/v1/health', () => this.#health()),
-      get('/v1/cluster', () => json(this.#cluster(), 200, noStore)),
+      get('/v1/cluster', () => json(this.#cluster())),
       get('/v1/cluster/log', (request, outgoing) => this.#log(request, outgoing)),
       get('/v1/cluster/samples', ({ query }) => {
         const sinceMs = parseInteger(Number(query.get('since') ?? 0), 'since', 0);
-        return json({ samples: this.#samples.since(sinceMs) }, 200, noStore);
+        return json({ samples: this.#samples.since(sinceMs) });
       }),
       get('/v1/cluster/events', (request, outgoing) => {
         streamClusterEvents(this.directory, this.events, request, outgoing);
@@ -148,7 +146,7 @@ export class Gateway {
         streamRecordings(this.directory.nodes(), request, outgoing),
       ),
       get('/metrics', () => metricsAnswer(formatMetrics(this.#metrics()))),
-      get('/v1/explain', async () => json(await explain(), 200, noStore)),
+      get('/v1/explain', async () => json(await explain())),
       { method: 'POST', path: '/v1/balancer', handler: (request) => this.#setStrategy(request) },
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
       // Requests for keys have their own route only because traces are named after routes.
@@ -199,7 +197,7 @@ export class Gateway {
       nodes: nodes.length,
       ...(problems.length > 0 && { problems }),
     };
-    return json(document, healthy ? 200 : 503, noStore);
+    return json(document, healthy ? 200 : 503);
   }
 
   #cluster(): ClusterDocument {
@@ -264,11 +262,10 @@ export class Gateway {
 
   async #setStrategy(request: HttpRequest): Promise<HttpAnswer> {
     checkOrigin(request);
-    const requested = fieldOf(parseJson((await request.body()).toString('utf8')), 'strategy');
-    const strategy = parseStrategy(requested, 'strategy');
+    const strategy = parseStrategy((await request.json('{"strategy": "maglev"}')).strategy, 'strategy');
     this.#balancer.setStrategy(strategy);
     this.#publish({ type: 'strategyChanged', strategy });
-    return json({ strategy }, 200, noStore);
+    return json({ strategy });
   }
 
   #node(id: NodeId): KnownNode {

@@ -18,7 +18,7 @@ import {
 } from '@synod/balancer';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue } from '@synod/core/internal';
-import type { EventDocument } from '../rest/rest-documents.js';
+import type { EventDocument } from '@synod/telemetry';
 
 /** A node that was selected for one request. */
 export interface NodePick {

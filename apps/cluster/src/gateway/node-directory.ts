@@ -6,10 +6,10 @@
 import { PhiAccrualDetector } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
 import { describeThrown } from '@synod/core/internal';
+import type { EventDocument, NodeStatusDocument } from '@synod/telemetry';
 import { isServing, readNodeStatus } from '@synod/telemetry/internal';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient, type NodeResponse } from '../client/node-client.js';
-import type { EventDocument, NodeStatusDocument } from '../rest/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import type { NodeBalancer } from './node-balancer.js';
 

@@ -3,48 +3,31 @@
 import { InvalidArgumentError } from '@synod/core';
 import { descriptorLimit } from '@synod/telemetry/internal';
 
-/** Limits of the resources that clients can use. */
-export interface HttpLimits {
-  /** Maximum number of bytes in one request body. */
-  readonly bodyBytesMax: number;
-  /** Maximum number of bytes in all request bodies that are being received or processed. */
-  readonly bodiesBytesMax: number;
-  /** Maximum number of connections. */
-  readonly connectionsMax: number;
-  /** Maximum time until the headers of a request are complete, in milliseconds. */
-  readonly headersTimeoutMs: number;
-  /** Maximum time until a whole request has arrived, in milliseconds. */
-  readonly requestTimeoutMs: number;
-  /** Time after which an idle connection is closed, in milliseconds. */
-  readonly keepAliveMs: number;
-  /**
-   * How long the server keeps reading and discarding a refused body, in milliseconds. This gives the client time to
-   * receive the error.
-   */
-  readonly discardMs: number;
-}
-
 /**
- * Returns the limits on bodies under which every message of a size is accepted. JSON contains bytes as base64, which
- * needs 4 characters for 3 bytes.
+ * Returns the limits on one body, and on all bodies in flight, under which every message of a size is accepted. JSON
+ * contains bytes as base64, which needs 4 characters for 3 bytes.
  */
-export function bodyLimits(messageBytesMax: number): Pick<HttpLimits, 'bodyBytesMax' | 'bodiesBytesMax'> {
+export function bodyLimits(messageBytesMax: number): { bodyBytesMax: number; bodiesBytesMax: number } {
   const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3);
   return { bodyBytesMax, bodiesBytesMax: Math.max(64 * 2 ** 20, 2 * bodyBytesMax) };
 }
 
-/**
- * Defaults: 2.7 MiB per body, 64 MiB for all bodies, 1024 connections, 10 s for headers, 30 s for a
- * request, 60 s idle time, 5 s for the rest of a refused body.
- */
-export const httpLimits: HttpLimits = {
+/** Default limits of the resources that clients can use. */
+export const httpLimits = {
   ...bodyLimits(2 * 2 ** 20),
   connectionsMax: 1024,
+  /** Maximum time until the headers of a request are complete. */
   headersTimeoutMs: 10_000,
+  /** Maximum time until a whole request has arrived. */
   requestTimeoutMs: 30_000,
+  /** Time after which an idle connection is closed. */
   keepAliveMs: 60_000,
+  /** How long the server keeps reading and discarding a refused body, so that the client can receive the error. */
   discardMs: 5_000,
 };
+
+/** Limits of one server. */
+export type HttpLimits = Readonly<typeof httpLimits>;
 
 // Divides the available file descriptors between the log, peer connections and client connections. The log needs a
 // descriptor for each new segment or snapshot, and the node must stop if it gets none. So descriptors are reserved for

@@ -9,7 +9,7 @@ import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import {
-  BodyBudget,
+  type BodyBudget,
   ClientAccess,
   checkListedHost,
   closeWithConnection,
@@ -72,7 +72,7 @@ export class HttpServer {
     this.#connections = new HttpConnections(this.#limits.connectionsMax, (reason) =>
       this.traffic.refusal(reason),
     );
-    this.#budget = new BodyBudget(this.#limits.bodiesBytesMax);
+    this.#budget = { bodyBytesMax: this.#limits.bodyBytesMax, freeBytes: this.#limits.bodiesBytesMax };
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
       void this.#handle(incoming, outgoing);
     };
@@ -252,18 +252,12 @@ export class HttpServer {
     closeWithConnection(outgoing);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
-      const { route, ...location } = findRoute(this.#routes, incoming);
-      request = new HttpRequest({
-        incoming,
-        outgoing,
-        budget: this.#budget,
-        bodyBytesMax: this.#limits.bodyBytesMax,
-        ...location,
-      });
+      const found = findRoute(this.#routes, incoming);
+      request = new HttpRequest(outgoing, found, this.#budget);
       this.#access.check(request);
       const { hosts } = this.#security;
       if (hosts !== undefined && !('encrypted' in incoming.socket)) checkListedHost(request, hosts);
-      reply = await route.handler(request, outgoing);
+      reply = await found.route.handler(request, outgoing);
       if (reply === 'streamed') this.#trackStream(outgoing);
       else if (reply !== 'delegated') sendAnswer(outgoing, reply, !this.#isDraining);
     } catch (error) {

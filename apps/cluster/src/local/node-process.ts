@@ -5,8 +5,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
+import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeFaults } from '../faults/node-faults.js';
-import type { ProcessDocument } from '../rest/rest-documents.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =

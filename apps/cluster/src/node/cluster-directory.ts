@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
-import { syncDirectory } from '@synod/node/internal';
+import { writeNewFile } from '@synod/node/internal';
 import { createDirectory } from '@synod/storage-wal';
 import { fieldOf, parseJson } from '@synod/telemetry/internal';
 
@@ -59,7 +59,9 @@ export async function openClusterDirectory(
  */
 export async function readClusterIdentity(directory: string): Promise<ClusterIdentity | undefined> {
   const file = path.join(directory, fileName);
-  const text = await readIfExists(file);
+  const text = await fs.readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
   return text === undefined ? undefined : readIdentity(text, file);
 }
 
@@ -76,21 +78,10 @@ async function createIdentity(directory: string, nodes: number, engine: string):
   return identity;
 }
 
-/**
- * Writes the identity of a cluster to its directory, durably.
- *
- * @param directory - Path of the directory.
- * @param identity - Name, nodes and engine.
- */
+/** Writes the identity of a cluster to its directory, durably and atomically. */
 export async function writeClusterIdentity(directory: string, identity: ClusterIdentity): Promise<void> {
-  await writeJsonFile(path.join(directory, fileName), { format: 1, ...identity });
-}
-
-/** Replaces a file durably and atomically: after a crash it has either the old or the new content. */
-async function writeJsonFile(file: string, document: object): Promise<void> {
-  await fs.writeFile(`${file}.tmp`, `${JSON.stringify(document, null, 2)}\n`, { flush: true });
-  await fs.rename(`${file}.tmp`, file);
-  await syncDirectory(path.dirname(file));
+  const text = `${JSON.stringify({ format: 1, ...identity }, null, 2)}\n`;
+  await writeNewFile(path.join(directory, fileName), [Buffer.from(text)]);
 }
 
 function readIdentity(text: string, file: string): ClusterIdentity {
@@ -104,18 +95,4 @@ function readIdentity(text: string, file: string): ClusterIdentity {
   throw new InvalidArgumentError(
     `${file} is damaged or has another format version: restore it, or use another --data`,
   );
-}
-
-/**
- * Reads a text file; returns `undefined` if it does not exist.
- *
- * @param file - Path of the file.
- */
-async function readIfExists(file: string): Promise<string | undefined> {
-  try {
-    return await fs.readFile(file, 'utf8');
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
-    throw error;
-  }
 }

@@ -7,9 +7,9 @@ import { EtcdServer, mayEnableAuth, RpcError, status } from '@synod/etcd-server'
 import type { KvResult, KvStateMachine } from '@synod/kv';
 import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import type { HttpRequest } from '@synod/telemetry/internal';
 import { RestError, startingError } from '@synod/telemetry/internal';
-import type { NodeStatusDocument } from '../rest/rest-documents.js';
 import { EtcdMetrics } from './etcd-metrics.js';
 import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';

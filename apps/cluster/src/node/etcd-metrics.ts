@@ -5,15 +5,15 @@ import {
   type EtcdServer,
   etcdVersion,
   type MethodName,
+  status,
 } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 
 /** Names of gRPC's status codes, by number. */
-const codeNames = (
-  'OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists PermissionDenied ResourceExhausted ' +
-  'FailedPrecondition Aborted OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated'
-).split(' ');
+const codeNames = Object.keys(status).map((name) =>
+  name === 'ok' ? 'OK' : name.replace(/^./, (first) => first.toUpperCase()),
+);
 
 const typeNames = {
   unary: 'unary',

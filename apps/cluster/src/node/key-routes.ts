@@ -19,7 +19,6 @@ import {
   type HttpRequest,
   type HttpRoute,
   json,
-  parseJson,
   RestError,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
@@ -49,8 +48,6 @@ const handlers: readonly (readonly [HttpRoute['method'], string, KeyHandler])[] 
 
 /** Paths of the routes. The store checks their permissions key by key. */
 export const keyPaths: readonly string[] = handlers.map(([, path]) => path);
-
-const octetStream = 'application/octet-stream';
 
 /**
  * Returns the routes.
@@ -94,12 +91,7 @@ async function remove(store: GuardedStore, request: HttpRequest): Promise<HttpAn
 
 async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
   const key = decodeKey(request.rest);
-  const document = parseJson((await request.body()).toString('utf8'));
-  if (typeof document !== 'object' || document === null) {
-    const message =
-      'the body is not a JSON object: send {"expectedModRevision": 2, "value": "…"}, for example';
-    throw new RestError({ code: 'MALFORMED_JSON', message });
-  }
+  const document = await request.json('{"expectedModRevision": 2, "value": "…"}');
   const value = bytesField(document, 'value');
   if (value === undefined) throw invalid('the body has no value: set "value" (text) or "valueBase64"');
   const transaction = {
@@ -129,10 +121,10 @@ function get(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
       const message = `key ${preview(key)} does not exist at revision ${revision}`;
       throw new RestError({ code: 'KEY_NOT_FOUND', message });
     }
-    if (!acceptsOctetStream(request))
+    if (!/(^|,)\s*application\/octet-stream/.test(request.header('accept') ?? ''))
       return json({ ...keyValueDocument(keyValue), revision } satisfies ReadDocument);
     const headers = {
-      'content-type': octetStream,
+      'content-type': 'application/octet-stream',
       'synod-revision': String(revision),
       'synod-create-revision': String(keyValue.createRevision),
       'synod-mod-revision': String(keyValue.modRevision),
@@ -237,15 +229,6 @@ function bytesParameter(request: HttpRequest, name: string): Uint8Array {
   const query = request.target.slice(request.path.length + 1);
   const found = query.split('&').find((parameter) => parameter.startsWith(`${name}=`));
   return percentDecode(found?.slice(name.length + 1).replaceAll('+', '%20') ?? '', name);
-}
-
-function acceptsOctetStream(request: HttpRequest): boolean {
-  return (
-    request
-      .header('accept')
-      ?.split(',')
-      .some((type) => type.trim().startsWith(octetStream)) ?? false
-  );
 }
 
 function preview(key: Uint8Array): string {

@@ -1,21 +1,10 @@
 /** Downloads from a running node: backups and recordings. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EngineKind } from '@synod/core';
 import type { KvStateMachine } from '@synod/kv';
-import { takeBackup } from '@synod/node/internal';
+import { type BackupHeader, takeBackup } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
 import type { Download } from '@synod/telemetry';
 import { type NodeRecording, type RecordingFile, RestError } from '@synod/telemetry/internal';
-
-/** Identity of the node that makes the backups. */
-export interface LiveBackupSource {
-  /** The node. */
-  readonly node: string;
-  /** Name of the cluster. */
-  readonly cluster: string;
-  /** The node's engine. */
-  readonly engine: EngineKind;
-}
 
 /** The store of a running node. */
 export interface LiveStore {
@@ -28,7 +17,7 @@ export interface LiveStore {
  * without copying keys, and the snapshot is streamed while writes continue.
  */
 export async function liveBackup(
-  source: LiveBackupSource,
+  source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
   { replica, machine }: LiveStore,
   timeoutMs: number,
 ): Promise<Download> {

@@ -1,6 +1,6 @@
 /** Translates the flags of `synod node` into the options of a node. */
 import { type EngineKind, InvalidArgumentError, type LogPosition } from '@synod/core';
-import { parseInteger, parseNodeId } from '@synod/core/internal';
+import { parseChoice, parseInteger, parseNodeId } from '@synod/core/internal';
 import {
   type HostPort,
   isWildcard,
@@ -16,7 +16,6 @@ import {
 } from '../security/security-options.js';
 import { findCluster } from './join-cluster.js';
 import type { NodeOptions } from './node-options.js';
-import { parseStoreKind } from './store-choice.js';
 
 /** Options for timing, snapshots and recordings, as parsed from the command line. */
 export interface EngineFlags {
@@ -140,7 +139,7 @@ export function readEngineFlags(
   flags: EngineFlags,
 ): Pick<NodeOptions, 'engine' | 'store' | 'timing' | 'snapshots' | 'skipCommands' | 'recording'> {
   const engine = parseEngineKind(flags.engine);
-  const store = parseStoreKind(flags.store);
+  const store = parseStoreKind(flags.store ?? 'memory');
   const timing = {
     tickMs: parseInteger(Number(flags.tickMs), '--tick-ms', 5, 10_000),
     electionTicks: parseInteger(Number(flags.electionTicks), '--election-ticks', 3, 10_000),
@@ -160,14 +159,14 @@ export function readEngineFlags(
   return { engine, store, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
 }
 
-/**
- * Parses the name of an engine.
- *
- * @throws InvalidArgumentError when there is no engine with this name.
- */
+/** Parses the value of `--engine`. */
 export function parseEngineKind(text: string): EngineKind {
-  if (text === 'raft' || text === 'paxos') return text;
-  throw new InvalidArgumentError(`--engine is ${JSON.stringify(text)}: it must be raft or paxos`);
+  return parseChoice(text, '--engine', ['raft', 'paxos']);
+}
+
+/** Parses the value of `--store`. */
+export function parseStoreKind(text: string): NodeOptions['store'] {
+  return parseChoice(text, '--store', ['memory', 'lmdb']);
 }
 
 /** Parses the value of `--skip-command`. */

@@ -6,21 +6,9 @@ import { invariant } from '@synod/core/internal';
 import type { Block, BlockStore } from '@synod/kv';
 import type { LmdbBlocks } from '@synod/kv/lmdb';
 import { describeError } from '../exit-codes.js';
-import type { NodeOptions } from './node-options.js';
 
 /** Description of the option, for the help. */
 export const storeHelp = 'where values and history are kept: memory, or lmdb for data larger than the memory';
-
-/**
- * Parses the option.
- *
- * @param text - Its value.
- * @throws {@link InvalidArgumentError} for an unknown value.
- */
-export function parseStoreKind(text = 'memory'): NodeOptions['store'] {
-  if (text === 'memory' || text === 'lmdb') return text;
-  throw new InvalidArgumentError(`--store is ${JSON.stringify(text)}: it must be memory or lmdb`);
-}
 
 /**
  * The LMDB file of a node. The state machine is created first, and the file is opened later, once the data directory is

@@ -23,7 +23,7 @@ export interface DumpFilter {
   /** Index of the first entry to show. Default: all entries. */
   readonly from: number | undefined;
   /** Whether the log belongs to another state machine than the key-value store, so that its commands cannot be described. */
-  readonly isForeign?: boolean;
+  readonly isForeign: boolean;
 }
 
 /** Descriptions of the verdicts. */
@@ -111,34 +111,28 @@ export function dumpDocuments(section: InspectedSection, filter: DumpFilter): re
     if (!isShown(record, filter)) return [];
     if (record.type !== 'write') return [{ ...batch, offset, bytes, ...record }];
     const { discardThrough, truncateFrom, hardState } = record.change;
-    const entries = shownEntries(record.change.entries, filter);
-    return [
-      {
-        ...batch,
-        offset,
-        bytes,
-        type: 'write',
-        group: record.group,
-        ...(discardThrough === undefined ? {} : { discardThrough }),
-        ...(truncateFrom === undefined ? {} : { truncateFrom }),
-        ...(hardState === undefined
-          ? {}
-          : { hardStateBase64: base64Of(hardState), hardState: formatHardState(hardState) }),
-        entries: entries.map(({ index, term, kind, data }) => ({
-          index,
-          term,
-          kind,
-          bytes: data.length,
-          summary: describeEntry(kind, data, filter.isForeign ? describeForeign : describeCommand),
-          dataBase64: base64Of(data),
-        })),
-      },
-    ];
+    // JSON leaves out the fields that are undefined.
+    const states = hardState && {
+      hardStateBase64: base64Of(hardState),
+      hardState: formatHardState(hardState),
+    };
+    const entries = shownEntries(record.change.entries, filter).map(({ data, ...entry }) => ({
+      ...entry,
+      bytes: data.length,
+      summary: summaryOf({ kind: entry.kind, data }, filter),
+      dataBase64: base64Of(data),
+    }));
+    const change = { discardThrough, truncateFrom, ...states, entries };
+    return [{ ...batch, offset, bytes, type: 'write', group: record.group, ...change }];
   });
 }
 
-function describeForeign(): string {
-  return 'data that only its application can interpret';
+function summaryOf({ kind, data }: Pick<Entry, 'kind' | 'data'>, { isForeign }: DumpFilter): string {
+  return describeEntry(
+    kind,
+    data,
+    isForeign ? () => 'data that only its application can interpret' : describeCommand,
+  );
 }
 
 function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFilter): readonly string[] {
@@ -155,7 +149,7 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
   if (hardState !== undefined) lines.push(`    hard state ${formatHardState(hardState)}`);
   for (const { index, term, kind, data } of shownEntries(record.change.entries, filter))
     lines.push(
-      `    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${describeEntry(kind, data, filter.isForeign ? describeForeign : describeCommand)}`,
+      `    entry ${index}, term ${term}, ${kind} of ${data.length} bytes: ${summaryOf({ kind, data }, filter)}`,
     );
   return lines;
 }

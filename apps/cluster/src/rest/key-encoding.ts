@@ -38,10 +38,7 @@ export function percentDecode(text: string, subject: string): Uint8Array {
   for (let position = 0; position < source.length; position++) {
     let byte = source[position] ?? 0;
     if (byte === percent) {
-      const digits =
-        text.length === source.length
-          ? text.slice(position + 1, position + 3)
-          : source.toString('latin1', position + 1, position + 3);
+      const digits = source.toString('latin1', position + 1, position + 3);
       if (!/^[0-9A-Fa-f]{2}$/.test(digits)) {
         throw new RestError({
           code: 'INVALID_ARGUMENT',

@@ -5,20 +5,6 @@
 import type { NodeId } from '@synod/core';
 import type { CertificateDocument, NodeStatusDocument, ProcessDocument } from '@synod/telemetry';
 
-export type {
-  CertificateDocument,
-  ErrorDocument,
-  EventDocument,
-  LogDocument,
-  LogEntryDocument,
-  MemberDocument,
-  MembersDocument,
-  NodeStatusDocument,
-  ProblemDocument,
-  ProcessDocument,
-  ResyncDocument,
-} from '@synod/telemetry';
-
 /** A key with its value and revisions. `key` and `value` are present only when the bytes are well-formed UTF-8. */
 export interface KeyValueDocument {
   /** The key as text. */

@@ -1,8 +1,10 @@
 /** TLS settings of the transport. A certificate can name either a node id or, as in etcd, a host. */
+
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import type { NodeId } from '@synod/core';
+import { parseAddress } from '@synod/node';
 import type { TransportTls } from '@synod/transport-ws';
 import type { TlsMaterial } from './security-files.js';
 import type { PeerSecurity } from './security-options.js';
@@ -28,7 +30,7 @@ export function transportTls(
   const acceptsCertificate = (certificate: X509Certificate, peer: NodeId): boolean => {
     const address = addressOf(peer);
     if (address === undefined) return false;
-    const host = new URL(address).hostname.replace(/^\[|\]$/g, '');
+    const { host } = parseAddress(address, `the address of ${peer}`);
     const reason = isValidForHost(certificate, host)
       ? policy.refusalOf(certificate)
       : `it is not valid for ${host}`;

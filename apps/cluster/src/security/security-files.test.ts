@@ -32,7 +32,7 @@ describe('files of a certificate', () => {
       if (!fits) throw new Error('the key does not fit');
       taken.push(cert.toString());
     };
-    const read = () => readTlsFiles(files, ['--cert', '--key', '--ca']);
+    const read = () => readTlsFiles(files, ['--cert', '--key', '--ca']) ?? expect.unreachable();
     const stop = followFiles(
       [files.cert, files.key],
       () => take(read()),

@@ -4,11 +4,10 @@ import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
-  type ClientPortFlags,
-  type PeerSecurityFlags,
   readClientPortSecurity,
   readClientSecurity,
   readPeerSecurity,
+  type SecurityFlags,
 } from './security-options.js';
 
 let folder: string;
@@ -35,7 +34,7 @@ describe('the options of certificates and tokens', () => {
     expect(readPeerSecurity({})).toEqual({});
     expect(readPeerSecurity(peer)).toMatchObject({
       tokens,
-      tls: { material: { ca: Buffer.from('the ca') } },
+      tls: { ca: Buffer.from('the ca') },
     });
     const port = { cert: file('cert'), key: file('key'), clientCa: file('ca'), tokenFile: file('tokens') };
     expect(readClientPortSecurity({}, '127.0.0.1')).toEqual({});
@@ -43,7 +42,7 @@ describe('the options of certificates and tokens', () => {
     expect(readClientPortSecurity({ insecureAllowAnyClient: true }, '10.0.0.1')).toEqual({});
     expect(readClientPortSecurity(port, '0.0.0.0')).toMatchObject({
       tokens,
-      tls: { files: { ca: file('ca') }, material: { key: Buffer.from('the key') } },
+      tls: { source: { files: [file('cert'), file('key'), file('ca')] }, key: Buffer.from('the key') },
     });
     expect(readClientSecurity({ cacert: file('ca'), tokenFile: file('tokens') })).toEqual({
       ca: Buffer.from('the ca'),
@@ -53,7 +52,7 @@ describe('the options of certificates and tokens', () => {
   });
 
   it('are refused where they do not belong together or cannot be read, and no message repeats a token', () => {
-    const wrong: readonly (readonly [PeerSecurityFlags & ClientPortFlags, string])[] = [
+    const wrong: readonly (readonly [SecurityFlags, string])[] = [
       [{ peerCert: file('cert') }, '--peer-cert, --peer-key and --peer-ca must be used together'],
       [
         { peerCert: file('cert'), peerKey: file('key') },

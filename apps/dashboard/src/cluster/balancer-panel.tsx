@@ -1,6 +1,7 @@
 /** Panel with the load balancing strategy, and the share of the recent reads that each node has answered. */
 
 import { useState } from 'preact/hooks';
+import { Panel } from '../components/containers.js';
 import { formatAmount } from '../formatting.js';
 import type { ClusterDocument, SampleDocument } from '../gateway/documents.js';
 import { chooseStrategy } from '../gateway/gateway-requests.js';
@@ -26,13 +27,11 @@ export function BalancerPanel({
   const readsOf = (id: string) => sum(recent.map((node) => (node.id === id ? node.reads : 0)));
   const total = sum(cluster.nodes.map(({ id }) => readsOf(id)));
   return (
-    <section class="panel" aria-labelledby="balancer-title">
-      <div class="panel-head">
-        <h2 id="balancer-title">Balancer</h2>
-        <span class="panel-note">
-          {formatAmount(total, 'read', 'reads')} in the last {recentSeconds} s
-        </span>
-      </div>
+    <Panel
+      name="balancer"
+      title="Balancer"
+      note={`${formatAmount(total, 'read', 'reads')} in the last ${recentSeconds} s`}
+    >
       <ul class="shares">
         {cluster.nodes.map(({ id, balance }) => {
           const percent = Math.round((100 * readsOf(id)) / Math.max(1, total));
@@ -47,7 +46,7 @@ export function BalancerPanel({
         })}
       </ul>
       <StrategyChoice {...cluster.gateway} />
-    </section>
+    </Panel>
   );
 }
 

@@ -9,6 +9,7 @@ import {
   type Verdict,
 } from '@synod/linearizability';
 import { useEffect, useState } from 'preact/hooks';
+import { Checkbox } from '../components/fields.js';
 import { StatusMark } from '../components/marks.js';
 import { formatCount, formatLatency } from '../formatting.js';
 import { type KeyValueRequest, type KeyValueResult, requestKey } from '../gateway/gateway-requests.js';
@@ -41,24 +42,16 @@ export function ClientsPanel() {
         </p>
       </div>
       <div class="client-options">
-        <label
-          class="check"
-          title="Three clients write and read a key below demo/, about 25 times per second."
-        >
-          <input type="checkbox" checked={isOn} onInput={(event) => setOn(event.currentTarget.checked)} />
-          steady traffic
-        </label>
-        <label
-          class="check"
-          title="Stale reads are not linearizable. Partition a node to see the check fail."
-        >
-          <input
-            type="checkbox"
-            checked={isStale}
-            onInput={(event) => setStale(event.currentTarget.checked)}
-          />
-          with stale reads
-        </label>
+        <Checkbox
+          label="steady traffic"
+          hint="Three clients write and read a key below demo/, about 25 times per second."
+          state={[isOn, setOn]}
+        />
+        <Checkbox
+          label="with stale reads"
+          hint="Stale reads are not linearizable. Partition a node to see the check fail."
+          state={[isStale, setStale]}
+        />
       </div>
       {report?.violation !== undefined && <p class="refusal">{report.violation}</p>}
     </section>

@@ -1,6 +1,7 @@
 /** A form for injecting link, disk and clock faults, and a list of the active faults with buttons to heal them. */
 
 import { useEffect, useState } from 'preact/hooks';
+import { Refusal } from '../components/fields.js';
 import type { ActiveFault, ClusterDocument, Fault } from '../gateway/documents.js';
 import { send } from '../gateway/gateway-requests.js';
 
@@ -54,11 +55,7 @@ export function FaultBar({ nodes, control }: FaultBarProperties) {
           Heal all
         </button>
       </div>
-      {problem !== undefined && (
-        <p class="refusal" role="alert">
-          {problem}
-        </p>
-      )}
+      <Refusal problem={problem} />
     </section>
   );
 }

@@ -2,7 +2,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
-import { ModalDialog, ScrollBox } from '../components/containers.js';
+import { ColumnNames, ModalDialog, ScrollBox } from '../components/containers.js';
+import { TextField } from '../components/fields.js';
 import { formatCount, shorten } from '../formatting.js';
 import type {
   ChangeDocument,
@@ -56,15 +57,7 @@ function KeyBrowser() {
   return (
     <div class="key-browser">
       <div class="try">
-        <label>
-          <span>Prefix</span>
-          <input
-            type="text"
-            value={prefix}
-            spellcheck={false}
-            onInput={(event) => setPrefix(event.currentTarget.value)}
-          />
-        </label>
+        <TextField label="Prefix" state={[prefix, setPrefix]} />
       </div>
       <Table
         title="Keys"
@@ -158,15 +151,7 @@ function Table<Row extends Partial<KeyRow & { id: string }>>({
         {problem !== undefined && <p class="refusal">{`${problem.code}: ${problem.message}`}</p>}
         {rows.length > 0 && (
           <table>
-            <thead>
-              <tr>
-                {Object.keys(columns).map((name) => (
-                  <th key={name} scope="col">
-                    {name}
-                  </th>
-                ))}
-              </tr>
-            </thead>
+            <ColumnNames names={Object.keys(columns)} />
             <tbody>
               {rows.map((row) => (
                 <tr key={JSON.stringify([row.id, row.keyBase64, row.type && row.modRevision])}>

@@ -1,17 +1,13 @@
 /** Panel with the newest committed entries, newest first. */
 
-import { ScrollBox } from '../components/containers.js';
+import { Panel, ScrollBox } from '../components/containers.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import type { LogDocument, LogEntryDocument } from '../gateway/documents.js';
 
 /** Panel with the newest committed entries. */
 export function LogTailPanel({ log }: { readonly log: LogDocument | undefined }) {
   return (
-    <section class="panel" aria-labelledby="log-title">
-      <div class="panel-head">
-        <h2 id="log-title">Committed log</h2>
-        {log !== undefined && <span class="panel-note">applied on {log.node}</span>}
-      </div>
+    <Panel name="log" title="Committed log" note={log && `applied on ${log.node}`}>
       {log === undefined || log.entries.length === 0 ? (
         <p class="empty">Nothing is committed yet. Put a key to see its entry here.</p>
       ) : (
@@ -35,7 +31,7 @@ export function LogTailPanel({ log }: { readonly log: LogDocument | undefined })
           </table>
         </ScrollBox>
       )}
-    </section>
+    </Panel>
   );
 }
 

@@ -1,5 +1,7 @@
 /** Login as an etcd user, for clusters on which `auth enable` was run. The password stays in the memory of the page. */
+
 import { useState } from 'preact/hooks';
+import { Refusal } from '../components/fields.js';
 import { credentials, send } from '../gateway/gateway-requests.js';
 
 /** Time between renewals of the token, in milliseconds. By default a token expires after five minutes. */
@@ -46,11 +48,7 @@ export function LoginForm() {
           Log in
         </button>
       </form>
-      {problem !== undefined && (
-        <p class="refusal" role="alert">
-          {problem}
-        </p>
-      )}
+      <Refusal problem={problem} />
     </section>
   );
 }

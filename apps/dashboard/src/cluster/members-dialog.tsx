@@ -1,7 +1,8 @@
 /** Dialog that lists the members. It can add, promote, replace and remove members, and transfer the leadership. */
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ModalDialog } from '../components/containers.js';
+import { ColumnNames, ModalDialog } from '../components/containers.js';
+import { Refusal, TextField } from '../components/fields.js';
 import { formatAmount } from '../formatting.js';
 import { hasKeys } from '../gateway/cluster-view.js';
 import type { ClusterDocument, MemberDocument, MembersDocument } from '../gateway/documents.js';
@@ -35,11 +36,7 @@ export function MembersButton({ cluster }: { readonly cluster: ClusterDocument }
       </button>
       {isOpen && (
         <ModalDialog title="Members" closeLabel="Close" onClose={() => setOpen(false)}>
-          {state.problem !== undefined && (
-            <p class="refusal" role="alert">
-              {state.problem}
-            </p>
-          )}
+          <Refusal problem={state.problem} />
           {state.view === undefined ? (
             <p class="empty">Waiting for the leader…</p>
           ) : (
@@ -76,15 +73,7 @@ function Members({ view, cluster, progress, change, stopWaiting }: MembersProper
     <>
       <fieldset class="members" disabled={progress?.state === 'sent' || progress?.state === 'waiting'}>
         <table>
-          <thead>
-            <tr>
-              {['node', 'role', 'address for peers', 'address for clients', 'actions'].map((name) => (
-                <th key={name} scope="col">
-                  {name}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <ColumnNames names={['node', 'role', 'address for peers', 'address for clients', 'actions']} />
           <tbody>
             {view.members.map((member) => (
               <MemberRow
@@ -190,26 +179,13 @@ function AddForm({ members, onAdd }: AddFormProperties) {
         onAdd({ type: 'add', id, peerUrl });
       }}
     >
-      <label>
-        <span>Node id</span>
-        <input
-          required
-          ref={(input) => input?.setCustomValidity(problem)}
-          value={id}
-          onInput={(event) => setId(event.currentTarget.value)}
-          spellcheck={false}
-        />
-      </label>
-      <label>
-        <span>Address for peers</span>
-        <input
-          required
-          placeholder="ws://HOST:PORT"
-          value={peerUrl}
-          onInput={(event) => setPeerUrl(event.currentTarget.value)}
-          spellcheck={false}
-        />
-      </label>
+      <TextField label="Node id" required validity={problem} state={[id, setId]} />
+      <TextField
+        label="Address for peers"
+        required
+        placeholder="ws://HOST:PORT"
+        state={[peerUrl, setPeerUrl]}
+      />
       <button type="submit">Add learner</button>
     </form>
   );

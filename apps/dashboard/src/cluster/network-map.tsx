@@ -5,6 +5,7 @@
 
 import type { TargetedPointerEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { Panel } from '../components/containers.js';
 import { type DisplayedState, displayedStateOf, RoleMark } from '../components/marks.js';
 import { linkBetween } from '../gateway/cluster-view.js';
 import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
@@ -44,11 +45,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
   }
 
   return (
-    <section class="panel is-network" aria-labelledby="network-title">
-      <div class="panel-head">
-        <h2 id="network-title">Network</h2>
-        <span class="panel-note">round trip and loss of 10 pings</span>
-      </div>
+    <Panel name="network" title="Network" note="round trip and loss of 10 pings">
       <div class="map">
         {cluster.gateway.faultsEnabled && (
           <p
@@ -71,7 +68,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
           />
         ))}
       </div>
-    </section>
+    </Panel>
   );
 }
 

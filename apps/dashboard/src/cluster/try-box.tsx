@@ -1,6 +1,8 @@
 /** Panel for requests to the cluster: puts, gets or deletes a key and shows the result. */
 
 import { useEffect, useState } from 'preact/hooks';
+import { Panel } from '../components/containers.js';
+import { Checkbox, TextField } from '../components/fields.js';
 import { formatCount, formatLatency, shorten } from '../formatting.js';
 import type { ExplainDocument } from '../gateway/documents.js';
 import {
@@ -39,10 +41,7 @@ export function TryBox({ verdict }: TryBoxProperties) {
   }
 
   return (
-    <section class="panel is-try" aria-labelledby="try-title">
-      <div class="panel-head">
-        <h2 id="try-title">Try it</h2>
-      </div>
+    <Panel name="try" title="Try it">
       <form
         class="try"
         onSubmit={(event) => {
@@ -50,26 +49,8 @@ export function TryBox({ verdict }: TryBoxProperties) {
           void run('put');
         }}
       >
-        <label>
-          <span>Key</span>
-          <input
-            name="key"
-            value={key}
-            onInput={(event) => setKey(event.currentTarget.value)}
-            autocomplete="off"
-            spellcheck={false}
-          />
-        </label>
-        <label>
-          <span>Value</span>
-          <input
-            name="value"
-            value={value}
-            onInput={(event) => setValue(event.currentTarget.value)}
-            autocomplete="off"
-            spellcheck={false}
-          />
-        </label>
+        <TextField label="Key" name="key" state={[key, setKey]} />
+        <TextField label="Value" name="value" state={[value, setValue]} />
         <div class="try-buttons">
           <button type="submit" class="is-primary" disabled={running !== undefined}>
             Put
@@ -80,20 +61,17 @@ export function TryBox({ verdict }: TryBoxProperties) {
           <button type="button" disabled={running !== undefined} onClick={() => void run('delete')}>
             Delete
           </button>
-          <label class="check" title="Reads from one node only. The result may be out of date.">
-            <input
-              type="checkbox"
-              checked={isStale}
-              onInput={(event) => setStale(event.currentTarget.checked)}
-            />
-            stale read
-          </label>
+          <Checkbox
+            label="stale read"
+            hint="Reads from one node only. The result may be out of date."
+            state={[isStale, setStale]}
+          />
         </div>
       </form>
       <div class="request-result" role="status" aria-live="polite" aria-busy={running !== undefined}>
         <Result result={result} />
       </div>
-    </section>
+    </Panel>
   );
 }
 

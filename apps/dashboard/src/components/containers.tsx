@@ -1,6 +1,42 @@
-/** Containers that work with the keyboard: a modal dialog and a scrollable area. */
-import type { ComponentChildren } from 'preact';
+/** Containers that all pages share: panels, tables, dialogs and scrollable areas. They work with the keyboard. */
+import type { ComponentChildren, RenderableProps } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+
+interface PanelProperties {
+  /** Gives the panel the class `is-NAME`, and its heading the id `NAME-title`. */
+  readonly name: string;
+  readonly title: string;
+  /** Text beside the title. */
+  readonly note?: string | false | undefined;
+}
+
+/** A section with a heading. */
+export function Panel({ name, title, note, children }: RenderableProps<PanelProperties>) {
+  return (
+    <section class={`panel is-${name}`} aria-labelledby={`${name}-title`}>
+      <div class="panel-head">
+        <h2 id={`${name}-title`}>{title}</h2>
+        {note && <span class="panel-note">{note}</span>}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** The head of a table. */
+export function ColumnNames({ names }: { readonly names: readonly string[] }) {
+  return (
+    <thead>
+      <tr>
+        {names.map((name) => (
+          <th key={name} scope="col">
+            {name}
+          </th>
+        ))}
+      </tr>
+    </thead>
+  );
+}
 
 interface ModalDialogProperties {
   readonly title: string;

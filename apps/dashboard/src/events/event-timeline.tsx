@@ -1,6 +1,7 @@
 /** Panel with the events of the cluster and their reasons, newest first, with a filter by topic. */
+
 import { useMemo, useState } from 'preact/hooks';
-import { ScrollBox } from '../components/containers.js';
+import { Panel, ScrollBox } from '../components/containers.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import { type Topic, topics } from './describe-event.js';
 import type { TimelineItem } from './timeline.js';
@@ -23,11 +24,7 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
   }
 
   return (
-    <section class="panel is-events" aria-labelledby="events-title">
-      <div class="panel-head">
-        <h2 id="events-title">Events</h2>
-        {!isStreamed && <span class="panel-note">the event stream is not connected</span>}
-      </div>
+    <Panel name="events" title="Events" note={!isStreamed && 'the event stream is not connected'}>
       <fieldset class="filter" aria-label="Topics shown">
         {topics.map(({ topic, label }) => (
           <button key={topic} type="button" aria-pressed={!hidden.has(topic)} onClick={() => toggle(topic)}>
@@ -50,7 +47,7 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
           </ol>
         </ScrollBox>
       )}
-    </section>
+    </Panel>
   );
 }
 

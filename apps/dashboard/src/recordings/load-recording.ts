@@ -50,11 +50,12 @@ export function* loadRecording(
   const entries = new Comparison('committed entries');
   const hashes = new Comparison('state hashes');
   const lanes = nodes.map((node) => new BoundedLane(node, untilUs, Math.floor(stepsMax / nodes.length)));
+  const names = new Map<string, string>();
   const builds: Difference[] = [];
   for (const lane of lanes) {
     const { node } = lane;
     for (const run of runs.filter((each) => each.node === node)) {
-      const tracer = new RunTracer(run, { entries, hashes, addStep: (step) => lane.add(step) });
+      const tracer = new RunTracer(run, { entries, hashes, names, addStep: (step) => lane.add(step) });
       const replay = replayRecords(run, { codec, restore, onRecord: tracer.add.bind(tracer) });
       const result = yield* withProgress(
         replay,
@@ -76,7 +77,7 @@ export function* loadRecording(
     .filter((each) => each !== undefined)
     .sort(byTime)
     .map((each) => ({ shown: lanes.find(({ node }) => node === each.node)?.stepOf(each), ...each }));
-  const trace = createTrace(engine, yield* withProgress(mergeLanes(lanes, codec), 'Pairing messages'));
+  const trace = createTrace(engine, yield* withProgress(mergeLanes(lanes, codec), 'Pairing messages'), names);
   const start = differences.find(({ shown }) => shown)?.shown ?? defaultStart(trace);
   if (start === undefined) throw new DecodeError('the files contain no steps.');
   const shifts = lanes

@@ -82,7 +82,7 @@ export function Recordings() {
 }
 
 function Findings({ recording, go, openPart }: RecordingControl & { readonly recording: Recording }) {
-  const { differences, compared, warnings, earlierUs, hasLater } = recording;
+  const { trace, differences, compared, warnings, earlierUs, hasLater } = recording;
   return (
     <>
       {differences.length === 0 && (
@@ -95,13 +95,13 @@ function Findings({ recording, go, openPart }: RecordingControl & { readonly rec
       )}
       {differences.map(({ text, atUs, shown }, index) => (
         <div key={index} class="callout tone-bad" role="alert">
-          <p>{text}</p>
+          <p>{trace.named(text)}</p>
           <button type="button" onClick={() => (shown === undefined ? openPart(atUs) : go(shown))}>
             Go to the difference
           </button>
         </div>
       ))}
-      {warnings.length > 0 && <p class="callout tone-warning">{warnings.join(' ')}</p>}
+      {warnings.length > 0 && <p class="callout tone-warning">{trace.named(warnings.join(' '))}</p>}
       {(earlierUs !== undefined || hasLater) && (
         <div class="callout tone-unknown">
           <p>The whole recording was checked, but it is too long to show at once.</p>

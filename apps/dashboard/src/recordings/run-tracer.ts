@@ -19,6 +19,8 @@ import type { Mark, Step } from '../viewer/trace.js';
 export interface TracerOutput {
   readonly entries: Comparison;
   readonly hashes: Comparison;
+  /** Names of the members of `synod etcd`, by id. */
+  readonly names: Map<NodeId, string>;
   readonly addStep: (step: Step) => void;
 }
 
@@ -64,7 +66,7 @@ export class RunTracer {
     this.#last = { engine, place };
     if (this.#lastStep === undefined) this.#finishStep();
     if (record.type === 'state') this.#output.hashes.add(record.index, record.hash, place);
-    if (record.type === 'note') this.#insertStep(place, { notes: [`logs: ${record.text}`], mark: 'note' });
+    if (record.type === 'note') this.#addNote(record.text, place);
     if (record.type !== 'step') return;
     if (record.input.type !== 'takeEffects') return this.#addInput(record.input, place);
     if (effects !== undefined) this.#addEffects(effects, place);
@@ -84,6 +86,13 @@ export class RunTracer {
   #end(text: string, mark: Mark, role: DisplayedState): void {
     this.#builder.note(text, mark);
     this.#finishStep(role);
+  }
+
+  /** `synod etcd` records the names of its members in a note, as `NAME=ID NAME=ID`. */
+  #addNote(text: string, place: RecordedPlace): void {
+    if (!text.startsWith('the members are '))
+      this.#insertStep(place, { notes: [`logs: ${text}`], mark: 'note' });
+    else for (const [, name = '', id = ''] of text.matchAll(/(\S+)=(\S+)/g)) this.#output.names.set(id, name);
   }
 
   #addInput(input: EngineInput<Message>, place: RecordedPlace): void {

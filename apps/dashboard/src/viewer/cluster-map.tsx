@@ -71,7 +71,7 @@ export function ClusterMap(view: View) {
               style={{ left: `${x}%`, top: `${y}%` }}
             >
               <RoleMark displayedState={role} />
-              {node}
+              {trace.named(node)}
             </span>
           );
         })}
@@ -119,11 +119,8 @@ function FlightLine({ trace, editor, flight }: View & { readonly flight: Flight 
   const { message } = flight;
   return (
     <li>
-      <span title={protocols[trace.engine].describe(message)}>
-        <b>
-          {message.from} → {message.to}
-        </b>{' '}
-        {messageName(message)}
+      <span title={trace.named(protocols[trace.engine].describe(message))}>
+        <b>{trace.named(`${message.from} → ${message.to}`)}</b> {messageName(message)}
       </span>
       {editor &&
         (editor.isCut(message.from, message.to) ? (

@@ -1,12 +1,21 @@
 /** State and log of every node. The logs are aligned by index, as in the figures of the Raft paper. */
-import type { EngineKind, NodeId } from '@synod/core';
+import type { NodeId } from '@synod/core';
 import { ordinalOf } from '@synod/paxos';
 import { RoleMark, stateLabels } from '../components/marks.js';
 import { formatCount, formatTerm } from '../formatting.js';
 import { describeEntry } from './describe-message.js';
 import { formatBallots } from './describe-step.js';
 import { protocols } from './protocols.js';
-import { type Field, fields, lastChange, logAt, type NodeState, stateAt, type View } from './trace.js';
+import {
+  type Field,
+  fields,
+  lastChange,
+  logAt,
+  type NodeState,
+  stateAt,
+  type Trace,
+  type View,
+} from './trace.js';
 
 type RowProperties = View & { readonly node: NodeId; readonly state: NodeState };
 
@@ -31,7 +40,7 @@ export function NodeRows(view: View) {
           <li key={node} class="state-row" data-node={node} data-state={state?.role}>
             <h3>
               <RoleMark displayedState={state?.role ?? 'unknown'} />
-              {node}
+              {trace.named(node)}
             </h3>
             {state === undefined ? (
               <p class="empty">Its first step comes later.</p>
@@ -63,25 +72,25 @@ function Values({ trace, step, go, node, state }: RowProperties) {
             data-field={field}
             class={isChanged ? 'is-changed' : ''}
             title={
-              isChanged
-                ? `Before this step: ${formatField(before, field, trace.engine)}`
-                : 'Go to the last change'
+              isChanged ? `Before this step: ${formatField(before, field, trace)}` : 'Go to the last change'
             }
             onClick={() => go(lastChange(trace, node, field, step.position))}
           >
-            {formatField(state, field, trace.engine)}
+            {formatField(state, field, trace)}
           </button>
         );
       })}
-      <p class="panel-note">{isRunning ? formatBallots(state.explanation) : 'last known values'}</p>
+      <p class="panel-note">
+        {isRunning ? trace.named(formatBallots(state.explanation)) : 'last known values'}
+      </p>
     </div>
   );
 }
 
-function formatField(state: NodeState, field: Field, engine: EngineKind): string {
+function formatField(state: NodeState, field: Field, { engine, named }: Trace): string {
   if (field === 'role') return stateLabels[state.role];
   if (field === 'term') return formatTerm(engine, state.term);
-  if (field === 'leader') return state.leader === undefined ? 'no leader' : `leader ${state.leader}`;
+  if (field === 'leader') return state.leader === undefined ? 'no leader' : `leader ${named(state.leader)}`;
   return `${field.replace('Index', '')} ${formatCount(state[field])}`;
 }
 
@@ -91,7 +100,7 @@ function Log({ trace, step, go, node, state, lastIndex }: RowProperties & { read
   const from = through - cellCount + 1;
   const log = logAt(trace, node, step.position, from, through);
   return (
-    <ol class="cells" aria-label={`Log of ${node}`}>
+    <ol class="cells" aria-label={`Log of ${trace.named(node)}`}>
       {Array.from({ length: cellCount }, (_, offset) => {
         const index = from + offset;
         const stored = log.get(index);

@@ -15,7 +15,7 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
   const later = shown.slice(next, next + rowCount);
   const earlier = shown.slice(Math.max(0, end - Math.max(rowsBefore, rowCount - 1 - later.length)), end);
   const rows = [...earlier, step, ...later].slice(0, rowCount);
-  const sentences = rows.map((row) => describeStep(row, trace.engine)[0]?.text);
+  const sentences = rows.map((row) => trace.named(describeStep(row, trace.engine)[0]?.text ?? ''));
   const nodes = [...trace.byNode.keys()];
   const laneWidth = Math.min(44, 150 / nodes.length);
   const x = (node: string) => (nodes.indexOf(node) + 0.5) * laneWidth;
@@ -47,7 +47,7 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
         {nodes.map((node) => (
           <g key={node}>
             <text x={x(node)} y={16}>
-              {shorten(node, 5)}
+              {shorten(trace.named(node), 5)}
             </text>
             <path class="sequence-lane" d={`M${x(node)} ${rowHeight}v${rowCount * rowHeight}`} />
           </g>
@@ -67,7 +67,7 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
               aria-current={row === step}
               onClick={() => go(row)}
             >
-              <b>{row.node}</b> {sentences[line]}
+              <b>{trace.named(row.node)}</b> {sentences[line]}
             </button>
           </li>
         ))}

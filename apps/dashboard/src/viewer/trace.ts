@@ -92,10 +92,16 @@ export interface Trace {
   readonly byNode: ReadonlyMap<NodeId, readonly Step[]>;
   readonly marked: readonly Step[];
   readonly flights: readonly Flight[];
+  /** Replaces the hexadecimal ids of etcd members in a text by their names. */
+  readonly named: (text: string) => string;
 }
 
 /** Creates a trace from steps that are already in order, and sets the `position` of each step. */
-export function createTrace(engine: EngineKind, steps: readonly Step[]): Trace {
+export function createTrace(
+  engine: EngineKind,
+  steps: readonly Step[],
+  names?: ReadonlyMap<NodeId, string>,
+): Trace {
   const nodes = [...new Set(steps.map(({ node }) => node))].sort();
   for (const [position, step] of steps.entries()) step.position = position;
   return {
@@ -104,6 +110,7 @@ export function createTrace(engine: EngineKind, steps: readonly Step[]): Trace {
     byNode: new Map(nodes.map((id) => [id, steps.filter(({ node }) => node === id)])),
     marked: steps.filter(({ mark }) => mark !== undefined),
     flights: steps.flatMap(({ sent }) => sent),
+    named: (text) => text.replace(/\b[0-9a-f]{16}\b/g, (id) => names?.get(id) ?? id),
   };
 }
 

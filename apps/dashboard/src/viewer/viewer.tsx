@@ -34,7 +34,9 @@ export function Viewer(view: View) {
           >
             <option value="">all nodes</option>
             {[...trace.byNode.keys()].map((node) => (
-              <option key={node}>{node}</option>
+              <option key={node} value={node}>
+                {trace.named(node)}
+              </option>
             ))}
           </select>
           <label>
@@ -70,7 +72,8 @@ function StepPanel(view: View) {
       <ul class="reasons" aria-live="polite">
         {sentences.slice(0, linesMax).map(({ text, source }, line) => (
           <li key={line}>
-            <b>{step.node}</b> {text} {source !== undefined && <cite class="chip">{source}</cite>}
+            <b>{trace.named(step.node)}</b> {trace.named(text)}{' '}
+            {source !== undefined && <cite class="chip">{source}</cite>}
           </li>
         ))}
       </ul>
@@ -89,7 +92,7 @@ function StepPanel(view: View) {
           <MessageLine key={line} {...view} flight={flight} />
         ))}
       </ul>
-      <p class="panel-note">{details.filter(Boolean).join(' · ')}</p>
+      <p class="panel-note">{trace.named(details.filter(Boolean).join(' · '))}</p>
     </section>
   );
 }
@@ -104,7 +107,7 @@ function MessageLine({ trace, step, go, editor, flight }: View & { readonly flig
   return (
     <li>
       <span>
-        <b>{peer}</b> {protocols[trace.engine].describe(message)}
+        <b>{trace.named(peer)}</b> {trace.named(protocols[trace.engine].describe(message))}
       </span>
       {other === undefined ? (
         <i>{missing}</i>

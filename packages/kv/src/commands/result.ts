@@ -161,7 +161,6 @@ export class ResponsesOmittedError extends SynodError {
  * not stored.
  */
 export function readPut(result: KvResult): PutResponse {
-  parseObject(result, 'result');
   const response = onlyResponse(readTransaction(result));
   if (response.type === 'put') return response;
   throw mismatch('put', response.type);
@@ -175,7 +174,6 @@ export function readPut(result: KvResult): PutResponse {
  * not stored.
  */
 export function readDeleteRange(result: KvResult): DeleteRangeResponse {
-  parseObject(result, 'result');
   const response = onlyResponse(readTransaction(result));
   if (response.type === 'deleteRange') return response;
   throw mismatch('deleteRange', response.type);
@@ -189,7 +187,6 @@ export function readDeleteRange(result: KvResult): DeleteRangeResponse {
  * not stored.
  */
 export function readCompareAndSet(result: KvResult): CompareAndSetOutcome {
-  parseObject(result, 'result');
   const transaction = readTransaction(result);
   const { succeeded, revision } = transaction;
   if (succeeded) return { succeeded, revision, current: undefined };

@@ -1,14 +1,12 @@
 /** Builds the status of a node, and parses the status that another process has sent. */
 import type { ClusterNode, Platform } from '@synod/node';
 import type { SystemPlatform } from '@synod/node/system';
-import {
-  snapshotFailedProblem,
-  stateDivergedProblem,
-  storageFullProblem,
-} from '../events/operator-notices.js';
-
+import { snapshotsFail, storageIsFull } from '../events/log-lines.js';
 import { fieldOf, parseJson } from '../http/rest-errors.js';
 import type { NodeStatusDocument } from './status-documents.js';
+
+const stateDiffers =
+  'the state differs from that of the other nodes, so clients are refused. "synod status" shows the remedy';
 
 /** Returns the fields of the status that the node itself knows. There is no node while its storage is opened. */
 export function describeNode(
@@ -22,11 +20,11 @@ export function describeNode(
   const system = systemOf(node.platform);
   const isFull = node.platform.storage.space?.isFull === true;
   const problems = [
-    ...(isFull ? [storageFullProblem] : []),
-    ...(replica.diverged ? [stateDivergedProblem] : []),
+    ...(isFull ? [{ code: 'STORAGE_FULL', message: storageIsFull }] : []),
+    ...(replica.diverged ? [{ code: 'STATE_DIVERGED', message: stateDiffers }] : []),
     ...(replica.snapshotFailure === undefined || isFull
       ? []
-      : [snapshotFailedProblem(replica.snapshotFailure)]),
+      : [{ code: 'SNAPSHOT_FAILED', message: `${snapshotsFail}: ${replica.snapshotFailure}` }]),
   ];
   return {
     ...(host.founders && { founders: host.founders }),
@@ -40,6 +38,11 @@ export function describeNode(
     storage: { ...system?.storage.stats(), full: isFull },
     transport: { ...system?.transport.stats(), admission: host.admission },
   };
+}
+
+/** Returns whether a node answers requests for keys. */
+export function isServing({ state, replica }: NodeStatusDocument): boolean {
+  return state === 'running' && replica?.diverged !== true;
 }
 
 /** Returns a platform if it has a real disk and network. */

@@ -76,19 +76,12 @@ export class EventFeed {
 }
 
 /** Limits of the streams of one feed. */
-export interface EventStreamLimits {
+export const eventStreamLimits = {
   /** Maximum number of concurrent readers. */
-  readonly readersMax: number;
-  /** Maximum number of buffered bytes per reader. A reader that exceeds this limit is disconnected. */
-  readonly bufferedBytesMax: number;
-  /** Interval in milliseconds at which a comment line is sent on the stream to detect dead connections. */
-  readonly heartbeatMs: number;
-}
-
-/** Defaults: 64 readers, 1 MiB, 15 seconds. */
-export const eventStreamLimits: EventStreamLimits = {
   readersMax: 64,
+  /** Maximum number of buffered bytes per reader. A reader that exceeds this limit is disconnected. */
   bufferedBytesMax: 1024 * 1024,
+  /** Interval in milliseconds at which a comment line is sent on the stream to detect dead connections. */
   heartbeatMs: 15_000,
 };
 
@@ -106,7 +99,7 @@ export function streamEvents(
   feed: EventFeed,
   request: HttpRequest,
   outgoing: ServerResponse,
-  limits: EventStreamLimits = eventStreamLimits,
+  limits = eventStreamLimits,
 ): void {
   if (feed.readers >= limits.readersMax) {
     throw new RestError({

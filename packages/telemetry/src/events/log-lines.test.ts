@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import type { EventDocument } from '../documents/status-documents.js';
 import { RepeatedEvents } from './frequent-events.js';
-import { formatJson, formatText, logLineOf } from './log-lines.js';
-import { noticeInLine } from './operator-notices.js';
+import { formatJson, formatText, logLineOf, noticeInLine } from './log-lines.js';
 
 const print = (format: typeof formatText, event: EventDocument['event']) =>
   format({ node: 'n1', timeMs: 412, event }, logLineOf(event));

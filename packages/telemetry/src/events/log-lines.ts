@@ -2,12 +2,11 @@
  * The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. Routes
  * read and change the level while the node runs.
  */
-import { InvalidArgumentError } from '@synod/core';
+import { parseChoice } from '@synod/core/internal';
 import type { EventDocument } from '../documents/status-documents.js';
 import { fieldOf, parseJson } from '../http/rest-errors.js';
-import { type HttpRoute, json, noStore } from '../http/routes.js';
+import { get, type HttpHandler, type HttpRoute, json } from '../http/routes.js';
 import type { FeedEvent } from './event-feed.js';
-import { noticeOf } from './operator-notices.js';
 
 type Event = EventDocument['event'];
 
@@ -28,8 +27,33 @@ export interface LogThreshold {
   level: LogLevel;
 }
 
+/** Texts that the problems in a status have too. */
+export const storageIsFull =
+  'the disk is full: only reads, elections and deletions are possible. Free some space or enlarge the disk; the node then accepts writes again without a restart';
+export const snapshotsFail = 'the log grows because snapshots fail';
+
 /** Level and sentence by type of event. `{name}` stands for a field of the event. */
-const sentences: Readonly<Record<string, readonly [LogLevel, string]>> = {
+type Sentences = Readonly<Record<string, readonly [LogLevel, string]>>;
+
+/** Events that operators must know about. `synod up` and the gateway print no regular log, but they do print these. */
+const notices: Sentences = {
+  storageFull: ['warn', storageIsFull],
+  storageHasSpace: ['info', 'the disk has free space again'],
+  snapshotFailed: ['warn', `${snapshotsFail}: {reason}`],
+  stateDiverged: [
+    'warn',
+    'the state of {differing} differs from that of the other nodes. "synod status" shows the remedy',
+  ],
+  storeFileFailed: ['warn', '{message}'],
+  nodeMismatch: ['warn', '{message}'],
+  peerCertificateRefused: ['warn', '{message}'],
+  certificateExpires: ['warn', '{message}'],
+  certificateExpired: ['warn', '{message}'],
+  certificateRefused: ['warn', 'a renewed certificate is invalid, so the old one remains in use: {reason}'],
+};
+
+const sentences: Sentences = {
+  ...notices,
   started: ['info', '{message}'],
   waiting: ['warn', '{message}'],
   unprotected: ['warn', '{message}'],
@@ -77,23 +101,12 @@ export function isEnabled(level: LogLevel, threshold: LogThreshold): boolean {
 
 /** Returns the routes `GET` and `PUT /v1/log-level`. */
 export function logLevelRoutes(threshold: LogThreshold): readonly HttpRoute[] {
-  const path = '/v1/log-level';
-  const current = () => json({ level: threshold.level }, 200, noStore);
-  return [
-    { method: 'GET', path, handler: current },
-    {
-      method: 'PUT',
-      path,
-      handler: async (request) => {
-        const requested = fieldOf(parseJson((await request.body()).toString('utf8')), 'level');
-        const level = logLevels.find((each) => each === requested);
-        if (level === undefined)
-          throw new InvalidArgumentError(`the body must be {"level": …} with one of ${logLevels.join(', ')}`);
-        threshold.level = level;
-        return current();
-      },
-    },
-  ];
+  const current = get('/v1/log-level', () => json({ level: threshold.level }));
+  const change: HttpHandler = async (request, outgoing) => {
+    threshold.level = parseChoice((await request.json('{"level": "debug"}')).level, 'level', logLevels);
+    return await current.handler(request, outgoing);
+  };
+  return [current, { method: 'PUT', path: current.path, handler: change }];
 }
 
 /** Returns the log level and the sentence for an event. Events without a sentence have the level `debug`. */
@@ -103,6 +116,22 @@ export function logLineOf(event: Event): LogLine {
     level,
     message: typeof event.repeats === 'number' ? `${message} (${event.repeats} times)` : message,
   };
+}
+
+/** Returns the console line for an event that is always printed; `undefined` for all other events. */
+export function noticeOf(event: Event): string | undefined {
+  if (!Object.hasOwn(notices, event.type)) return undefined;
+  const { level, message } = describe(event);
+  return `${level === 'warn' ? 'warning' : 'notice'} ${message}`;
+}
+
+/** Returns the notice or error in a line that a node printed; `undefined` for the other lines of its log. */
+export function noticeInLine(line: string): string | undefined {
+  if (line.startsWith('error ')) return line;
+  const fields = parseJson(line);
+  return typeof fields === 'object'
+    ? noticeOf({ ...fields, type: String(fieldOf(fields, 'event')) })
+    : undefined;
 }
 
 /** Formats a line for people. Replaces control characters, because text from a peer could contain them. */
@@ -120,9 +149,6 @@ export function formatJson({ timeMs, node, event }: FeedEvent, { level, message 
 }
 
 function describe(event: Event): LogLine {
-  const notice = noticeOf(event);
-  if (notice !== undefined)
-    return { level: notice.startsWith('warning') ? 'warn' : 'info', message: notice.replace(/^\w+ /, '') };
   const sentence = sentenceOf(event);
   if (sentence === undefined) return { level: 'debug', message: JSON.stringify(event) };
   const valueAt = (_: string, path: string): string =>

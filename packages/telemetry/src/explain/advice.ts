@@ -2,6 +2,9 @@
 import type { NodeId } from '@synod/core';
 import type { Program } from '../documents/status-documents.js';
 
+/** Exit code of a process whose node has lost its disk. */
+export const lostDiskExitCode = 11;
+
 /** Phrases that a finding uses to tell the operator what to do next. */
 export interface Advice {
   readonly electionFlag: string;

@@ -2,9 +2,8 @@
  * Rules that explain why a node does not take part at all. The cause can be its process, its identity, its certificate
  * or its options.
  */
-import { lostDiskExitCode } from '../events/operator-notices.js';
 import { limits } from '../signals/quantities.js';
-import { adviceFor } from './advice.js';
+import { adviceFor, lostDiskExitCode } from './advice.js';
 import {
   type ClusterView,
   type Link,

@@ -1,27 +1,12 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { parseChoice, parseInteger } from '@synod/core/internal';
-import { RestError } from './rest-errors.js';
+import { parseJson, RestError } from './rest-errors.js';
 
-/** Constructor options of an {@link HttpRequest}. */
-export interface HttpRequestInit {
-  /** The request object of Node.js. */
-  readonly incoming: IncomingMessage;
-  /** The response object of Node.js. */
-  readonly outgoing: ServerResponse;
-  /** Memory budget that all request bodies share. */
-  readonly budget: BodyBudget;
-  /** Maximum number of bytes in the body. */
-  readonly bodyBytesMax: number;
-  /** Raw path and query. */
-  readonly target: string;
-  /** Raw path, without the query. */
-  readonly path: string;
-  /** The part of the path that matched `*` in the route. */
-  readonly rest: string;
-}
+/** The parts of a request's target. They are not decoded or normalized. */
+export type RequestLocation = Pick<HttpRequest, 'target' | 'path' | 'rest'>;
 
-/** An HTTP request. Its path is not decoded or normalized. */
+/** An HTTP request. */
 export class HttpRequest {
   /** Method in upper case. */
   readonly method: string;
@@ -37,18 +22,19 @@ export class HttpRequest {
    * Milliseconds for which the request waited before its handler ran. This time counts towards the request's timeout.
    */
   waitedMs = 0;
-  readonly #init: HttpRequestInit;
+  readonly #outgoing: ServerResponse;
+  readonly #budget: BodyBudget;
   #bodyBytes = 0;
   #query: URLSearchParams | undefined;
 
-  /** @param init - The request's parts. */
-  constructor(init: HttpRequestInit) {
-    this.#init = init;
-    this.method = init.incoming.method ?? 'GET';
-    this.target = init.target;
-    this.path = init.path;
-    this.headers = init.incoming.headers;
-    this.rest = init.rest;
+  constructor(outgoing: ServerResponse, { target, path, rest }: RequestLocation, budget: BodyBudget) {
+    this.#outgoing = outgoing;
+    this.#budget = budget;
+    this.method = outgoing.req.method ?? 'GET';
+    this.headers = outgoing.req.headers;
+    this.target = target;
+    this.path = path;
+    this.rest = rest;
   }
 
   /** Returns the query parameters. */
@@ -82,7 +68,7 @@ export class HttpRequest {
    * @throws {@link RestError} `BODY_TOO_LARGE`, `OVERLOADED`, or `MALFORMED_REQUEST` when the body is incomplete.
    */
   async body(): Promise<Buffer> {
-    const { incoming, outgoing, budget, bodyBytesMax } = this.#init;
+    const incoming = this.#outgoing.req;
     // A middleware of the application, such as `express.json()`, has already read and parsed the body.
     if (incoming.readableEnded) {
       const parsed: unknown = Reflect.get(incoming, 'body') ?? '';
@@ -90,17 +76,29 @@ export class HttpRequest {
         typeof parsed === 'string' || parsed instanceof Uint8Array ? parsed : JSON.stringify(parsed),
       );
     }
-    if (this.headers.expect !== undefined && contentLengthOf(incoming) <= bodyBytesMax) {
-      outgoing.writeContinue();
-    }
-    const body = await readBody(incoming, bodyBytesMax, budget);
+    if (contentLengthOf(incoming) > this.#budget.bodyBytesMax) throw bodyTooLarge(this.#budget);
+    if (this.headers.expect !== undefined) this.#outgoing.writeContinue();
+    const body = await readBody(incoming, this.#budget);
     this.#bodyBytes = body.length;
     return body;
   }
 
+  /**
+   * Reads the body as a JSON object.
+   *
+   * @param example - A valid body, for the error.
+   * @throws {@link RestError} `MALFORMED_JSON` for any other body, and the errors of {@link HttpRequest.body}.
+   */
+  async json(example: string): Promise<Readonly<Record<string, unknown>>> {
+    const document = parseJson((await this.body()).toString('utf8'));
+    if (typeof document === 'object' && document !== null) return { ...document };
+    const message = `the body is not a JSON object: send ${example}, for example`;
+    throw new RestError({ code: 'MALFORMED_JSON', message });
+  }
+
   /** Returns the body's memory to the shared budget. */
   release(): void {
-    this.#init.budget.release(this.#bodyBytes);
+    this.#budget.freeBytes += this.#bodyBytes;
     this.#bodyBytes = 0;
   }
 }
@@ -122,64 +120,30 @@ export function readTimeoutMs(request: HttpRequest): number {
   return Math.max(1, timeoutMs - request.waitedMs);
 }
 
-/** Memory budget that the bodies of all requests in flight share. */
-export class BodyBudget {
-  readonly #bytesMax: number;
-  #bytes = 0;
-
-  /** @param bytesMax - Maximum number of bytes in use. */
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  /** Returns the number of bytes in use. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /**
-   * Reserves bytes.
-   *
-   * @returns `false`, without reserving any, when the budget does not have enough left.
-   */
-  tryReserve(bytes: number): boolean {
-    if (this.#bytes + bytes > this.#bytesMax) return false;
-    this.#bytes += bytes;
-    return true;
-  }
-
-  /** Releases reserved bytes. */
-  release(bytes: number): void {
-    this.#bytes -= bytes;
-  }
+/** Limits the memory of request bodies, so that many clients cannot exhaust the memory of a node. */
+export interface BodyBudget {
+  /** Maximum number of bytes in one body. */
+  readonly bodyBytesMax: number;
+  /** Number of bytes that are left for the bodies of all requests in flight. */
+  freeBytes: number;
 }
 
-/**
- * Reads a whole body with limited memory: each body has a maximum length, and all bodies in memory share a budget, so
- * that many clients cannot exhaust the memory of a node.
- *
- * @param incoming - The request.
- * @param bytesMax - Maximum number of bytes in the body.
- * @param budget - The shared budget. The caller must release the body's bytes after use.
- * @throws {@link RestError} `BODY_TOO_LARGE` as soon as the body is known to be too long.
- * @throws {@link RestError} `OVERLOADED` when the budget is exhausted.
- * @throws {@link RestError} `MALFORMED_REQUEST` when the client disconnects before the end.
- */
-async function readBody(incoming: IncomingMessage, bytesMax: number, budget: BodyBudget): Promise<Buffer> {
-  const contentLength = contentLengthOf(incoming);
-  if (contentLength > bytesMax) throw bodyTooLarge(bytesMax);
-  if (contentLength === 0 && incoming.headers['transfer-encoding'] === undefined) return Buffer.alloc(0);
+/** Reads a whole body, and takes its bytes from the budget. The caller must return them after use. */
+async function readBody(incoming: IncomingMessage, budget: BodyBudget): Promise<Buffer> {
+  if (contentLengthOf(incoming) === 0 && incoming.headers['transfer-encoding'] === undefined)
+    return Buffer.alloc(0);
   return await new Promise<Buffer>((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
     const fail = (error: RestError): void => {
       detach();
-      budget.release(length);
+      budget.freeBytes += length;
       reject(error);
     };
     const onData = (chunk: Buffer): void => {
-      if (length + chunk.length > bytesMax) return fail(bodyTooLarge(bytesMax));
-      if (!budget.tryReserve(chunk.length)) return fail(budgetExhausted());
+      if (length + chunk.length > budget.bodyBytesMax) return fail(bodyTooLarge(budget));
+      if (chunk.length > budget.freeBytes) return fail(budgetExhausted());
+      budget.freeBytes -= chunk.length;
       length += chunk.length;
       chunks.push(chunk);
     };
@@ -206,11 +170,9 @@ function contentLengthOf(incoming: IncomingMessage): number {
   return Number(incoming.headers['content-length'] ?? 0);
 }
 
-function bodyTooLarge(bytesMax: number): RestError {
-  return new RestError({
-    code: 'BODY_TOO_LARGE',
-    message: `the body is too long: at most ${bytesMax} bytes are allowed`,
-  });
+function bodyTooLarge({ bodyBytesMax }: BodyBudget): RestError {
+  const message = `the body is too long: at most ${bodyBytesMax} bytes are allowed`;
+  return new RestError({ code: 'BODY_TOO_LARGE', message });
 }
 
 function budgetExhausted(): RestError {

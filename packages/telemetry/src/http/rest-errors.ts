@@ -2,34 +2,18 @@
  * Errors of the REST interface. Every failure becomes a JSON document with a code, a message that says what to do, and
  * whether the operation may have taken effect. Status codes follow RFC 9110.
  */
-import { type Effect, isSynodError, SynodError } from '@synod/core';
+import { isSynodError, SynodError, type SynodErrorInit } from '@synod/core';
 import type { ErrorDocument } from '../documents/status-documents.js';
-
-/** Constructor options of a {@link RestError}. */
-export interface RestErrorInit {
-  /** HTTP status. Default: the status for the code. */
-  readonly status?: number;
-  /** Stable code in upper snake case. */
-  readonly code: string;
-  /** What was wrong and what to do. */
-  readonly message: string;
-  /** Whether the operation may have taken effect. Default `none`. */
-  readonly effect?: Effect;
-  /** Whether the same request can succeed later. Default `false`. */
-  readonly retryable?: boolean;
-  /** The error that caused this one. */
-  readonly cause?: unknown;
-}
 
 /** An error with its HTTP status. */
 export class RestError extends SynodError {
   /** HTTP status. */
   readonly status: number;
 
-  /** @param init - Code, message and optional fields. */
-  constructor(init: RestErrorInit) {
+  /** @param init - Without a status, the error gets the status for its code. */
+  constructor(init: SynodErrorInit & { readonly status?: number }) {
     super(init);
-    this.status = init.status ?? statusOfCode(init.code);
+    this.status = init.status ?? statusByCode.get(init.code) ?? 500;
   }
 }
 
@@ -85,11 +69,6 @@ const statusByCode: ReadonlyMap<string, number> = new Map(
     codes.map((code): [string, number] => [code, Number(status)]),
   ),
 );
-
-/** Returns the HTTP status for an error code. Default 500. */
-function statusOfCode(code: string): number {
-  return statusByCode.get(code) ?? 500;
-}
 
 /**
  * Errors that are permanent for callers in the same process, because a closed or failed replica stays closed. A client

@@ -1,7 +1,7 @@
 /** Routes of an HTTP interface, and their responses. Routes match the raw path, because keys are bytes. */
 import type * as http from 'node:http';
 import type { Socket } from 'node:net';
-import type { HttpRequest } from './http-request.js';
+import type { HttpRequest, RequestLocation } from './http-request.js';
 import { errorDocument, RestError } from './rest-errors.js';
 
 /**
@@ -39,22 +39,15 @@ export interface HttpRoute {
 /** The header that forbids caching. */
 export const noStore = { 'cache-control': 'no-store' };
 
-/**
- * Returns a response with a JSON document.
- *
- * @param status - HTTP status. Default 200.
- * @param headers - Additional headers.
- */
-export function json(
-  document: unknown,
-  status = 200,
-  headers: Readonly<Record<string, string>> = {},
-): HttpAnswer {
-  return {
-    status,
-    headers: { 'content-type': 'application/json', ...headers },
-    body: JSON.stringify(document),
-  };
+/** Returns a route for `GET` and `HEAD`. */
+export function get(path: string, handler: HttpHandler): HttpRoute {
+  return { method: 'GET', path, handler };
+}
+
+/** Returns a response with a JSON document, which must not be cached. */
+export function json(document: unknown, status = 200, headers?: HttpAnswer['headers']): HttpAnswer {
+  const all = { 'content-type': 'application/json', 'cache-control': 'no-store', ...headers };
+  return { status, headers: all, body: JSON.stringify(document) };
 }
 
 /**
@@ -67,7 +60,7 @@ export function findRoute(
   routes: readonly HttpRoute[],
   incoming: http.IncomingMessage,
   url = incoming.url ?? '/',
-): { route: HttpRoute; target: string; path: string; rest: string } {
+): RequestLocation & { readonly route: HttpRoute } {
   const target = originForm(url);
   const queryAt = target.indexOf('?');
   const path = queryAt < 0 ? target : target.slice(0, queryAt);

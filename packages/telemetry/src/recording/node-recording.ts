@@ -19,6 +19,7 @@ import {
   RecordingFiles,
   type RecordingOwner,
   type RecordingPolicy,
+  type RecordOptions,
 } from './recording-files.js';
 
 /** Events about a recording. */
@@ -53,10 +54,7 @@ const retryMsMin = 5_000;
 const queuedBytesMax = 32 * 1024 * 1024;
 
 /** Checks the option `record`, and fills in its default. */
-export function parseRecordOptions(record: {
-  readonly directory: string;
-  readonly bytesMax?: number | undefined;
-}): RecordingPolicy {
+export function parseRecordOptions(record: RecordOptions): RecordingPolicy {
   const { directory, bytesMax = recordBytesMaxDefault } = parseKnown(record, 'record', [
     'directory',
     'bytesMax',

@@ -10,13 +10,16 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { Incarnation, NodeId } from '@synod/core';
 
-/** Location and size limit of a node's recording. */
-export interface RecordingPolicy {
-  /** Directory of the files. Several nodes can share it. */
+/** Where and how much a node records. */
+export interface RecordOptions {
+  /** Directory of the files, which contain all commands. Several nodes can share it. */
   readonly directory: string;
-  /** Maximum total size of the node's files, including those of earlier starts, in bytes. */
-  readonly bytesMax: number;
+  /** Maximum total size of the node's files in bytes, at least 4096. The oldest are deleted. Default 256 MiB. */
+  readonly bytesMax?: number | undefined;
 }
+
+/** The options with their defaults. The size includes the files of earlier starts. */
+export type RecordingPolicy = RecordOptions & { readonly bytesMax: number };
 
 /** The node and the data directory that a recording belongs to. */
 export interface RecordingOwner {

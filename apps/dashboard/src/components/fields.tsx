@@ -1,0 +1,55 @@
+/** Parts of forms: inputs with their labels, and the error of a request. */
+
+interface FieldProperties<Value> {
+  readonly label: string;
+  /** The value and its setter, as `useState` returns them. */
+  readonly state: readonly [Value, (value: Value) => void];
+}
+
+interface TextFieldProperties extends FieldProperties<string> {
+  readonly name?: string;
+  readonly placeholder?: string;
+  readonly required?: boolean;
+  /** Why the form must not be submitted with this value; empty if it may. */
+  readonly validity?: string;
+}
+
+/** An input for text. */
+export function TextField({ label, state: [value, setValue], validity = '', ...input }: TextFieldProperties) {
+  return (
+    <label>
+      <span>{label}</span>
+      <input
+        ref={(element) => element?.setCustomValidity(validity)}
+        value={value}
+        onInput={(event) => setValue(event.currentTarget.value)}
+        autocomplete="off"
+        spellcheck={false}
+        {...input}
+      />
+    </label>
+  );
+}
+
+/** A checkbox. Its hint appears under the pointer. */
+export function Checkbox({
+  label,
+  hint,
+  state: [isOn, setOn],
+}: FieldProperties<boolean> & { readonly hint: string }) {
+  return (
+    <label class="check" title={hint}>
+      <input type="checkbox" checked={isOn} onInput={(event) => setOn(event.currentTarget.checked)} />
+      {label}
+    </label>
+  );
+}
+
+/** Shows why a request has failed, if it has. */
+export function Refusal({ problem }: { readonly problem: string | undefined }) {
+  return problem === undefined ? null : (
+    <p class="refusal" role="alert">
+      {problem}
+    </p>
+  );
+}
