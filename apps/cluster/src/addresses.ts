@@ -23,7 +23,6 @@ export interface ListenAddress extends HostPort {
 
 /** A node and one of its addresses. */
 export interface NodeAddress {
-  /** The node. */
   readonly id: NodeId;
   /** The address as a URL. */
   readonly url: string;
@@ -32,7 +31,6 @@ export interface NodeAddress {
 /**
  * Parses `HOST:PORT`, `[IPV6]:PORT` or `PORT`.
  *
- * @param text - Text from the command line.
  * @param option - Name of the option, for error messages.
  * @throws {@link InvalidArgumentError} when `text` has none of these formats.
  */
@@ -50,7 +48,6 @@ export function parseHostPort(text: string, option: string): HostPort {
 /**
  * Formats a host and port as a base URL.
  *
- * @param scheme - Such as `http`.
  * @param host - Host name or IP address, without brackets.
  */
 export function urlOf(scheme: Scheme, host: string, port: number): string {
@@ -60,8 +57,6 @@ export function urlOf(scheme: Scheme, host: string, port: number): string {
 /**
  * Returns the host under which other processes reach a server that is bound to `host`. A wildcard address is replaced
  * by the loopback address, because clients cannot connect to a wildcard.
- *
- * @param host - The host that was bound.
  */
 export function reachableHost(host: string): string {
   return host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
@@ -70,9 +65,7 @@ export function reachableHost(host: string): string {
 /**
  * Parses a list such as `n1=URL,n2=URL`.
  *
- * @param text - Text from the command line.
  * @param option - Name of the option, for error messages.
- * @param schemes - Allowed URL schemes.
  * @throws {@link InvalidArgumentError} for a malformed item, a wrong scheme or a repeated node.
  */
 export function parseNodeAddresses(
@@ -93,9 +86,7 @@ export function parseNodeAddresses(
 /**
  * Validates the URL of a server. It may have a path, under which an application or a proxy serves the node.
  *
- * @param text - Text from the command line.
  * @param option - Name of the option, for error messages.
- * @param schemes - Allowed URL schemes.
  * @returns The URL without a trailing slash.
  * @throws {@link InvalidArgumentError} when `text` is not a URL with an allowed scheme.
  */
@@ -110,11 +101,7 @@ export function parseUrl(text: string, option: string, ...schemes: readonly Sche
   return `${scheme}://${url.host}${url.pathname.replace(/\/+$/, '')}`;
 }
 
-/**
- * Returns whether a host stands for all interfaces.
- *
- * @param host - Host to listen on.
- */
+/** Returns whether a host stands for all interfaces. */
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }

@@ -37,8 +37,6 @@ export const exitCodes: Readonly<Record<string, number>> = {
 
 /**
  * Returns the exit code for an error. Follows the chain of causes to the first error that has a specific exit code.
- *
- * @param error - The caught error.
  */
 export function exitCodeOf(error: unknown): number {
   for (const link of causes(error)) {
@@ -48,11 +46,7 @@ export function exitCodeOf(error: unknown): number {
   return exitFailed;
 }
 
-/**
- * Formats an error for people: its code and message, followed by each cause that adds information.
- *
- * @param error - The caught error.
- */
+/** Formats an error for people: its code and message, followed by each cause that adds information. */
 export function describeError(error: unknown): string {
   const skip = skipOption(error);
   const advice = skip === undefined ? '' : `\n  to skip the command, start all nodes with: ${skip}`;

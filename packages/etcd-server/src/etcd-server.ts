@@ -64,10 +64,7 @@ export class EtcdServer {
   /** Revision up to which the space of compacted history has been freed. */
   #reclaimed = 0;
 
-  /**
-   * @param options - The node, its store and the settings.
-   * @throws InvalidArgumentError when a setting is unknown or out of range.
-   */
+  /** @throws InvalidArgumentError when a setting is unknown or out of range. */
   constructor(options: EtcdServerOptions) {
     parseKnown(options, 'options', ['node', 'machine', 'settings', 'initialMembers', 'isStrict']);
     const { node, machine, initialMembers = [], isStrict = true } = options;

@@ -178,7 +178,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /**
    * Adds a listener.
    *
-   * @param listener - The callbacks.
    * @returns A function that removes it.
    */
   subscribe(listener: KvListener): () => void {

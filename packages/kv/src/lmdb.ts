@@ -43,10 +43,7 @@ export class LmdbBlocks implements BlockStore {
   #lastId = 0;
   #isFailing = false;
 
-  /**
-   * @param options - The file and a listener.
-   * @throws Error of the file system or of LMDB when the file cannot be created.
-   */
+  /** @throws Error of the file system or of LMDB when the file cannot be created. */
   constructor(options: LmdbOptions) {
     const { file, onWriteError } = parseKnown(options, 'options', ['file', 'onWriteError']);
     this.#file = file;

@@ -84,10 +84,7 @@ export class WriteTracer<Message extends EngineMessage> {
   readonly #calls = new Map<NodeId, number>();
   #open: OpenStage[] = [];
 
-  /**
-   * @param engine - The engine to observe.
-   * @param transport - Carries trace contexts to the peers.
-   */
+  /** @param transport - Carries trace contexts to the peers. */
   constructor(engine: ConsensusEngine<Message>, transport: TraceTransport) {
     parseObject(engine, 'engine');
     parseObject(transport, 'transport');
@@ -214,7 +211,6 @@ let originMs = performance.timeOrigin;
 /**
  * Runs a function in a new active span, which ends when the function's result has settled.
  *
- * @param options - Its kind and attributes.
  * @param run - The function. If it throws, only the error code is recorded, because the message may contain a key.
  * @param parent - Context of the parent span. Default: the active one.
  */

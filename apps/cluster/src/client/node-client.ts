@@ -13,13 +13,11 @@ import { tracing } from '../tracing/process-tracing.js';
 
 /** One request to a node. */
 export interface NodeRequest {
-  /** HTTP method. */
   readonly method: string;
   /** Raw path and query, below the path of the node's URL. */
   readonly target: string;
   /** Headers, names in lower case. */
   readonly headers?: http.OutgoingHttpHeaders;
-  /** The body. */
   readonly body?: Uint8Array | undefined;
   /** Maximum time until the response is complete, or until its stream begins, in milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined;
@@ -31,7 +29,6 @@ export interface NodeRequest {
 
 /** The response of a node, with any status. */
 export interface NodeResponse {
-  /** HTTP status. */
   readonly status: number;
   /** Headers, names in lower case. */
   readonly headers: http.IncomingHttpHeaders;
@@ -43,12 +40,7 @@ export interface NodeResponse {
 
 /** No complete response arrived. `effect` is `none` exactly when no part of the request was sent. */
 export class NodeUnreachableError extends SynodError {
-  /**
-   * @param url - URL of the node.
-   * @param wasSent - Whether the request was sent, at least partly.
-   * @param reason - What went wrong.
-   * @param cause - The system's error.
-   */
+  /** @param wasSent - Whether the request was sent, at least partly. */
   constructor(url: string, wasSent: boolean, reason: string, cause?: unknown) {
     const message = `no response from ${url}: ${reason}`;
     super({
@@ -83,7 +75,6 @@ export class NodeClient {
   /**
    * @param url - Base URL of the node's REST interface.
    * @param connectionsMax - Maximum number of connections. Further requests wait. Default 256.
-   * @param security - TLS and token settings.
    */
   constructor(url: string, connectionsMax = 256, security: ClientSecurity = {}) {
     const { hostname, port, pathname, protocol } = new URL(url);
@@ -100,7 +91,6 @@ export class NodeClient {
   /**
    * Replaces the TLS and token settings. Requests in flight continue on their connections.
    *
-   * @param security - TLS and token settings.
    * @throws Error when the certificate cannot be used. In that case nothing is changed.
    */
   renew(security: ClientSecurity): void {

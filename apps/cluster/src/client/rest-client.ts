@@ -17,9 +17,7 @@ import {
 
 /** A response document and the node that sent it. */
 export interface RestResult<Document> {
-  /** The document. */
   readonly document: Document;
-  /** The node. */
   readonly node: string;
 }
 
@@ -31,7 +29,6 @@ const stallMs = 40_000;
  * {@link NodeUnreachableError} when there is no response.
  */
 export class RestClient {
-  /** Base URL. */
   readonly url: string;
   readonly #client: NodeClient;
   readonly #timeoutMs: number;
@@ -39,7 +36,6 @@ export class RestClient {
   /**
    * @param endpoint - Base URL, such as `http://127.0.0.1:8700`.
    * @param timeoutMs - Timeout of a request. Default 5000.
-   * @param security - TLS and token settings.
    */
   constructor(endpoint: string, timeoutMs = 5_000, security: ClientSecurity = {}) {
     this.url = endpoint;

@@ -24,11 +24,7 @@ interface GetFlags extends EndpointFlags {
   readonly stale?: boolean;
 }
 
-/**
- * Adds the options of every command that connects to a cluster.
- *
- * @returns The same command.
- */
+/** Adds the options of every command that connects to a cluster. */
 export function addEndpointFlags(command: Command): Command {
   const endpoint = process.env.SYNOD_ENDPOINT ?? 'http://127.0.0.1:8700';
   return addClientSecurityFlags(

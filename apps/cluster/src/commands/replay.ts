@@ -26,11 +26,7 @@ interface RecordingFlags extends EndpointFlags {
   readonly bytes?: string;
 }
 
-/**
- * Adds the commands.
- *
- * @param program - The program to extend.
- */
+/** Adds the commands. */
 export function addReplayCommands(program: Command): void {
   addEndpointFlags(program.command('recording <file>'))
     .description('download the newest recordings of nodes that run with --record')

@@ -5,11 +5,7 @@ import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
 import { storeHelp } from '../node/store-choice.js';
 
-/**
- * Adds the options.
- *
- * @returns The same command.
- */
+/** Adds the options. */
 export function addEngineFlags(command: Command): Command {
   return command
     .addOption(
@@ -52,11 +48,7 @@ export function addEngineFlags(command: Command): Command {
     );
 }
 
-/**
- * Adds the TLS and token options for serving a client port.
- *
- * @returns The same command.
- */
+/** Adds the TLS and token options for serving a client port. */
 export function addClientPortFlags(command: Command): Command {
   return command
     .option('--cert <file>', 'certificate for clients, in PEM; clients then use https://')
@@ -69,11 +61,7 @@ export function addClientPortFlags(command: Command): Command {
     );
 }
 
-/**
- * Adds the TLS and token options for connections between nodes.
- *
- * @returns The same command.
- */
+/** Adds the TLS and token options for connections between nodes. */
 export function addPeerSecurityFlags(command: Command): Command {
   return command
     .option(
@@ -89,11 +77,7 @@ export function addPeerSecurityFlags(command: Command): Command {
     .option('--insecure-allow-any-peer', 'beyond loopback, let anyone who can connect join the cluster');
 }
 
-/**
- * Adds the TLS and token options of commands that connect to a client port.
- *
- * @returns The same command.
- */
+/** Adds the TLS and token options of commands that connect to a client port. */
 export function addClientSecurityFlags(command: Command): Command {
   return command
     .option('--cacert <file>', 'certificate authorities of the server, in PEM', process.env.SYNOD_CACERT)

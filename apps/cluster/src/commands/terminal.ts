@@ -9,22 +9,14 @@ import { describeError } from '../exit-codes.js';
 /** Text styles: for important and less important text, for success and for failure. */
 export type Paint = Record<'bold' | 'dim' | 'green' | 'red', (text: string) => string>;
 
-/**
- * Returns the text styles for a stream: escape codes on a terminal, none elsewhere or when `NO_COLOR` is set.
- *
- * @param stream - The output stream.
- */
+/** Returns the text styles for a stream: escape codes on a terminal, none elsewhere or when `NO_COLOR` is set. */
 export function paintFor(stream: NodeJS.WriteStream): Paint {
   const colour = stream.isTTY === true && process.env.NO_COLOR === undefined && process.env.TERM !== 'dumb';
   const style = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
   return { bold: style(1), dim: style(2), green: style(32), red: style(31) };
 }
 
-/**
- * Prints one line to standard output.
- *
- * @param line - The line. Default: an empty line.
- */
+/** Prints one line to standard output. */
 export function printLine(line = ''): void {
   writeOutput(`${line}\n`);
 }
@@ -49,7 +41,6 @@ export function alignColumns(rows: readonly (readonly string[])[]): readonly str
 /**
  * Prints the events that an operator must know about to standard error, including events from before this call.
  *
- * @param events - Events of a gateway.
  * @param from - Only events from this source are printed. The feed of a gateway also contains the events of all nodes,
  *   but the nodes print those themselves.
  */
@@ -60,11 +51,7 @@ export function printNotices(events: EventFeed, from: string): void {
   });
 }
 
-/**
- * Prints an error to standard error.
- *
- * @param error - The caught error.
- */
+/** Prints an error to standard error. */
 export function printError(error: unknown): void {
   const paint = paintFor(process.stderr);
   const unknown = isSynodError(error) && error.effect === 'unknown' && error.code !== 'OUTCOME_UNKNOWN';
@@ -72,12 +59,7 @@ export function printError(error: unknown): void {
   process.stderr.write(`${paint.red('error')} ${describeError(error)}${tail}\n`);
 }
 
-/**
- * Creates an error that has only a code and a message.
- *
- * @param code - Stable code.
- * @param message - What was wrong and what to do.
- */
+/** Creates an error that has only a code and a message. */
 export function failure(code: string, message: string): SynodError {
   return new SynodError({ code, message });
 }
@@ -93,7 +75,6 @@ const exitOutputFailed = 1;
 
 /** Standard output cannot be written: the reader closed the pipe (`EPIPE`), or the disk is full. */
 class OutputError extends SynodError {
-  /** @param cause - The system's error. */
   constructor(cause: Error) {
     super({ code: 'OUTPUT_FAILED', message: `the output cannot be written: ${cause.message}`, cause });
   }
@@ -120,7 +101,6 @@ export function ignoreOutputErrors(): void {
 /**
  * Writes to standard output.
  *
- * @param text - Text or bytes.
  * @throws SynodError `OUTPUT_FAILED` when the output is a file and cannot be written completely.
  */
 export function writeOutput(text: string | Uint8Array): void {
@@ -173,11 +153,7 @@ export async function finishOutput(exitCode: number): Promise<number> {
   return exitOutputFailed;
 }
 
-/**
- * Returns whether an error only means that the reader of the output has closed the pipe.
- *
- * @param error - The caught error.
- */
+/** Returns whether an error only means that the reader of the output has closed the pipe. */
 export function isReaderGone(error: unknown): boolean {
   return error instanceof OutputError && isPipeClosed(error.cause);
 }

@@ -33,11 +33,7 @@ Ctrl-C stops all nodes. Start again with the same --data to continue.`,
     .action(runUp);
 }
 
-/**
- * Adds the options that `up` and `demo` share.
- *
- * @returns The same command.
- */
+/** Adds the options that `up` and `demo` share. */
 export function addClusterFlags(command: Command): Command {
   const secured = addPeerSecurityFlags(addClientPortFlags(command)).option(
     '--cacert <file>',
@@ -89,7 +85,6 @@ async function runUp(flags: ClusterFlags): Promise<void> {
 /**
  * Waits until the cluster has a leader.
  *
- * @param cluster - A cluster that was just started.
  * @returns The leader's id.
  * @throws SynodError `NO_LEADER` when there is no leader in time, or too few nodes are left to elect one.
  */

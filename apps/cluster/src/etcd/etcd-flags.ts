@@ -80,7 +80,6 @@ export class EtcdFlags {
  * Reads the flags. The command line has precedence over the environment; a configuration file replaces both.
  *
  * @param args - The command line, without the command.
- * @param environment - The environment variables.
  * @throws InvalidArgumentError for an unknown flag, and for an unsupported one that must not be ignored.
  */
 export async function readEtcdFlags(
@@ -195,7 +194,6 @@ function isEnabled(name: string, value: string): boolean {
 /**
  * Parses a duration in Go's syntax, such as `1h30m`, to milliseconds, rounded up.
  *
- * @param text - The duration.
  * @param subject - Name of the value, for the error.
  * @throws InvalidArgumentError when it has another format.
  */

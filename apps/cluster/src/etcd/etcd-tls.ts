@@ -29,8 +29,6 @@ const restrictions = {
 /**
  * Returns the TLS settings for clients or peers.
  *
- * @param side - Selects client connections or peer connections.
- * @param urls - The URLs to listen on.
  * @param data - Data directory, for generated certificates.
  * @throws InvalidArgumentError when a file is missing or unusable, or a restriction could not be enforced.
  */

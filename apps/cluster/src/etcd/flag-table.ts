@@ -177,11 +177,7 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
   { areRefused: true, reason: 'TLS 1.3 is always enabled', values: ['tls-max-version'], allowed: 'TLS1.3' },
 ];
 
-/**
- * Returns whether a command-line argument is a flag of `synod etcd` but not of `synod`.
- *
- * @param word - The argument.
- */
+/** Returns whether a command-line argument is a flag of `synod etcd` but not of `synod`. */
 export function isFlagOfEtcd(word: string): boolean {
   const [, name = ''] = /^--?([^=]+)/.exec(word) ?? [];
   return Object.hasOwn(supportedFlags, name) && !['help', 'version', 'engine'].includes(name);

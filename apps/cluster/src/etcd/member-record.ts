@@ -31,7 +31,6 @@ export interface MemberRecord extends SavedMembers {
 /**
  * Returns the record. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
- * @param security - TLS settings for connections to other members.
  * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
  */
 export async function readMemberRecord(
@@ -163,9 +162,6 @@ const retryMs = 250;
  * `--initial-cluster-state existing`: asks the running members for the id that "etcdctl member add" has assigned.
  * Returns the running cluster and the id of this member in it.
  *
- * @param ownUrls - Peer URLs of this member.
- * @param otherUrls - Peer URLs of the other members.
- * @param security - TLS settings for connections to the other members.
  * @throws SynodError `NODE_NOT_FOUND` when no member answers or none lists this member.
  */
 async function findAddedMember(

@@ -29,11 +29,7 @@ export interface PathFaults {
   readonly loss: number;
 }
 
-/**
- * Selects, from all active faults, those that affect one node.
- *
- * @param peerPorts - Each node's peer port.
- */
+/** Selects, from all active faults, those that affect one node. */
 export function faultsOfNode(
   node: NodeId,
   faults: readonly Fault[],

@@ -21,7 +21,6 @@ type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'process
 /**
  * Returns the routes below `/v1/faults`.
  *
- * @param parts - Options and events of the gateway.
  * @param checkNode - Throws for an id that is not a member.
  */
 export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void): readonly HttpRoute[] {

@@ -23,7 +23,6 @@ export interface FaultControl {
 export interface GatewayOptions {
   /** The nodes to which the gateway forwards requests. */
   readonly nodes: readonly NodeAddress[];
-  /** Host to bind. */
   readonly host: string;
   /** Port to bind; 0 for any. */
   readonly port: number;
@@ -41,6 +40,5 @@ export interface GatewayOptions {
   readonly security?: ClientPortSecurity;
   /** TLS and token settings for connections to nodes. */
   readonly nodeSecurity?: ClientSecurity;
-  /** Limits of the HTTP server. */
   readonly limits?: Partial<HttpLimits>;
 }

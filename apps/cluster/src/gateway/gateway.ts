@@ -63,7 +63,6 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
 export class Gateway {
   /** URL for clients. */
   url = '';
-  /** State of the nodes. */
   readonly directory: NodeDirectory;
   /** Events of the gateway and of all nodes. */
   readonly events = new EventFeed(Date.now());

@@ -22,7 +22,6 @@ import type { EventDocument } from '@synod/telemetry';
 
 /** A node that was selected for one request. */
 export interface NodePick {
-  /** The node. */
   readonly id: NodeId;
   /** Reports the result of the request. Only the first call has an effect. */
   readonly done: (result: 'success' | 'failure') => void;
@@ -109,7 +108,6 @@ export class NodeBalancer {
    * Selects a node for a request.
    *
    * @param key - Hashing strategies send all requests with one key to the same node.
-   * @param excluded - Nodes not to select.
    * @returns The node; `undefined` when none is available.
    */
   pick(key: string, excluded: readonly NodeId[]): NodePick | undefined {

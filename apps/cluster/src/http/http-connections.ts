@@ -23,10 +23,7 @@ export class HttpConnections {
   readonly #unused = new Map<string | Socket, OpenConnection>();
   readonly #used = new Map<string | Socket, OpenConnection>();
 
-  /**
-   * @param connectionsMax - Maximum number of connections.
-   * @param onRefused - Called for each connection that was closed because of the limit.
-   */
+  /** @param onRefused - Called for each connection that was closed because of the limit. */
   constructor(
     connectionsMax: number,
     onRefused: (reason: 'CONNECTION_CROWDED_OUT' | 'CONNECTIONS_EXHAUSTED') => void,
@@ -47,11 +44,7 @@ export class HttpConnections {
     return busy;
   }
 
-  /**
-   * Registers an accepted connection. Closes it when there are too many and no idle one can be closed instead.
-   *
-   * @param socket - The connection.
-   */
+  /** Registers an accepted connection. Closes it when there are too many and no idle one can be closed instead. */
   add(socket: Socket): void {
     if (this.size >= this.#connectionsMax && !this.#closeIdle()) {
       this.#onRefused('CONNECTIONS_EXHAUSTED');
@@ -70,7 +63,6 @@ export class HttpConnections {
   /**
    * Registers a request on a connection.
    *
-   * @param socket - The connection.
    * @returns A function to call when the response is complete.
    */
   startRequest(socket: Socket): () => void {

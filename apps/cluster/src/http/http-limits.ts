@@ -58,7 +58,6 @@ const connectionsPerNodeMax = 256;
 
 /** Maximum numbers of connections that a node accepts. */
 export interface NodeConnections {
-  /** Client connections. */
   readonly clients: number;
   /** Connections on the peer port that are not authenticated yet. */
   readonly unauthenticated: number;
@@ -66,7 +65,6 @@ export interface NodeConnections {
 
 /** Maximum numbers of connections of a gateway. */
 export interface GatewayConnections {
-  /** Client connections. */
   readonly clients: number;
   /** Connections to each node. */
   readonly perNode: number;

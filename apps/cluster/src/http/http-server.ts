@@ -57,7 +57,6 @@ export class HttpServer {
 
   /**
    * @param routes - The routes. Other requests get `ROUTE_NOT_FOUND` or `METHOD_NOT_ALLOWED`.
-   * @param limits - Limits; see {@link httpLimits}.
    * @param security - TLS and token settings. Default: no authentication, no TLS.
    */
   constructor(
@@ -103,7 +102,6 @@ export class HttpServer {
    * Marks a connection as busy, so that it is not closed in favour of a new one. Used by other protocols on this port,
    * such as gRPC.
    *
-   * @param socket - The connection.
    * @returns A function to call when the connection is idle again.
    */
   markBusy(socket: Socket): () => void {
@@ -128,7 +126,6 @@ export class HttpServer {
   /**
    * Replaces the certificate. Open connections are kept.
    *
-   * @param tls - Certificate and key.
    * @throws Error when they cannot be used. In that case nothing is changed.
    */
   renew(tls: TlsMaterial): void {

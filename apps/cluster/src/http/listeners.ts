@@ -13,7 +13,6 @@ const tlsHandshakeType = 22;
  * Starts listening.
  *
  * @param option - Option of the command line that sets the address, for errors.
- * @param accept - Called with each connection.
  * @throws {@link ListenError} when the address cannot be bound.
  */
 export async function listenOn(
@@ -44,7 +43,6 @@ async function removeStaleSocket(path: string): Promise<void> {
 /**
  * Detects whether a client starts a TLS handshake. No bytes are consumed.
  *
- * @param socket - A new connection.
  * @param timeoutMs - Time after which a silent connection is closed.
  * @param onDetected - Called with the result, unless the connection ends first.
  */
@@ -64,12 +62,7 @@ export class ListenError extends SynodError {
   /** Whether another program is using the port. */
   readonly isPortInUse: boolean;
 
-  /**
-   * @param host - The requested host.
-   * @param port - The requested port.
-   * @param cause - The system's error.
-   * @param option - Option of the command line that sets the address.
-   */
+  /** @param option - Option of the command line that sets the address. */
   constructor(host: string, port: number, cause: Error, option = '--port') {
     const code = 'code' in cause ? cause.code : undefined;
     super({ code: 'LISTEN_FAILED', message: listenMessage(host, port, code, cause, option), cause });
@@ -80,7 +73,6 @@ export class ListenError extends SynodError {
 /**
  * Adds the name of the command line option to a transport error. The transport itself does not know that name.
  *
- * @param error - The caught error.
  * @param option - Option of the command line that sets the address.
  * @returns A {@link ListenError}, or the unchanged error if it is not a failure to listen.
  */

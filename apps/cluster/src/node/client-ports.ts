@@ -33,9 +33,6 @@ export class ClientPorts {
   readonly #protocols: ClientProtocols;
 
   /**
-   * @param restRoutes - Routes of the REST interface.
-   * @param etcd - The etcd services of the node.
-   * @param connectionsMax - Maximum number of client connections.
    * @param started - Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not.
    */
   constructor(

@@ -14,7 +14,6 @@ import { fieldOf, parseJson } from '@synod/telemetry/internal';
 export interface ClusterIdentity {
   /** Name of the cluster: `synod-` and eight random hexadecimal digits. */
   readonly cluster: string;
-  /** Its nodes. */
   readonly nodes: readonly NodeId[];
   /** The engine that wrote the logs. */
   readonly engine: string;
@@ -25,7 +24,6 @@ const fileName = 'cluster.json';
 /**
  * Opens the directory of a cluster, or creates it.
  *
- * @param directory - Path of the directory.
  * @param nodes - Number of nodes. Default: as stored in the directory, or 3 for a new one.
  * @throws {@link InvalidArgumentError} when the directory's cluster has another number of nodes or another engine.
  */
@@ -53,7 +51,6 @@ export async function openClusterDirectory(
 /**
  * Reads the identity of the cluster in a directory.
  *
- * @param directory - Path of the directory.
  * @returns The identity, or `undefined` when the directory has none.
  * @throws {@link InvalidArgumentError} when the file has another format version.
  */

@@ -8,11 +8,7 @@ import { PeersMismatchError } from '@synod/node';
 import { UnprotectedNodeError } from '@synod/node/system';
 import { IdentityMismatchError } from '@synod/replica';
 
-/**
- * Rewrites an error of a node's start so that the message names the options of the command line.
- *
- * @param data - The data directory.
- */
+/** Rewrites an error of a node's start so that the message names the options of the command line. */
 export function withOptionNames(error: unknown, data: string): unknown {
   if (error instanceof UnprotectedNodeError)
     return new InvalidArgumentError(
@@ -60,7 +56,6 @@ const unusableCodes: readonly unknown[] = ['EEXIST', 'ENOTDIR', 'ENOENT', 'EACCE
  * Rewrites a system error about the data directory so that the message names the option `--data`.
  *
  * @param error - The error that was caught when the directory was opened.
- * @param data - The directory.
  * @returns An InvalidArgumentError, or the unchanged error if it does not mean that the path is unusable.
  */
 export function withDataOption(error: unknown, data: string): unknown {

@@ -38,7 +38,6 @@ export class EtcdMember {
   #authIndex = 0;
   #wasReady = false;
 
-  /** @param machine - Its store. */
   constructor(options: NodeOptions, machine: KvStateMachine) {
     this.#options = options;
     this.#machine = machine;

@@ -29,7 +29,6 @@ export class EtcdMetrics {
   readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
   #isTiming = false;
 
-  /** @param machine - The store. */
   constructor(machine: KvStateMachine) {
     this.#machine = machine;
   }

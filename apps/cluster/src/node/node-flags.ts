@@ -132,7 +132,6 @@ function addressOf(
 /**
  * Validates the options for timing, snapshots and recordings.
  *
- * @param flags - Options from the command line.
  * @throws {@link InvalidArgumentError} naming the first invalid option.
  */
 export function readEngineFlags(

@@ -18,7 +18,6 @@ import type {
 export interface RangeQuery {
   /** Prefix of the keys; empty for all keys. */
   readonly prefix: Uint8Array;
-  /** Maximum number of keys. */
   readonly limit: number;
   /** Whether to omit the values. */
   readonly keysOnly: boolean;
@@ -30,7 +29,6 @@ export interface ChangesQuery {
   readonly prefix: Uint8Array;
   /** First revision to include; 0 to start after the current revision. */
   readonly since: number;
-  /** Maximum number of changes. */
   readonly limit: number;
 }
 

@@ -20,7 +20,6 @@ export class StoreFile implements BlockStore {
   /**
    * Creates the file.
    *
-   * @param data - The data directory.
    * @param onEvent - Called when writes begin to fail.
    * @throws {@link InvalidArgumentError} when the package `lmdb` cannot be loaded.
    */

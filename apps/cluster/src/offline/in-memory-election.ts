@@ -18,7 +18,6 @@ const ticksMax = 2_000;
 
 /** The committed log as one node knows it. */
 export interface CommittedLog {
-  /** The node. */
   readonly id: NodeId;
   /** The snapshot at the beginning of the log; absent when the log begins with its first entry. */
   readonly snapshot: SnapshotMeta | undefined;

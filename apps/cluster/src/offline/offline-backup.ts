@@ -33,7 +33,6 @@ import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 export interface OfflineBackupOptions {
   /** Data directory of a node, or of a cluster on this machine. */
   readonly data: string;
-  /** Path of the backup file. */
   readonly file: string;
   /** Time to record in the backup, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -66,7 +65,6 @@ interface Disk {
 /**
  * Makes a backup from the disks of stopped nodes.
  *
- * @param options - Data directory and backup file.
  * @throws InvalidArgumentError when the directory is not that of a node or cluster.
  * @throws StorageLockedError when a node is running on one of the disks.
  * @throws StorageCorruptError when no disk can be read.

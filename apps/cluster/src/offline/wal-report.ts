@@ -33,11 +33,7 @@ const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
   corrupt: 'corrupt: acknowledged data is damaged, missing or discarded, and no node can use the directory',
 };
 
-/**
- * Formats an inspection as lines of text.
- *
- * @param inspection - The result of the inspection.
- */
+/** Formats an inspection as lines of text. */
 export function inspectionLines(inspection: WalInspection): readonly string[] {
   const { identity, segments, snapshots, groups, findings, closedMark, verdict } = inspection;
   return [
@@ -84,7 +80,6 @@ function groupLine({ group, discarded, entries, hardState }: InspectedGroup): st
  * Formats a section of the log as lines of text.
  *
  * @param section - A batch, or bytes that are not a valid batch.
- * @param filter - Selects the records.
  * @returns The lines; none when the filter excludes everything.
  */
 export function dumpLines(section: InspectedSection, filter: DumpFilter): readonly string[] {
@@ -100,7 +95,6 @@ export function dumpLines(section: InspectedSection, filter: DumpFilter): readon
  * Converts a section of the log to JSON-compatible values.
  *
  * @param section - A batch, or bytes that are not a valid batch.
- * @param filter - Selects the records.
  */
 export function dumpDocuments(section: InspectedSection, filter: DumpFilter): readonly object[] {
   const { file, offset, bytes } = section;

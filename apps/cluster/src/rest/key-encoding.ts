@@ -85,7 +85,6 @@ export function base64Of(bytes: Uint8Array): string {
 /**
  * Decodes base64, with or without padding.
  *
- * @param text - The base64 text.
  * @param subject - Name of the value, for error messages.
  * @throws {@link RestError} `INVALID_ARGUMENT` when the text is not valid base64.
  */

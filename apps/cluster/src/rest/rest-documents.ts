@@ -127,7 +127,6 @@ export interface RangeDocument {
 
 /** State of one node as seen by the gateway. */
 export interface NodeViewDocument {
-  /** The node. */
   readonly id: NodeId;
   /** URL of its REST interface. */
   readonly url: string;
@@ -205,7 +204,6 @@ export interface ClusterDocument {
     readonly uptimeMs: number;
     /** Strategy by which reads are balanced; `POST /v1/balancer` changes it. */
     readonly strategy: string;
-    /** Available strategies. */
     readonly strategies: readonly string[];
     /** Certificates in use, on the gateway's port and for connections to nodes; empty without TLS. */
     readonly certificates: readonly CertificateDocument[];

@@ -12,7 +12,6 @@ import type { PeerSecurity } from './security-options.js';
 /**
  * Returns the TLS settings of the transport.
  *
- * @param security - Settings for connections between nodes.
  * @param material - Current certificate. Without `ca`, the public authorities are trusted and TLS is not mutual.
  * @param addressOf - Returns the address of a peer.
  * @param onRefused - Called with the reason when the policy refuses the certificate of a peer.

@@ -33,7 +33,6 @@ export interface FileSource<Content> {
 /**
  * Reads one file.
  *
- * @param file - Path of the file.
  * @param option - Option that names it, for error messages.
  * @throws {@link InvalidArgumentError} when it cannot be read or is empty.
  */
@@ -75,7 +74,6 @@ export function readTlsFiles(
  * Reads a file with one token per line. The first token is used for outgoing connections; incoming connections may use
  * any of the tokens. Empty lines are ignored.
  *
- * @param file - Path of the file.
  * @param option - Option that names it, for error messages.
  * @throws {@link InvalidArgumentError} when there is no token, or one is not 16 to 1024 printable characters without
  * spaces.

@@ -62,7 +62,6 @@ export interface ClientSecurity extends Partial<Omit<TlsMaterial, 'source'>> {
 /**
  * Validates the options for connections between nodes and reads their files.
  *
- * @param flags - Options from the command line.
  * @throws {@link InvalidArgumentError} naming the first invalid option.
  */
 export function readPeerSecurity(flags: SecurityFlags): PeerSecurity {
@@ -79,8 +78,6 @@ export function readPeerSecurity(flags: SecurityFlags): PeerSecurity {
 /**
  * Validates the options for a client port, and reads the files that they name.
  *
- * @param flags - Options from the command line.
- * @param host - Host on which the port listens.
  * @throws {@link InvalidArgumentError} naming the first invalid option, or when other machines could use the port without
  * credentials.
  */
@@ -102,7 +99,6 @@ export function readClientPortSecurity(flags: SecurityFlags, host: string): Clie
 /**
  * Validates the options of a client and reads their files.
  *
- * @param flags - Options from the command line.
  * @throws {@link InvalidArgumentError} naming the first invalid option.
  */
 export function readClientSecurity(flags: SecurityFlags): ClientSecurity {

@@ -36,10 +36,7 @@ const flushMsMax = 2_000;
 export class OtlpTracing {
   readonly #provider: NodeTracerProvider;
 
-  /**
-   * @param service - Service name, unless `OTEL_SERVICE_NAME` is set.
-   * @param exporter - Receives the spans.
-   */
+  /** @param service - Service name, unless `OTEL_SERVICE_NAME` is set. */
   constructor(service: string, exporter: SpanExporter) {
     diag.setLogger(new DiagConsoleLogger(), DiagLogLevel.ERROR);
     const own = resourceFromAttributes({

@@ -23,8 +23,6 @@ export function tracing(): OtlpTracing | undefined {
 /**
  * Starts tracing if it is configured. An unsupported setting only causes a warning, because these variables are often
  * set for all programs of a machine.
- *
- * @param command - The command that this process runs.
  */
 export async function startTracing(command = ''): Promise<void> {
   const { env } = process;

@@ -18,7 +18,6 @@ export interface EtcdUrl {
 /**
  * Parses `http(s)://HOST:PORT` or `unix(s)://PATH`.
  *
- * @param text - The URL.
  * @param subject - Name of the value, for the error.
  * @throws InvalidArgumentError when `text` has neither format.
  */

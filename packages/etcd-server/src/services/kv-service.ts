@@ -63,11 +63,7 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
   };
 }
 
-/**
- * Applies a transaction if the caller is allowed to. By default, it needs the permissions for both branches.
- *
- * @param command - The encoded transaction.
- */
+/** Applies a transaction if the caller is allowed to. By default, it needs the permissions for both branches. */
 export async function transact(
   backend: Backend,
   call: Call,

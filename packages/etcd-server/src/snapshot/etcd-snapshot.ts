@@ -37,7 +37,6 @@ const sectorBytes = 512;
  * Produces a snapshot from which etcd can start: keys with their history, leases, users and roles. It contains the
  * state at the time of the call. The work is done in short steps, between which the store can apply commands.
  *
- * @param machine - The store.
  * @param signal - Stops the work.
  */
 export async function createEtcdSnapshot(

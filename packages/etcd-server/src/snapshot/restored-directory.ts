@@ -44,7 +44,6 @@ const wordBytes = 8;
 /**
  * Reads a directory that `etcdctl snapshot restore` has created. Nothing is changed.
  *
- * @param directory - The data directory.
  * @returns undefined if the directory contains no etcd data.
  * @throws {@link EtcdSnapshotError} when etcd has run in the directory, or the data is damaged.
  */

@@ -59,7 +59,6 @@ const shared = new ByteWriter(1024);
 /**
  * Encodes a command that sets a key.
  *
- * @param request - Key, value and options.
  * @param sequence - Session and sequence number, so that a retry is not applied again. If omitted, a retried command
  * can be applied twice.
  * @returns The command, for a replica's `propose`. Decode its result with {@link readPut}.
@@ -152,7 +151,6 @@ export function encodeOpenSession(): Bytes {
  * Encodes a command that closes a session, which makes space in the session table. Refused with `SESSION_EXPIRED` if
  * the session is not open.
  *
- * @param session - The session id.
  * @throws InvalidArgumentError when it is not an integer of 1 or more.
  */
 export function encodeCloseSession(session: number): Bytes {

@@ -67,7 +67,6 @@ export function encodeSetHistoryLimit(bytes: number): Bytes {
 /**
  * Encodes a command that grants a lease. Refused with `LEASE_EXISTS` if the id is in use.
  *
- * @param lease - Id and time to live.
  * @throws InvalidArgumentError when one of them is out of range.
  */
 export function encodeGrantLease(lease: Lease): Bytes {
@@ -84,7 +83,6 @@ export function encodeGrantLease(lease: Lease): Bytes {
  * Encodes a command that removes a lease and deletes its keys in one revision. Refused with `LEASE_NOT_FOUND` if there
  * is no such lease.
  *
- * @param id - The lease.
  * @param ifIndex - Revokes the lease only if its {@link KvStateMachine.leaseIndex} has this value, so that a delayed
  * expiry cannot revoke a new lease with the same id.
  * @throws InvalidArgumentError when a number is out of range.
@@ -100,7 +98,6 @@ export function encodeRevokeLease(id: bigint, ifIndex?: number): Bytes {
 /**
  * Encodes a command that raises or clears an alarm.
  *
- * @param alarm - Member and type.
  * @param active - Whether to raise it.
  * @throws InvalidArgumentError when the member is out of range or the type is unknown.
  */

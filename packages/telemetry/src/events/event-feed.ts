@@ -92,7 +92,6 @@ export const eventStreamLimits = {
  *
  * @param request - The request. Its `Last-Event-ID` header or `since` parameter is the last event that the client has.
  * If both are absent, the whole history is sent.
- * @param outgoing - The response to write to.
  * @throws {@link RestError} `TOO_MANY_STREAMS` when there are too many readers.
  */
 export function streamEvents(
@@ -146,7 +145,6 @@ export class EventStreamDecoder {
   /**
    * Decodes the next chunk.
    *
-   * @param text - The chunk.
    * @returns The `data` of each event that is now complete.
    */
   push(text: string): string[] {

@@ -52,11 +52,7 @@ export class LogTail {
     });
   }
 
-  /**
-   * Returns the newest entries, oldest first.
-   *
-   * @param count - Maximum number of entries.
-   */
+  /** Returns the newest entries, oldest first. */
   last(count: number): readonly LogEntryDocument[] {
     return this.#entries.slice(-count).map(({ index, term, kind, timeMs, command }) => {
       const summary =

@@ -34,7 +34,6 @@ export class ClientAccess {
   /**
    * Checks only the token.
    *
-   * @param authorization - The header `Authorization`.
    * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
    */
   checkToken(authorization: string | undefined): void {
@@ -96,7 +95,6 @@ export function checkOrigin(request: HttpRequest): void {
 /**
  * Refuses a request whose `Host` header is not a name of this gateway.
  *
- * @param boundHost - Host that the gateway is bound to.
  * @throws {@link RestError} `HOST_REFUSED`.
  */
 export function checkHost(request: HttpRequest, boundHost: string): void {
@@ -111,7 +109,6 @@ export function checkHost(request: HttpRequest, boundHost: string): void {
 /**
  * Refuses a request whose `Host` header is not listed.
  *
- * @param hosts - The allowed host names.
  * @throws {@link RestError} `HOST_REFUSED`.
  */
 export function checkListedHost(request: HttpRequest, hosts: readonly string[]): void {

@@ -7,7 +7,6 @@ import type { ErrorDocument } from '../documents/status-documents.js';
 
 /** An error with its HTTP status. */
 export class RestError extends SynodError {
-  /** HTTP status. */
   readonly status: number;
 
   /** @param init - Without a status, the error gets the status for its code. */
@@ -103,12 +102,7 @@ export function errorDocument(error: RestError): ErrorDocument {
   return { error: { code, message, effect, retryable } };
 }
 
-/**
- * Parses an {@link ErrorDocument} that was received. Returns `undefined` when the text is not such a document.
- *
- * @param status - HTTP status of the response.
- * @param text - Body of the response.
- */
+/** Parses an {@link ErrorDocument} that was received. Returns `undefined` when the text is not such a document. */
 export function readErrorDocument(status: number, text: string): RestError | undefined {
   const error = fieldOf(parseJson(text), 'error');
   const code = fieldOf(error, 'code');
@@ -141,7 +135,6 @@ export function parseJson(text: string): unknown {
 /**
  * Reads a field of a value of unknown type.
  *
- * @param value - Any value.
  * @returns The field's value, or `undefined` when there is none.
  */
 export function fieldOf(value: unknown, name: string): unknown {

@@ -12,11 +12,9 @@ export type HttpReply = 'streamed' | 'delegated' | HttpAnswer;
 
 /** A complete response. */
 export interface HttpAnswer {
-  /** HTTP status. */
   readonly status: number;
   /** Headers, names in lower case. */
   readonly headers?: Readonly<http.OutgoingHttpHeaders>;
-  /** The body. */
   readonly body: string | Uint8Array;
 }
 
@@ -32,7 +30,6 @@ export interface HttpRoute {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** Raw path. One `*` matches any characters, including slashes. The first matching route is used. */
   readonly path: string;
-  /** Handles the request. */
   readonly handler: HttpHandler;
 }
 
