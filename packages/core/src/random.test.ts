@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidArgumentError, InvariantViolation } from './errors.js';
+import { InvalidArgumentError } from './errors.js';
 import { naturalLogarithm, Random } from './random.js';
 
 function draw(random: Random, count: number): number[] {
@@ -71,7 +71,7 @@ describe('Random', () => {
   it('throws for seeds that are not integers from 0, and for empty ranges', () => {
     for (const seed of [-1, 0.5, Number.NaN, 2 ** 53])
       expect(() => new Random(seed)).toThrow(InvalidArgumentError);
-    expect(() => new Random(1).integer(3, 3)).toThrow(InvariantViolation);
+    expect(() => new Random(1).integer(3, 3)).toThrow(InvalidArgumentError);
   });
 });
 

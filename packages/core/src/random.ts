@@ -5,7 +5,7 @@
  */
 import { describeValue } from './checks/describe-value.js';
 import type { FieldVisitor } from './encoding/plain-values.js';
-import { InvalidArgumentError, InvariantViolation } from './errors.js';
+import { InvalidArgumentError } from './errors.js';
 
 /**
  * A seeded stream of random numbers.
@@ -64,8 +64,10 @@ export class Random {
    * @param to - Exclusive upper bound; greater than `from`.
    */
   integer(from: number, to: number): number {
-    // Does not use `invariant`, which would build the message string at every call.
-    if (!(to > from)) throw new InvariantViolation(`random range ${from}..${to} must not be empty`);
+    if (!(to > from))
+      throw new InvalidArgumentError(
+        `the range from ${describeValue(from)} to ${describeValue(to)} is empty: to must be greater than from`,
+      );
     return from + Math.floor(this.float() * (to - from));
   }
 

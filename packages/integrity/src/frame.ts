@@ -23,7 +23,14 @@
  */
 
 import { type Bytes, type ByteWriter, InvalidArgumentError } from '@synod/core';
-import { isBytes, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import {
+  describeValue,
+  isBytes,
+  parseBytes,
+  parseInteger,
+  parseKnown,
+  parseObject,
+} from '@synod/core/internal';
 import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */
@@ -205,8 +212,8 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
  * range.
  */
 export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameExpectation): OpenedFrame {
-  checkExpectation(expectation);
   if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
+  checkExpectation(expectation);
   parseInteger(offset, 'offset', 0);
   const needed = neededBytes(bytes, offset, bytes.length, expectation);
   if (typeof needed === 'string') return damaged[needed];
@@ -276,11 +283,15 @@ export function payloadOf(bytes: Uint8Array, start: number): Bytes {
  * @throws InvalidArgumentError when one is out of range.
  */
 export function checkExpectation(expectation: FrameExpectation): void {
-  const { frameBytesMax, salt } = parseObject(expectation, 'expectation');
+  if (typeof expectation !== 'object' || expectation === null)
+    throw new InvalidArgumentError(
+      `the limits for reading frames are ${describeValue(expectation)}: pass the size of the largest frame that you accept, such as { frameBytesMax: 65536 }`,
+    );
+  const { frameBytesMax, salt } = expectation;
   // The loop keeps the call, which allocates, off the path of every frame.
   for (const name in expectation)
     if (name !== 'frameBytesMax' && name !== 'salt')
-      parseKnown(expectation, 'expectation', ['frameBytesMax', 'salt']);
+      parseKnown(expectation, 'the limits', ['frameBytesMax', 'salt']);
   parseInteger(frameBytesMax, 'frameBytesMax', frameOverheadBytes, frameOverheadBytes + wordMax);
   if (salt !== undefined) parseInteger(salt, 'salt', 0, wordMax);
 }

@@ -3,6 +3,7 @@
  * §6.4). A refusal is a normal answer, not an error.
  */
 import type { EngineMessage, Entry, LogIndex, SnapshotMeta, Term } from '@synod/core';
+import { type FieldChecks, field } from '@synod/core/engine-parts';
 
 /** Maximum number of entries in one append. */
 export const appendEntriesMax = 1_000_000;
@@ -187,3 +188,44 @@ export type RaftMessage =
   | ReadRequest
   | ReadAnswer
   | TimeoutNow;
+
+const { boolean, entries, integer, optionalBoolean, optionalInteger, snapshot } = field;
+
+/** The checks of a received message's fields. */
+export const messageFields: FieldChecks<RaftMessage> = {
+  requestVote: {
+    term: integer,
+    preVote: boolean,
+    lastLogIndex: integer,
+    lastLogTerm: integer,
+    transfer: optionalBoolean,
+  },
+  vote: { term: integer, preVote: boolean, granted: boolean, notMemberAt: optionalInteger },
+  appendEntries: {
+    term: integer,
+    prevLogIndex: integer,
+    prevLogTerm: integer,
+    entries,
+    commitIndex: integer,
+    session: optionalInteger,
+  },
+  appendAccepted: { term: integer, matchIndex: integer, session: optionalInteger },
+  appendRefused: {
+    term: integer,
+    refusedIndex: integer,
+    hintIndex: integer,
+    hintTerm: integer,
+    session: optionalInteger,
+  },
+  heartbeat: { term: integer, commitIndex: integer, round: integer, session: optionalInteger },
+  heartbeatAnswer: {
+    term: integer,
+    round: integer,
+    snapshotWanted: optionalInteger,
+    session: optionalInteger,
+  },
+  installSnapshot: { term: integer, meta: snapshot, session: optionalInteger },
+  readRequest: { term: integer, startNumber: integer, request: integer },
+  readAnswer: { term: integer, startNumber: integer, request: integer, index: optionalInteger },
+  timeoutNow: { term: integer },
+};

@@ -23,7 +23,7 @@ import {
 import {
   type CheckpointFormat,
   checkInput,
-  checkReceivedBytes,
+  checkMessage,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -63,7 +63,7 @@ import {
   tickHeartbeat,
 } from './leading.js';
 import { RaftLog } from './log.js';
-import type { RaftMessage } from './messages.js';
+import { messageFields, type RaftMessage } from './messages.js';
 import { NumberPairs } from './number-pairs.js';
 import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
@@ -293,8 +293,7 @@ function snapshotSaved(state: RaftState, meta: SnapshotMeta, retainsNothing = fa
 }
 
 function receive(state: RaftState, message: RaftMessage): void {
-  if (message.type === 'appendEntries')
-    for (const { data } of message.entries) checkReceivedBytes(data, 'raftMessageCodec');
+  checkMessage(message, messageFields, 'raftMessageCodec');
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (!isAccepted(state, message)) return ignore(state, message, 'its sender is not a member of the group');

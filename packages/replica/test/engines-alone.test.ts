@@ -57,6 +57,28 @@ describe.each([
     expect(run(engines)).toEqual([data, data, data]);
   });
 
+  it('refuses every message of a run in which any field is text, and stays unchanged', () => {
+    const engines = group();
+    run(engines, (message) => {
+      const receiver = engines.find(({ id }) => id === message.to);
+      const before = receiver?.fingerprint();
+      for (const name of Object.keys(message).filter((name) => name !== 'from' && name !== 'to'))
+        expect(() => receiver?.step({ type: 'receive', message: { ...message, [name]: '1' } })).toThrow(
+          codec,
+        );
+      expect(receiver?.fingerprint()).toEqual(before);
+      return message;
+    });
+  });
+
+  it.each([{ discarded: {} }, { snapshot: {} }, { entries: [{ data }] }])(
+    'refuses the stored state %j',
+    (part) => {
+      const recovered = { discarded: { index: 0, term: 0 }, entries: [], ...part } as never;
+      expect(() => create({ id: 'a', members, recovered })).toThrow('it must be an integer');
+    },
+  );
+
   it('refuses a stored log that went through JSON', () => {
     const entries = [{ index: 1, term: 1, kind: 'command', data }] as const;
     const recovered = throughJson({ discarded: { index: 0, term: 0 }, entries });
@@ -86,7 +108,17 @@ describe.each([
         ],
       },
     ],
+    [{ type: 'propose', commands: [{ data }] }],
+    [{ type: 'read', mode: 'index' }],
+    [{ type: 'changeMembership', proposal: 1, change: { target: ['a', 'b'] } }],
+    [{ type: 'snapshotSaved', meta: { index: 1, term: 1 } }],
+    [{ type: 'snapshotSent', peer: 'b' }],
+    [{ type: 'peerUnreachable' }],
+    [{ type: 'receive', message: { from: 'b', to: 'a', type: 'append', term: 9 } }],
+    [{ type: 'receive', message: { from: 'b', to: 'a', type: 'toString' } }],
     [{ type: 'saved' }],
+    [{ type: 'saved', receipt: {} }],
+    [{ type: 'tick', mised: 1 }],
     [{ type: 'tick', missed: '1' }],
   ])('refuses the input %j and stays unchanged', (input) => {
     const leader = leaderOf(group());
@@ -114,6 +146,8 @@ describe('a Synod node', () => {
     const node = new SynodNode({ id: 'a', members });
     const message = throughJson({ from: 'b', to: 'a', type: 'decided', value: Uint8Array.of(1) } as const);
     expect(() => node.step({ type: 'receive', message })).toThrow('synodMessageCodec');
+    for (const input of [{ type: 'lern' }, { type: 'saved' }])
+      expect(() => node.step(input as never)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
     expect(() => node.step({ type: 'propose', value: 'red' as never })).toThrow('must be a Uint8Array');
   });
 });

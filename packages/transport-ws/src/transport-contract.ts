@@ -26,7 +26,8 @@ export interface ListenAddress {
 export interface CloseOptions {
   /**
    * How long to wait until open calls have ended and the peers have received all messages and answers, in
-   * milliseconds. Peers are notified, and neither side starts new calls meanwhile. 0 to 2^31 - 1. Default 0.
+   * milliseconds. Peers are notified, and neither side starts new calls meanwhile. Handlers whose callers have given up
+   * are not awaited. 0 to 2^31 - 1. Default 0.
    */
   readonly drainMs?: number;
 }
@@ -94,7 +95,7 @@ export interface WebSocketTransport extends Transport {
    * @param options - Timeout and abort signal.
    * @returns The handler's answer.
    * @throws ExchangeError (as a rejection), whose `effect` tells whether the handler may have run.
-   * @throws InvalidArgumentError (as a rejection) when the name or an option is invalid.
+   * @throws InvalidArgumentError (as a rejection) when the name or an option is invalid, or `peer` is this node.
    *
    * @example
    * ```ts

@@ -33,7 +33,7 @@ import type { Exchange } from './calls/exchange.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
 import { type Failure, methodNameBytesMax } from './calls/exchange-items.js';
 import type { CallHandler } from './calls/incoming-calls.js';
-import { type CallOptions, deadlineOf, notConnected } from './calls/outgoing-calls.js';
+import { type CallOptions, deadlineOf } from './calls/outgoing-calls.js';
 import { Connection, type ConnectionOwner } from './connection/connection.js';
 import { payloadBytesMaxOf } from './connection/lane-queue.js';
 import { PeerLink } from './connection/peer-link.js';
@@ -177,10 +177,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     checkSignal(signal);
     const link = this.#links.get(peer);
-    if (link === undefined)
-      throw new InvalidArgumentError(
-        `${describeValue(peer)} is not among the peers of ${this.local} (${[...this.#links.keys()].join(', ')}): add it with updatePeers`,
-      );
+    if (link === undefined) throw new InvalidArgumentError(this.#explainNoPeer(peer));
     if (this.#closing !== undefined) throw new SynodError(this.#closedFailure());
     if (link.connection === undefined) await this.#waiters.wait(link, timeoutMs, signal);
   }
@@ -288,8 +285,14 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const link = this.#links.get(peer);
     const exchange = link?.connection?.exchange;
     if (exchange === undefined) {
-      const failure = notConnected(parseNodeId(peer, 'the peer'), link?.lastFailure);
-      throw new ExchangeError(peer, method, failure);
+      if (parseNodeId(peer, 'the peer') === this.local)
+        throw new InvalidArgumentError(this.#explainNoPeer(peer));
+      const reason = link?.lastFailure === undefined ? '' : ` (${link.lastFailure})`;
+      const message =
+        link === undefined
+          ? this.#explainNoPeer(peer)
+          : `not connected to ${peer}${reason}: retry once it is connected`;
+      throw new ExchangeError(peer, method, definiteFailure('NOT_CONNECTED', message));
     }
     if (exchange.isPeerDraining) {
       const failure = definiteFailure(
@@ -299,6 +302,12 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       throw new ExchangeError(peer, method, failure);
     }
     return exchange;
+  }
+
+  #explainNoPeer(id: NodeId): string {
+    if (id === this.local)
+      return `${id} is this node, which has no connection to itself: run the handler's code directly`;
+    return `${describeValue(id)} is not among the peers of ${this.local} (${[...this.#links.keys()].join(', ')}): add it with updatePeers`;
   }
 
   #closedFailure(): Failure {

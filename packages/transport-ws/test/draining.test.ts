@@ -50,6 +50,25 @@ describe('close with drainMs', () => {
     expect(await closing).toEqual(allDelivered);
   });
 
+  it.each(['before', 'during'])(
+    'does not wait for a handler whose caller gave up %s the close',
+    async (when) => {
+      const { a, b } = await startBehindProxy();
+      const caller = new AbortController();
+      const started = new Promise<void>((resolve) =>
+        b.transport.handle('hang', () => new Promise(() => resolve())),
+      );
+      const failure = failureOf(a.transport.call('b', 'hang', undefined, { signal: caller.signal }));
+      await started;
+      if (when === 'before') caller.abort();
+      const closing = b.transport.close({ drainMs: 60_000 });
+      await nextTurn();
+      caller.abort();
+      expect(await failure).toMatchObject({ code: 'CANCELLED' });
+      expect(await closing).toEqual(allDelivered);
+    },
+  );
+
   it.each(['a', 'b', 'ab'])('delivers the accepted messages of both ends when closing %s', async (ids) => {
     const { a, b } = await startPair();
     const accepted = [fillLanes(a, 'b'), fillLanes(b, 'a')];

@@ -205,6 +205,12 @@ describe('a handler of calls', () => {
     expect(await a.transport.call('b', 'notify later', bytesOf('x'))).toEqual(new Uint8Array(0));
   });
 
+  it('cannot be called by its own node', async () => {
+    const { a } = await startPair();
+    await expect(a.transport.call('a', 'echo')).rejects.toThrow('a is this node');
+    await expect(a.transport.waitForPeer('a')).rejects.toThrow('a is this node');
+  });
+
   it('that returns or throws an invalid value fails only its own call', async () => {
     const { a, b } = await startPair();
     const odd: readonly unknown[] = ['text', 7, null, [1], {}, new ArrayBuffer(2), Symbol('odd'), () => 1];

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DecodeError, InvariantViolation, isSynodError } from '../errors.js';
+import { DecodeError, InvalidArgumentError, isSynodError } from '../errors.js';
 import { ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from './bytes.js';
 
 type Value =
@@ -123,12 +123,13 @@ describe('ByteWriter', () => {
     writer.string('abc');
     writer.patchU32(0, writer.length);
     expect(new ByteReader(writer.view()).u32()).toBe(8);
-    expect(() => writer.patchU32(5, 1)).toThrow(InvariantViolation);
+    expect(() => writer.patchU32(5, 1)).toThrow(InvalidArgumentError);
   });
 
   it('throws for a varint that is not a safe integer from 0', () => {
     for (const value of [-1, 0.5, Number.NaN, 2 ** 53]) {
-      expect(() => new ByteWriter().varint(value)).toThrow(InvariantViolation);
+      for (const method of ['varint', 'u8', 'u32'] as const)
+        expect(() => new ByteWriter()[method](value)).toThrow(InvalidArgumentError);
     }
   });
 

@@ -4,9 +4,9 @@
  * remaining bytes before it reads or allocates anything, so a malicious peer cannot cause large allocations with a
  * short message.
  */
-import { parseBytes } from '../checks/arguments.js';
-import { describeValue } from '../checks/describe-value.js';
-import { DecodeError, InvalidArgumentError, InvariantViolation, invariant } from '../errors.js';
+import { parseBytes, parseString } from '../checks/arguments.js';
+import { DecodeError } from '../errors.js';
+import { parseInteger } from '../ids.js';
 
 /**
  * Bytes that Synod returns: a `Uint8Array<ArrayBuffer>`, which `Blob`, `fetch` and WebCrypto accept. A view into bytes
@@ -20,7 +20,8 @@ const empty = new Uint8Array(0);
 const manyViewsBytesMin = 1024;
 
 /**
- * Writes values into one growing buffer.
+ * Writes values into one growing buffer. A value of a wrong type or range throws {@link InvalidArgumentError}, and
+ * nothing is written then.
  *
  * @example
  * ```ts
@@ -54,6 +55,8 @@ export class ByteWriter {
    * @param value - Unsigned 8-bit integer.
    */
   u8(value: number): void {
+    if (typeof value !== 'number' || (value & 0xff) !== value)
+      parseInteger(value, 'the u8 to write', 0, 0xff);
     this.#reserve(1);
     this.#buffer[this.#length++] = value;
   }
@@ -65,8 +68,8 @@ export class ByteWriter {
    */
   u32(value: number): void {
     this.#reserve(4);
+    this.#setU32(this.#length, value);
     this.#length += 4;
-    this.patchU32(this.#length - 4, value);
   }
 
   /**
@@ -81,8 +84,7 @@ export class ByteWriter {
   }
 
   #longVarint(value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0)
-      throw new InvariantViolation(`varint ${value} must be a non-negative safe integer`);
+    parseInteger(value, 'the varint to write', 0);
     this.#reserve(8);
     let rest = value;
     for (; rest > 0x7fffffff; rest = Math.floor(rest / 0x80))
@@ -101,7 +103,6 @@ export class ByteWriter {
    * Writes bytes, preceded by their length as a varint.
    *
    * @param bytes - The bytes; copied.
-   * @throws {@link InvalidArgumentError} when it is not a `Uint8Array`; nothing is written then.
    */
   bytes(bytes: Uint8Array): void {
     if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to write');
@@ -113,7 +114,6 @@ export class ByteWriter {
    * Writes bytes without their length.
    *
    * @param bytes - The bytes; copied.
-   * @throws {@link InvalidArgumentError} when it is not a `Uint8Array`; nothing is written then.
    */
   raw(bytes: Uint8Array): void {
     if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'the data to write');
@@ -126,7 +126,6 @@ export class ByteWriter {
    * Writes a string as UTF-8, preceded by its length in bytes.
    *
    * @param text - The string; each lone surrogate becomes U+FFFD.
-   * @throws {@link InvalidArgumentError} when it is not a string; nothing is written then.
    */
   string(text: string): void {
     if (typeof text === 'string' && text.length <= shortTextMax) {
@@ -147,7 +146,11 @@ export class ByteWriter {
    * @param value - Unsigned 32-bit integer.
    */
   patchU32(position: number, value: number): void {
-    invariant(position + 4 <= this.#length, 'patched bytes must be within the written bytes');
+    this.#setU32(parseInteger(position, 'position', 0, this.#length - 4), value);
+  }
+
+  #setU32(position: number, value: number): void {
+    parseInteger(value, 'the u32 to write', 0, 0xffff_ffff);
     const buffer = this.#buffer;
     buffer[position] = value;
     buffer[position + 1] = value >>> 8;
@@ -186,8 +189,7 @@ export class ByteWriter {
    * @param length - Number of bytes to keep.
    */
   truncate(length: number): void {
-    invariant(length <= this.#length, 'the length after truncation must not exceed the written length');
-    this.#length = length;
+    this.#length = parseInteger(length, 'length', 0, this.#length);
   }
 
   /** Discards the written bytes and keeps the buffer for reuse. */
@@ -292,7 +294,7 @@ export class ByteReader {
    * @param length - Number of bytes.
    */
   raw(length: number): Bytes {
-    const start = this.#advance(length);
+    const start = this.#advance(parseInteger(length, 'length', 0));
     const bytes = this.#bytes;
     if (bytes.length < manyViewsBytesMin || bytes.constructor !== Uint8Array)
       return bytes.subarray(start, start + length);
@@ -382,8 +384,7 @@ const shortTextMax = 32;
  * @throws {@link InvalidArgumentError} when it is not a string.
  */
 export function encodeUtf8(text: string): Bytes {
-  if (typeof text !== 'string')
-    throw new InvalidArgumentError(`the text to encode is ${describeValue(text)}: it must be a string`);
+  parseString(text, 'the text to encode');
   if (text.length > shortTextMax) return encoder.encode(text);
   const bytes = new Uint8Array(text.length);
   return writeAscii(text, bytes, 0) ? bytes : encoder.encode(text);

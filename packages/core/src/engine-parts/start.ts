@@ -1,11 +1,11 @@
 /** The options that say which node an engine is and what it starts from, with their checks and defaults. */
-import { isBytes, parseArray, parseKnown, parseObject } from '../checks/arguments.js';
-import { describeValue } from '../checks/describe-value.js';
+import { parseArray, parseKnown } from '../checks/arguments.js';
 import type { RecoveredState } from '../contracts/durable.js';
 import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
 import { InvalidArgumentError } from '../errors.js';
 import { logStart, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { field } from './inputs.js';
 
 /** The founding members of a group, as a list of ids or in full. */
 export type Founders =
@@ -73,17 +73,10 @@ export function resolveFounders({ members, membership }: Founders): Membership {
 function checkRecovered(recovered: RecoveredState): RecoveredState {
   // A misspelled `hardState` would start the engine without its votes.
   const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity'];
-  const { discarded, entries, hardState } = parseKnown(recovered, 'recovered', names);
-  parseObject(discarded, 'recovered.discarded');
-  if (hardState !== undefined) checkStored(hardState, 'recovered.hardState');
-  for (const entry of parseArray(entries, 'recovered.entries'))
-    checkStored(entry?.data, 'the data of a recovered entry');
+  const { discarded, entries, hardState, snapshot } = parseKnown(recovered, 'recovered', names);
+  field.position(discarded, 'recovered.discarded');
+  field.entries(entries, 'recovered.entries');
+  if (hardState !== undefined) field.bytes(hardState, 'recovered.hardState');
+  if (snapshot !== undefined) field.snapshot(snapshot, 'recovered.snapshot');
   return recovered;
-}
-
-function checkStored(value: unknown, subject: string): void {
-  if (isBytes(value)) return;
-  throw new InvalidArgumentError(
-    `${subject} is ${describeValue(value)}: it must be a Uint8Array. JSON does not preserve bytes, so store them in a binary format or as base64`,
-  );
 }

@@ -21,7 +21,7 @@ import {
 import {
   type CheckpointFormat,
   checkInput,
-  checkReceivedBytes,
+  checkMessage,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -52,7 +52,7 @@ import {
   replicate,
   tickLeader,
 } from './leading.js';
-import type { Accepted, HeartbeatAnswer, MultiPaxosMessage } from './messages.js';
+import { type Accepted, type HeartbeatAnswer, type MultiPaxosMessage, messageFields } from './messages.js';
 import type { MultiPaxosOptions } from './options.js';
 import { Progress } from './progress.js';
 import { establish, proposeNext, receiveNack, receivePromise, requestPromises } from './proposing.js';
@@ -314,7 +314,7 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
 }
 
 function receive(state: PaxosState, message: MultiPaxosMessage): void {
-  checkValues(message);
+  checkMessage(message, messageFields, 'multiPaxosMessageCodec');
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (message.ballot !== 0 && (!isBallot(message.ballot) || roundOf(message.ballot) > roundMax / 2))
@@ -358,14 +358,6 @@ function receive(state: PaxosState, message: MultiPaxosMessage): void {
     default:
       return unreachable(message);
   }
-}
-
-function checkValues(message: MultiPaxosMessage): void {
-  const codec = 'multiPaxosMessageCodec';
-  if (message.type === 'accept' || message.type === 'learned')
-    for (const { data } of message.entries) checkReceivedBytes(data, codec);
-  else if (message.type === 'promise')
-    for (const { entry } of message.votes) checkReceivedBytes(entry.data, codec);
 }
 
 /** Handles votes and heartbeat answers. They count only if this node is the leader and they carry its ballot. */

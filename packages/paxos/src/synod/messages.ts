@@ -1,5 +1,7 @@
 /** The messages of single-decree Synod (Paxos Made Simple §2.2, §2.3). */
 import type { EngineMessage, Term } from '@synod/core';
+import { type FieldChecks, field } from '@synod/core/engine-parts';
+import { parseObject } from '@synod/core/internal';
 
 /** An acceptor's vote for the value of a ballot. */
 export interface SynodVote {
@@ -65,3 +67,21 @@ export type SynodMessage =
   | SynodAccepted
   | SynodRefused
   | SynodDecided;
+
+const { bytes, integer } = field;
+
+/** The checks of a received message's fields. */
+export const messageFields: FieldChecks<SynodMessage> = {
+  prepare: { ballot: integer },
+  promise: { ballot: integer, vote: checkVote },
+  accept: { ballot: integer, value: bytes },
+  accepted: { ballot: integer },
+  refused: { ballot: integer, promised: integer },
+  decided: { value: bytes },
+};
+
+function checkVote(vote: SynodVote | undefined): void {
+  if (vote === undefined) return;
+  integer(parseObject(vote, 'vote').ballot, 'vote.ballot');
+  bytes(vote.value, 'vote.value');
+}

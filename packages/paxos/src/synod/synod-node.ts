@@ -19,10 +19,11 @@ import {
   type Term,
   votersOf,
 } from '@synod/core';
-import { checkMessage, checkReceivedBytes, type Founders, resolveFounders } from '@synod/core/engine-parts';
+import { checkMessage, type Founders, resolveFounders } from '@synod/core/engine-parts';
 import {
   invariant,
   parseBytes,
+  parseChoice,
   parseInteger,
   parseKnown,
   parseNodeId,
@@ -34,7 +35,14 @@ import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';
 import { decodeSynodRecord, encodeSynodRecord } from './codec.js';
 import { Learner } from './learner.js';
-import type { SynodAccept, SynodMessage, SynodPrepare, SynodPromise, SynodRefused } from './messages.js';
+import {
+  messageFields,
+  type SynodAccept,
+  type SynodMessage,
+  type SynodPrepare,
+  type SynodPromise,
+  type SynodRefused,
+} from './messages.js';
 import { Proposer } from './proposer.js';
 
 /** An input of a Synod node. */
@@ -59,6 +67,8 @@ export type SynodInput =
    * idle.
    */
   | { readonly type: 'retry' };
+
+const inputTypes: readonly SynodInput['type'][] = ['receive', 'saved', 'tick', 'propose', 'learn', 'retry'];
 
 /** A write that must become durable. It replaces the previous record. */
 export interface SynodSave {
@@ -248,7 +258,7 @@ export class SynodNode {
    * @throws InvariantViolation when the caller violated the contract: the node must stop.
    */
   step(input: SynodInput): void {
-    parseObject(input, 'input');
+    parseChoice(parseObject(input, 'input').type, 'type', inputTypes);
     switch (input.type) {
       case 'propose':
         return this.#propose(parseBytes(input.value, 'value'));
@@ -257,7 +267,7 @@ export class SynodNode {
       case 'receive':
         return this.#receive(input.message);
       case 'saved':
-        return this.#saved(input.sequence);
+        return this.#saved(parseInteger(input.sequence, 'sequence', 1));
       case 'tick':
         return this.#tick();
       case 'retry':
@@ -386,9 +396,7 @@ export class SynodNode {
   }
 
   #receive(message: SynodMessage): void {
-    checkMessage(message);
-    const carrier = message.type === 'promise' ? message.vote : message;
-    if (carrier !== undefined && 'value' in carrier) checkReceivedBytes(carrier.value, 'synodMessageCodec');
+    checkMessage(message, messageFields, 'synodMessageCodec');
     invariant(
       message.to === this.id,
       `a message passed to ${this.id} must be addressed to it, not to ${message.to}`,

@@ -89,7 +89,7 @@ export class Exchange {
     }
   }
 
-  /** Stops accepting new calls, and notifies the peer. Resolves when all open ones have ended. */
+  /** Stops accepting new calls, and notifies the peer. Resolves when no caller waits for an answer any more. */
   drain(): Promise<void> {
     this.#incoming.draining = true;
     this.#link.push({ type: 'draining' }, 'forced');
@@ -123,6 +123,6 @@ export class Exchange {
   }
 
   #notifyIfIdle(): void {
-    if (this.outgoing.size + this.#incoming.size === 0) this.#onIdle?.();
+    if (this.#onIdle !== undefined && this.outgoing.size === 0 && !this.#incoming.isAwaited) this.#onIdle();
   }
 }

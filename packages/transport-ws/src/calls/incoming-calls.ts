@@ -51,7 +51,7 @@ export class IncomingCalls {
   #openBytes = 0;
   /** Whether new calls are refused because this side is about to close. */
   draining = false;
-  /** Called when a call is no longer open. */
+  /** Called when a call was answered, or its caller has given up. */
   onEnded: () => void = () => {};
 
   /**
@@ -74,9 +74,10 @@ export class IncomingCalls {
     this.#guard = guard;
   }
 
-  /** Number of calls whose handler is running or whose answer is not queued yet. */
-  get size(): number {
-    return this.#open.size;
+  /** Whether the peer still waits for an answer. A handler whose caller has given up may never return. */
+  get isAwaited(): boolean {
+    for (const call of this.#open.values()) if (!call.aborted) return true;
+    return false;
   }
 
   /**
@@ -91,7 +92,7 @@ export class IncomingCalls {
       this.#answer({ type: 'failure', id: item.id, failure: this.#refusalOf(handler) });
       return;
     }
-    const call = new ServedCall(this.#link.peer, item, this.#clock, this.#guard);
+    const call = new ServedCall(this.#link.peer, item, this.#clock, this.#guard, this.onEnded);
     this.#open.set(item.id, call);
     this.#openBytes += call.payload.length;
     void this.#serve(item.id, call, handler);
@@ -189,8 +190,16 @@ class ServedCall implements IncomingCall {
   #controller: AbortController | undefined;
   readonly #stopTimer: () => void;
   readonly #guard: CallbackGuard;
+  readonly #onAborted: () => void;
 
-  constructor(from: NodeId, { method, payload, remainingMs }: CallItem, clock: Clock, guard: CallbackGuard) {
+  constructor(
+    from: NodeId,
+    { method, payload, remainingMs }: CallItem,
+    clock: Clock,
+    guard: CallbackGuard,
+    onAborted: () => void,
+  ) {
+    this.#onAborted = onAborted;
     this.from = from;
     this.method = method;
     this.payload = new Uint8Array(payload);
@@ -220,6 +229,7 @@ class ServedCall implements IncomingCall {
     this.#failure = failure;
     this.release();
     this.#controller?.abort(this.#reason(failure));
+    this.#onAborted();
   }
 
   release(): void {

@@ -2,7 +2,7 @@
  * Calls that this side makes over one connection. Each settles exactly once: when it is answered, times out or is
  * aborted, or when the connection ends.
  */
-import type { Clock, NodeId } from '@synod/core';
+import type { Clock } from '@synod/core';
 import { onAbort, timerDelayMsMax } from '@synod/core/internal';
 import { definiteFailure, ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
@@ -172,16 +172,6 @@ export function deadlineOf(options: CallOptions, now: number, defaultMs: number)
   const { timeoutMs, deadline } = options;
   if (timeoutMs === undefined && deadline !== undefined) return Math.min(deadline, now + timerDelayMsMax);
   return Math.min(now + (timeoutMs ?? defaultMs), deadline ?? Number.POSITIVE_INFINITY);
-}
-
-/**
- * Returns the failure for a call to a peer that is not connected.
- *
- * @param lastFailure - Why the latest connection or attempt ended, if there was one.
- */
-export function notConnected(peer: NodeId, lastFailure: string | undefined): Failure {
-  const reason = lastFailure === undefined ? '' : ` (${lastFailure})`;
-  return definiteFailure('NOT_CONNECTED', `not connected to ${peer}${reason}: retry once it is connected`);
 }
 
 /**
